@@ -128,15 +128,13 @@ impl ChannelTemplates {
     }
 
     fn read_in_background(&self, instance: &Arc<Instance>, cause: ReadCause) {
-        let (key, now) = (
-            (instance.id, cause == ReadCause::Age),
-            self.node.clock.mono(),
-        );
-        let asked_at = self.asked_at.get(&key);
-        if asked_at.is_some_and(|at| now.since(at) < BACKGROUND_INTERVAL) {
+        let key = (instance.id, cause == ReadCause::Age);
+        if !self
+            .asked_at
+            .is_due(key, self.node.clock.mono(), BACKGROUND_INTERVAL)
+        {
             return;
         }
-        self.asked_at.insert_written(key, now);
         let (templates, instance) = (self.clone(), Arc::clone(instance));
         let read = async move {
             if let Err(error) = Box::pin(templates.read(&instance, cause)).await {

@@ -7,20 +7,22 @@ use std::sync::Arc;
 
 use tokio_util::task::TaskTracker;
 use zajil_model::id::{AccountId, Shard, TemplateId};
-use zajil_model::time::{Clock, Mono, Timestamp};
+use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::{RowStore, StoreError};
 
 use crate::channel::Channels;
-use crate::rows::UpdateError;
+use crate::rows::{TypedRow, UpdateError};
 use crate::runtime::EngineError;
-use crate::runtime::cache::Cache;
 use crate::runtime::ids::IdGenerator;
+use crate::runtime::read_cache::{Lifetime, ReadCache};
+use apps::AppCache;
 use contacts::ContactLocks;
 use instances::InstanceCache;
 use keys::KeyCache;
 use logins::LoginLimiter;
 
 mod accounts;
+pub(crate) mod apps;
 mod bootstrap;
 mod callback_times;
 mod campaign_settings;
@@ -37,6 +39,7 @@ pub mod routes;
 mod secret;
 mod sessions;
 mod stop_buttons;
+mod suspension;
 mod templates;
 mod users;
 
@@ -129,9 +132,10 @@ struct DirectoryInner {
     keys: KeyCache,
     instances: InstanceCache,
     contacts: ContactLocks,
-    templates: Cache<(AccountId, TemplateId), Arc<StoredTemplate>>,
-    /// Defaults of accounts, each with the time at which the cached copy expires.
-    defaults: Cache<AccountId, (AccountDefaults, Mono)>,
+    apps: AppCache,
+    templates: ReadCache<(AccountId, TemplateId), Arc<StoredTemplate>>,
+    defaults: ReadCache<AccountId, AccountDefaults>,
+    opt_out_rules: ReadCache<AccountId, accounts::OptOutRules>,
 }
 
 impl fmt::Debug for Directory {
@@ -151,19 +155,40 @@ impl Directory {
         channels: Channels,
         feeds: Option<Arc<dyn InstanceFeeds>>,
     ) -> Self {
+        // On a single node, nobody else changes instances.
+        let lifetime = feeds
+            .as_ref()
+            .map_or(Lifetime::FOREVER, |_| Lifetime::SETTINGS);
         let inner = DirectoryInner {
+            logins: LoginLimiter::new(),
+            keys: KeyCache::new(&clock, &tracker),
+            instances: InstanceCache::new(lifetime, &clock, &tracker),
+            contacts: ContactLocks::new(),
+            apps: AppCache::new(&clock, &tracker),
+            templates: ReadCache::new(
+                templates::CACHE_CAPACITY,
+                Lifetime::FOREVER,
+                &clock,
+                &tracker,
+            ),
+            opt_out_rules: ReadCache::new(
+                accounts::DEFAULTS_CACHE_CAPACITY,
+                Lifetime::of(accounts::RULES_TTL),
+                &clock,
+                &tracker,
+            ),
+            defaults: ReadCache::new(
+                accounts::DEFAULTS_CACHE_CAPACITY,
+                Lifetime::SETTINGS,
+                &clock,
+                &tracker,
+            ),
             store,
             clock,
             ids,
             tracker,
             channels,
             feeds,
-            logins: LoginLimiter::new(),
-            keys: KeyCache::new(),
-            instances: InstanceCache::new(),
-            contacts: ContactLocks::new(),
-            templates: Cache::new(templates::CACHE_CAPACITY),
-            defaults: Cache::new(accounts::DEFAULTS_CACHE_CAPACITY),
         };
         Self {
             inner: Arc::new(inner),
@@ -174,25 +199,33 @@ impl Directory {
         &self.inner.channels
     }
 
-    /// Clears cached instances, because other nodes may have changed them. Cached templates stay,
-    /// because templates never change.
-    pub fn evict_instances(&self) {
-        self.inner.instances.forget_all();
-    }
-
     /// Clears cached instances of a shard, because its former owner may have changed them.
     pub fn forget_shard(&self, shard: Shard) {
-        self.inner.instances.forget_shard(shard);
+        self.inner
+            .instances
+            .by_id
+            .forget_where(|(_, id)| id.shard() == shard);
     }
 
     /// Clears everything that other nodes may have changed without notifying this one.
     pub fn forget_all(&self) {
-        self.evict_instances();
+        self.inner.instances.by_id.clear();
+        self.inner.instances.accounts.clear();
         self.inner.defaults.clear();
     }
 
     fn store(&self) -> &dyn RowStore {
         &*self.inner.store
+    }
+
+    /// Returns the read of a row for a cache.
+    fn read_row<V, T>(
+        &self,
+        row: TypedRow<V>,
+        keep: fn(Option<V>) -> T,
+    ) -> impl Future<Output = Result<T, StoreError>> + use<V, T> {
+        let store = Arc::clone(&self.inner.store);
+        async move { row.get(&*store).await.map(keep) }
     }
 
     fn now(&self) -> Timestamp {

@@ -18,6 +18,7 @@ use zajil_transport::secrets::SecretKeys;
 
 use crate::channel::Channels;
 use crate::instance::restore_hold;
+use crate::runtime::read_cache::{Lifetime, ReadCache};
 use crate::runtime::shard_router::ClusterAccess;
 use features::Features;
 
@@ -66,10 +67,6 @@ pub struct DrainReport {
 #[derive(Clone, Debug)]
 pub struct Engine(Arc<Features>);
 
-/// Maximum age of cached instances in a cluster, where other nodes may change them. Cached API keys
-/// have the same limit.
-const CACHE_TTL: Duration = Duration::from_secs(5);
-
 /// Part of a drain's deadline that is reserved for batches, quotas and background tasks, which stop
 /// after the instances.
 const DRAIN_REST: Duration = Duration::from_secs(3);
@@ -92,9 +89,10 @@ impl Engine {
             return Err(StartError::Unfinished);
         }
         let engine = Self(Arc::new(Features::start(ports, sending).await?));
-        engine.expire_caches();
+        engine.follow_settings();
         if engine.ownership().is_alone() {
-            engine.load_opt_outs().await;
+            let opt_outs = engine.opt_outs().clone();
+            Box::pin(opt_outs.load_all(engine.directory().clone())).await;
             engine.opt_outs().resume_all();
         }
         Ok(engine)
@@ -154,6 +152,16 @@ impl Engine {
         self.0.node.is_sending_held()
     }
 
+    /// Creates a cache for whose reads a drain waits.
+    pub fn read_cache<K, V, E>(&self, capacity: usize, lifetime: Lifetime) -> ReadCache<K, V, E>
+    where
+        K: std::hash::Hash + Eq + Clone + Send + Sync + 'static,
+        V: Clone + Send + Sync + 'static,
+        E: Clone + Send + Sync + 'static,
+    {
+        ReadCache::new(capacity, lifetime, &self.0.node.clock, &self.0.node.tasks)
+    }
+
     pub fn is_draining(&self) -> bool {
         self.0.acceptor.is_closed()
     }
@@ -180,27 +188,16 @@ impl Engine {
         self.0.node.cluster.get()
     }
 
-    /// Reads the opt-outs of all accounts, so that no first message waits for them.
-    fn load_opt_outs(&self) -> impl Future<Output = ()> + use<> {
-        let directory = self.directory().clone();
-        self.opt_outs().list().load_ahead(async move {
-            // After an error, each account is read when it is needed.
-            let accounts = directory.accounts().await.unwrap_or_default();
-            accounts.iter().map(|account| account.id).collect()
-        })
-    }
-
-    /// Regularly removes cached instances, and reads the hold of sending and the marketing caps,
-    /// because other nodes may have changed them.
-    fn expire_caches(&self) {
+    /// Regularly reads the hold of sending and the marketing caps, because other nodes may have
+    /// changed them.
+    fn follow_settings(&self) {
         if self.ownership().is_alone() {
             return;
         }
         let (engine, stop) = (self.clone(), self.0.node.stop.clone());
         self.0.node.tasks.spawn(async move {
-            let mut ticks = tokio::time::interval(CACHE_TTL);
+            let mut ticks = tokio::time::interval(Lifetime::SETTINGS.usable);
             while stop.run_until_cancelled(ticks.tick()).await.is_some() {
-                engine.directory().evict_instances();
                 engine.instances().check_hold().await;
                 if let Err(error) = engine.marketing_caps().read_settings().await {
                     tracing::debug!(%error, "cannot read the marketing caps again");

@@ -42,8 +42,8 @@ struct FeedInner {
 impl Feed {
     pub(crate) fn new(node: Arc<NodeContext>) -> Self {
         Self(Arc::new(FeedInner {
+            shards: shards::AccountShards::new(&node),
             node,
-            shards: shards::AccountShards::new(),
             quiet: quiet::QuietFeeds::new(),
             unsent: unsent::UnsentEvents::default(),
         }))

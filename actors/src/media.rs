@@ -180,13 +180,13 @@ impl fmt::Debug for MediaLibrary {
 impl MediaLibrary {
     pub fn new(ports: MediaPorts) -> Self {
         Self(Arc::new(Library {
+            channel_files: ChannelFiles::new(&ports),
             ports,
             settings: OnceLock::new(),
             uploads: TransferSlots::new(MAX_UPLOADS),
             content_downloads: TransferSlots::new(MAX_CONTENT_DOWNLOADS),
             part_writes: Semaphore::new(MAX_PART_WRITES),
             space_locks: ShardLocks::default(),
-            channel_files: ChannelFiles::default(),
             downloads: Downloads::default(),
             metrics: MediaMetrics::new(),
         }))

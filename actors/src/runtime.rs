@@ -7,6 +7,7 @@ pub mod context;
 pub(crate) mod group_queues;
 pub mod ids;
 pub(crate) mod owned_actors;
+pub mod read_cache;
 mod results;
 pub(crate) mod shard_locks;
 pub mod shard_router;

@@ -36,7 +36,7 @@ const NOTHING_ACCEPTED: &str = "; nothing was accepted";
 pub(crate) const UNDECIDED: &str = "may have opted out, and gets no marketing until you confirm or \
     dismiss that: see GET /possible-opt-outs or `zajil suppression possible`.";
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum ApiError {
     Malformed(String),
     /// The key is missing, unknown, revoked or expired. The response does not say which, so that it

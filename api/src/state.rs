@@ -7,7 +7,10 @@ use std::sync::Arc;
 use http::{Extensions, HeaderMap};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use zajil_actors::engine::Engine;
+use zajil_actors::runtime::read_cache::{Lifetime, ReadCache};
 use zajil_actors::runtime::time_limit::TimeLimit;
+use zajil_contract::overview::Overview;
+use zajil_model::id::AccountId;
 use zajil_model::time::Timestamp;
 
 use crate::config::ApiConfig;
@@ -15,9 +18,9 @@ use crate::error::ApiError;
 use crate::limits::{AuthFailureLimiter, BodyBudget, RefusalDelayer, RequestLimit};
 use crate::metrics::HttpMetrics;
 use crate::metrics::keys::KeyMetrics;
-use recent_overviews::RecentOverviews;
 
-mod recent_overviews;
+/// Number of accounts whose overview is cached. Each takes about 10 KiB.
+const CACHED_OVERVIEWS: usize = 1_000;
 
 /// Maximum size of the callbacks that are stored at the same time, in KiB. A callback with one status
 /// has less than one, so this is a second of 16,000 of them, or four of the largest.
@@ -43,7 +46,7 @@ pub struct ApiStateInner {
     pub(crate) auth_failures: AuthFailureLimiter,
     pub(crate) refusals: RefusalDelayer,
     pub(crate) callbacks: Semaphore,
-    pub(crate) overviews: RecentOverviews,
+    pub(crate) overviews: ReadCache<AccountId, Arc<Overview>, ApiError>,
     whole_files: Arc<Semaphore>,
 }
 
@@ -51,10 +54,10 @@ impl ApiState {
     /// Registers metrics, so the metrics recorder must be installed first.
     pub fn new(engine: Engine, config: ApiConfig) -> Self {
         Self(Arc::new(ApiStateInner {
+            overviews: engine.read_cache(CACHED_OVERVIEWS, Lifetime::SETTINGS),
             engine,
             metrics: HttpMetrics::new(),
             keys: KeyMetrics::default(),
-            overviews: RecentOverviews::default(),
             in_flight: RequestLimit::new(config.max_in_flight),
             request_timeout: TimeLimit::new(config.request_timeout),
             bodies: BodyBudget::new(config.max_body_bytes),

@@ -5,8 +5,7 @@
 
 use std::sync::Arc;
 
-use parking_lot::Mutex;
-use tokio::sync::{OnceCell, oneshot};
+use tokio::sync::OnceCell;
 use tokio_util::task::TaskTracker;
 use zajil_model::id::RequestId;
 
@@ -21,24 +20,15 @@ const CACHE_CAPACITY: usize = 262_144;
 type DedupReply = Result<ReservedIds, AcceptError>;
 
 #[derive(Clone, Debug)]
-pub(super) struct RequestDedup(Arc<Mutex<Cache<RequestId, Arc<OnceCell<DedupReply>>>>>);
+pub(super) struct RequestDedup(Arc<Cache<RequestId, Arc<OnceCell<DedupReply>>>>);
 
 impl Default for RequestDedup {
     fn default() -> Self {
-        Self(Arc::new(Mutex::new(Cache::new(CACHE_CAPACITY))))
+        Self(Arc::new(Cache::new(CACHE_CAPACITY)))
     }
 }
 
 impl RequestDedup {
-    fn cell(&self, request: RequestId) -> Arc<OnceCell<DedupReply>> {
-        let cells = self.0.lock();
-        cells.get(&request).unwrap_or_else(|| {
-            let cell = Arc::<OnceCell<DedupReply>>::default();
-            cells.insert_written(request, Arc::clone(&cell));
-            cell
-        })
-    }
-
     /// Runs `work`, and returns its result. If the same request has already run or is running,
     /// returns that result instead. The work continues if the caller stops waiting.
     pub(super) async fn once(
@@ -47,20 +37,17 @@ impl RequestDedup {
         request: RequestId,
         work: impl Future<Output = DedupReply> + Send + 'static,
     ) -> DedupReply {
-        let cell = self.cell(request);
-        let (reply, answer) = oneshot::channel();
+        let cell = self.0.get_or_insert(request, Arc::default);
         let cells = Arc::clone(&self.0);
-        tasks.spawn(async move {
+        let answer = tasks.spawn(async move {
             let done = cell.get_or_init(|| work).await.clone();
             if matches!(done, Err(AcceptError::Moved | AcceptError::Sealed)) {
                 // Do not cache these refusals. After `Moved`, this node may own the shard again and
                 // accept the request. After `Sealed`, a repetition is refused in any case, because
                 // its reserved ids stay invalid.
-                cells.lock().forget(&request);
+                cells.forget(&request);
             }
-            // An error means that the caller has stopped waiting. A repetition finds the result in
-            // the cell.
-            drop(reply.send(done));
+            done
         });
         answer.await.unwrap_or(Err(AcceptError::OutcomeUnknown))
     }

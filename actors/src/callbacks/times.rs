@@ -5,7 +5,9 @@ use std::time::Duration;
 use zajil_model::id::InstanceId;
 use zajil_storage::StoreError;
 
-use super::{Callbacks, Dispatched};
+use super::Callbacks;
+use super::dispatch::Dispatched;
+use crate::rows::read_all;
 
 /// Minimum time between two writes of the arrival for an instance. Only its check shows the time.
 const ARRIVAL_INTERVAL: Duration = Duration::from_secs(300);
@@ -13,12 +15,12 @@ const ARRIVAL_INTERVAL: Duration = Duration::from_secs(300);
 impl Callbacks {
     /// Stores in the background that a callback has arrived for an instance.
     pub(super) fn note_arrival(&self, instance: InstanceId) {
-        let (now, noted) = (self.node.clock.mono(), self.arrivals.get(&instance));
-        let is_noted = noted.is_some_and(|at| now.since(at) < ARRIVAL_INTERVAL);
-        if is_noted {
+        if !self
+            .arrivals
+            .is_due(instance, self.node.clock.mono(), ARRIVAL_INTERVAL)
+        {
             return;
         }
-        self.arrivals.insert_written(instance, now);
         let directory = self.directory.clone();
         self.node.tasks.spawn(async move {
             if let Err(error) = directory.set_last_callback(instance).await {
@@ -33,16 +35,22 @@ impl Callbacks {
         &self,
         dispatched: &mut Dispatched,
     ) -> Result<(), StoreError> {
-        for (key @ (_, instance), stated_at, events) in std::mem::take(&mut dispatched.statements) {
-            for event in events {
+        let statements = std::mem::take(&mut dispatched.statements).into_iter();
+        let checks = statements.map(|(key @ (_, instance), statements)| async move {
+            let mut latest = Vec::new();
+            for (at, event) in statements {
                 if self
                     .directory
-                    .advance_statement(instance, &event, stated_at)
+                    .advance_statement(instance, &event, at)
                     .await?
                 {
-                    dispatched.events.entry(key).or_default().push(event);
+                    latest.push((key, event));
                 }
             }
+            Ok::<_, StoreError>(latest)
+        });
+        for (key, event) in read_all(checks).await?.into_iter().flatten() {
+            dispatched.events.entry(key).or_default().push(event);
         }
         Ok(())
     }

@@ -16,8 +16,10 @@ pub(super) const ACCOUNTS: TypedTable<(), AccountId, Account> =
 const NAMES: TypedTable<String, (), AccountId> =
     TypedTable::plain(Table::UniqueNames, "account name").prefixed("account\0");
 
-/// Maximum age of cached defaults. Cached API keys have the same limit.
-const CACHE_TTL: Duration = Duration::from_secs(5);
+/// Time after which other nodes know new stop words: the bound of a STOP.
+pub(super) const RULES_TTL: Duration = Duration::from_secs(1);
+
+pub(super) type OptOutRules = (StopWords, Option<String>);
 
 /// Maximum number of accounts with cached defaults, of about 50 bytes each.
 pub(super) const DEFAULTS_CACHE_CAPACITY: usize = 10_000;
@@ -91,7 +93,7 @@ impl Directory {
         Ok(ACCOUNTS.row((), id).get(self.store()).await?)
     }
 
-    /// Changes an account. Other nodes use its new defaults after [`CACHE_TTL`] at the latest.
+    /// Changes an account. Other nodes use its new defaults after 5 seconds at the latest.
     ///
     /// # Errors
     /// `NotFound` if the account does not exist.
@@ -106,36 +108,28 @@ impl Directory {
         };
         let (_, account) = ACCOUNTS.row((), id).update(self.store(), put).await?;
         self.inner.keys.forget_all();
-        let until = self.inner.clock.mono() + CACHE_TTL;
-        let defaults = &self.inner.defaults;
-        defaults.insert_written(id, (AccountDefaults::from(&account), until));
+        self.inner.defaults.forget(&id);
+        self.inner.opt_out_rules.forget(&id);
         Ok(account)
     }
 
     pub async fn defaults(&self, id: AccountId) -> Result<AccountDefaults, DirectoryError> {
-        let (defaults, now) = (&self.inner.defaults, self.inner.clock.mono());
-        let cached = defaults.get(&id).filter(|(_, until)| now < *until);
-        if let Some((cached_defaults, _)) = cached {
-            return Ok(cached_defaults);
-        }
-        let version = defaults.version();
-        let account = self.account(id).await?;
-        let read = account.as_ref().map(AccountDefaults::from);
-        let read = read.unwrap_or_default();
-        defaults.insert_read(version, id, (read, now + CACHE_TTL));
-        Ok(read)
+        let keep =
+            |row: Option<Account>| row.as_ref().map(AccountDefaults::from).unwrap_or_default();
+        let read = || self.read_row(ACCOUNTS.row((), id), keep);
+        Ok(self.inner.defaults.get(&id, read).await?)
     }
 
     /// Returns how an account reads replies, and the text with which it confirms an opt-out.
-    pub(crate) async fn opt_out_rules(
-        &self,
-        id: AccountId,
-    ) -> Result<(StopWords, Option<String>), StoreError> {
-        let account = ACCOUNTS.row((), id).get(self.store()).await?;
-        Ok(account.map_or_else(Default::default, |account| {
-            let words = StopWords::new(&account.stop_words, account.ambiguous_words_stop);
-            (words, account.opt_out_confirmation)
-        }))
+    pub(crate) async fn opt_out_rules(&self, id: AccountId) -> Result<OptOutRules, StoreError> {
+        let keep = |row: Option<Account>| {
+            row.map_or_else(Default::default, |account| {
+                let words = StopWords::new(&account.stop_words, account.ambiguous_words_stop);
+                (words, account.opt_out_confirmation)
+            })
+        };
+        let read = || self.read_row(ACCOUNTS.row((), id), keep);
+        self.inner.opt_out_rules.get(&id, read).await
     }
 
     pub async fn is_suspended(&self, id: AccountId) -> Result<bool, DirectoryError> {

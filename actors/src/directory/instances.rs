@@ -2,11 +2,14 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use tokio::sync::MutexGuard;
+use tokio_util::task::TaskTracker;
 use zajil_model::id::{AccountId, InstanceId, Shard};
 use zajil_model::instance::{DesiredSession, Instance, SealedSecrets};
+use zajil_model::time::Clock;
 use zajil_storage::{RowKey, RowStore, RowWrite, StoreError, Table, WriteResult};
 use zajil_transport::{Secrets, SecretsError};
 
@@ -14,11 +17,17 @@ use super::instance_count::InstanceCount;
 use super::requests::NewInstance;
 use super::{Directory, DirectoryError, check_length};
 use crate::rows::{Change, SCAN_ROWS, TypedRow, TypedTable, UpdateError};
-use crate::runtime::cache::Cache;
+use crate::runtime::read_cache::{Lifetime, ReadCache};
 use crate::runtime::shard_locks::ShardLocks;
 
 /// Maximum number of cached instances, of about 500 bytes each.
 const CACHE_CAPACITY: usize = 200_000;
+
+/// With 5,000 numbers in use, a node then reads 17 of them a second.
+const RECENT: Lifetime = Lifetime {
+    fresh: Duration::from_secs(300),
+    usable: Duration::from_secs(600),
+};
 
 /// Maximum length of a name, in characters.
 const MAX_NAME: usize = 100;
@@ -39,35 +48,24 @@ pub trait InstanceFeeds: Send + Sync {
 
 #[derive(Debug)]
 pub(super) struct InstanceCache {
-    by_id: Cache<InstanceId, Arc<Instance>>,
-    by_name: Cache<(AccountId, Box<str>), InstanceId>,
+    pub(super) by_id: ReadCache<(AccountId, InstanceId), Arc<Instance>>,
+    pub(super) accounts: ReadCache<InstanceId, AccountId>,
+    /// Names never expire, because a look-up checks whether the instance still has its name.
+    by_name: ReadCache<(AccountId, Box<str>), InstanceId>,
     /// Locks for changes of instances, so that the cache changes in the same order as the store.
     update_locks: ShardLocks,
     pub(super) count: InstanceCount,
 }
 
 impl InstanceCache {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(lifetime: Lifetime, clock: &Arc<dyn Clock>, tasks: &TaskTracker) -> Self {
         Self {
-            by_id: Cache::new(CACHE_CAPACITY),
-            by_name: Cache::new(CACHE_CAPACITY),
+            by_id: ReadCache::new(CACHE_CAPACITY, lifetime, clock, tasks),
+            accounts: ReadCache::new(CACHE_CAPACITY, Lifetime::FOREVER, clock, tasks),
+            by_name: ReadCache::new(CACHE_CAPACITY, Lifetime::FOREVER, clock, tasks),
             update_locks: ShardLocks::default(),
             count: InstanceCount::default(),
         }
-    }
-
-    /// Clears cached instances. Cached names can stay, because a look-up by name checks whether the
-    /// instance still has this name.
-    pub(super) fn forget_all(&self) {
-        self.by_id.clear();
-    }
-
-    pub(super) fn forget_shard(&self, shard: Shard) {
-        self.by_id.forget_where(|id| id.shard() == shard);
-    }
-
-    async fn lock_for_update(&self, id: InstanceId) -> MutexGuard<'_, ()> {
-        self.update_locks.lock(id.shard()).await
     }
 }
 
@@ -186,38 +184,33 @@ impl Directory {
         account: AccountId,
         id_or_name: &str,
     ) -> Result<Option<Arc<Instance>>, DirectoryError> {
-        let is_id = id_or_name.bytes().all(|byte| byte.is_ascii_digit());
-        if !is_id && let Some(instance) = self.cached_by_name(account, id_or_name).await? {
-            return Ok(Some(instance));
+        if id_or_name.bytes().all(|byte| byte.is_ascii_digit()) {
+            return match id_or_name.parse() {
+                Ok(id) => self.instance_of(account, id).await,
+                Err(_) => Ok(None),
+            };
         }
-        let id = if is_id {
-            id_or_name.parse().ok()
-        } else {
-            self.instance_id_by_name(account, id_or_name).await?
+        if id_or_name.len() > MAX_NAME * 4 {
+            return Ok(None);
+        }
+        let (names, key) = (
+            &self.inner.instances.by_name,
+            (account, Box::from(id_or_name)),
+        );
+        if let Some(id) = names.peek(&key) {
+            match self.instance_of(account, id).await? {
+                Some(instance) if instance.name == id_or_name => return Ok(Some(instance)),
+                _ => names.forget(&key),
+            }
+        }
+        let read = || {
+            let (directory, row) = (self.clone(), name_row(account, id_or_name));
+            async move { row.get_if_intact(directory.store()).await }
         };
-        match id {
+        match names.find(&key, read).await? {
             Some(id) => self.instance_of(account, id).await,
             None => Ok(None),
         }
-    }
-
-    /// Returns the instance with this name, if the name is cached. Returns `None` if the cached
-    /// name is outdated because the instance was renamed.
-    async fn cached_by_name(
-        &self,
-        account: AccountId,
-        name: &str,
-    ) -> Result<Option<Arc<Instance>>, DirectoryError> {
-        let Some(id) = self
-            .inner
-            .instances
-            .by_name
-            .get(&(account, Box::from(name)))
-        else {
-            return Ok(None);
-        };
-        let instance = self.instance_of(account, id).await?;
-        Ok(instance.filter(|instance| *instance.name == *name))
     }
 
     /// Returns an instance by its id, if it belongs to the account.
@@ -226,17 +219,24 @@ impl Directory {
         account: AccountId,
         id: InstanceId,
     ) -> Result<Option<Arc<Instance>>, DirectoryError> {
+        let read = || self.read_row(INSTANCES.row(account, id), |row| row.map(Arc::new));
+        Ok(self
+            .inner
+            .instances
+            .by_id
+            .find(&(account, id), read)
+            .await?)
+    }
+
+    /// For callers that depend on no setting: another node may have changed them minutes ago.
+    pub(crate) async fn recent_instance(
+        &self,
+        account: AccountId,
+        id: InstanceId,
+    ) -> Result<Option<Arc<Instance>>, DirectoryError> {
+        let read = || self.read_row(INSTANCES.row(account, id), |row| row.map(Arc::new));
         let cache = &self.inner.instances.by_id;
-        if let Some(instance) = cache.get(&id) {
-            return Ok(Some(instance).filter(|instance| instance.account == account));
-        }
-        let version = cache.version();
-        let stored = Box::pin(INSTANCES.row(account, id).get(self.store())).await?;
-        Ok(stored.map(|instance| {
-            let instance = Arc::new(instance);
-            cache.insert_read(version, id, Arc::clone(&instance));
-            instance
-        }))
+        Ok(cache.find_within(&(account, id), RECENT, read).await?)
     }
 
     /// Returns an instance of any account by its id.
@@ -244,10 +244,8 @@ impl Directory {
         &self,
         id: InstanceId,
     ) -> Result<Option<Arc<Instance>>, DirectoryError> {
-        if let Some(instance) = self.inner.instances.by_id.get(&id) {
-            return Ok(Some(instance));
-        }
-        match ACCOUNTS.row(id, ()).get(self.store()).await? {
+        let read = || self.read_row(ACCOUNTS.row(id, ()), |row| row);
+        match self.inner.instances.accounts.find(&id, read).await? {
             Some(account) => self.instance_of(account, id).await,
             None => Ok(None),
         }
@@ -265,6 +263,23 @@ impl Directory {
             .after(after)
             .page(self.store(), limit);
         Ok(page.await?.into_iter().map(Arc::new).collect())
+    }
+
+    /// Reads those of some instances that exist, in the order of `ids`: 100 with one request.
+    pub(crate) async fn instances_at(
+        &self,
+        account: AccountId,
+        ids: &[InstanceId],
+    ) -> Result<Vec<Arc<Instance>>, DirectoryError> {
+        let mut found = INSTANCES
+            .scan(account)
+            .at(self.store(), ids.to_vec())
+            .await?;
+        found.sort_by_cached_key(|(found, _)| ids.iter().position(|id| id == found));
+        Ok(found
+            .into_iter()
+            .map(|(_, instance)| Arc::new(instance))
+            .collect())
     }
 
     /// Applies `change` to the stored instance, and retries if another change was faster. The id,
@@ -318,7 +333,7 @@ impl Directory {
         id: InstanceId,
         change: impl Fn(&mut Instance) -> Result<(), DirectoryError> + Send + Sync,
     ) -> Result<Arc<Instance>, DirectoryError> {
-        let _update_lock = self.inner.instances.lock_for_update(id).await;
+        let _update_lock = self.lock_instance(id).await;
         let put = |instance: &mut Instance| {
             let before = instance.clone();
             change(instance)?;
@@ -331,14 +346,10 @@ impl Directory {
             }
             Ok(Change::Put(writes))
         };
-        let (before, instance) = match INSTANCES.row(account, id).update(self.store(), put).await {
+        let (_, instance) = match INSTANCES.row(account, id).update(self.store(), put).await {
             Err(UpdateError::Conflict(key)) => return Err(taken(&key)),
             updated => updated?,
         };
-        if instance.name != before.name {
-            let by_name = &self.inner.instances.by_name;
-            by_name.forget(&(account, before.name.into()));
-        }
         let instance = Arc::new(instance);
         self.cache_instance(&instance);
         Ok(instance)
@@ -353,7 +364,7 @@ impl Directory {
         account: AccountId,
         id: InstanceId,
     ) -> Result<Arc<Instance>, DirectoryError> {
-        let _update_lock = self.inner.instances.lock_for_update(id).await;
+        let _update_lock = self.lock_instance(id).await;
         let delete = |instance: &mut Instance| {
             let name = name_row(account, &instance.name);
             let mut writes = vec![name.delete(), ACCOUNTS.row(id, ()).delete()];
@@ -367,28 +378,10 @@ impl Directory {
         Ok(Arc::new(instance))
     }
 
-    async fn instance_id_by_name(
-        &self,
-        account: AccountId,
-        name: &str,
-    ) -> Result<Option<InstanceId>, DirectoryError> {
-        if name.len() > MAX_NAME * 4 {
-            return Ok(None);
-        }
-        let cache = &self.inner.instances.by_name;
-        let key = (account, Box::from(name));
-        let version = cache.version();
-        let id = name_row(account, name).get_if_intact(self.store()).await?;
-        if let Some(id) = id {
-            cache.insert_read(version, key, id);
-        }
-        Ok(id)
-    }
-
     /// Locks an instance. Hold the lock from the read of its settings until they are applied.
     /// Otherwise, an older change could be applied after a newer one.
     pub(crate) async fn lock_instance(&self, id: InstanceId) -> MutexGuard<'_, ()> {
-        self.inner.instances.lock_for_update(id).await
+        self.inner.instances.update_locks.lock(id.shard()).await
     }
 
     /// Reads the current settings after another node has changed an instance, because the settings
@@ -411,19 +404,21 @@ impl Directory {
 
     /// Removes an instance from the cache, because it was deleted or may have changed.
     pub fn forget_instance(&self, instance: &Instance) {
-        let cache = &self.inner.instances;
-        cache.by_id.forget(&instance.id);
-        let name = (instance.account, Box::from(instance.name.as_str()));
-        cache.by_name.forget(&name);
+        self.inner
+            .instances
+            .by_id
+            .forget(&(instance.account, instance.id));
+        self.inner.apps.on_instance_changed();
     }
 
     pub(super) fn cache_instance(&self, instance: &Arc<Instance>) {
-        let cache = &self.inner.instances;
+        let (cache, account, id) = (&self.inner.instances, instance.account, instance.id);
+        cache.by_id.set((account, id), Arc::clone(instance));
+        cache.accounts.set(id, account);
         cache
-            .by_id
-            .insert_written(instance.id, Arc::clone(instance));
-        let name = (instance.account, Box::from(instance.name.as_str()));
-        cache.by_name.insert_written(name, instance.id);
+            .by_name
+            .set((account, instance.name.as_str().into()), id);
+        self.inner.apps.on_instance_changed();
     }
 }
 

@@ -1,6 +1,6 @@
 //! Index of instances (WhatsApp numbers) by the ids that a channel uses in its callback events.
 
-use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -9,7 +9,8 @@ use zajil_model::instance::{Instance, TransportKind};
 use zajil_storage::{RowWrite, StoreError, Table};
 
 use super::Directory;
-use crate::rows::{SCAN_ROWS, Terminated, ToBytes as _, TypedRow, TypedTable};
+use super::apps::AppKey;
+use crate::rows::{Terminated, TypedRow, TypedTable};
 
 /// Routes by transport and app, sorted by number and instance.
 const ROUTES: TypedTable<(Terminated, String), (Terminated, InstanceId), Route> =
@@ -115,7 +116,7 @@ impl Directory {
         Some(route_row(instance.transport, &route.app, &route.number, instance.id).put(&value))
     }
 
-    fn signer_of(&self, instance: &Instance) -> SignerId {
+    pub(super) fn signer_of(&self, instance: &Instance) -> SignerId {
         let channels = &self.inner.channels;
         let factory = channels.get(instance.transport);
         let callback = factory.and_then(|factory| factory.callback());
@@ -124,43 +125,26 @@ impl Directory {
         signer_id(secret.unwrap_or_default())
     }
 
-    /// Whether an instance has this number, and accepts events that were signed with this secret.
-    pub async fn has_route(
+    pub(super) async fn read_number_routes(
         &self,
-        kind: TransportKind,
-        app: &str,
+        app: &AppKey,
         number: &str,
-        signer: SignerId,
-    ) -> Result<bool, StoreError> {
-        let first = Terminated(number.to_owned());
-        let mut scan = ROUTES.scan(partition(kind, app)).beginning_with(&first);
-        let prefix = first.to_bytes();
-        let rows = scan.next(self.store(), SCAN_ROWS).await?;
-        for row in rows.iter().flatten() {
-            if row.raw.key.sort.starts_with(&prefix) && row.value()?.signer == signer {
-                return Ok(true);
-            }
-        }
-        Ok(false)
+    ) -> Result<Arc<[Route]>, StoreError> {
+        let (scan, number) = (
+            ROUTES.scan(partition(app.kind, &app.id)),
+            Terminated(number.to_owned()),
+        );
+        let rows = scan
+            .of_first(self.store(), number, None, usize::MAX, |_| true)
+            .await?;
+        Ok(rows.into_iter().map(|(_, route)| route).collect())
     }
 
-    /// Counts the connected numbers of an instance's business account, including its own. Those of
-    /// other accounts do not count: anybody can enter the id of a business account.
-    pub(crate) async fn numbers_of_business(&self, instance: &Instance) -> Result<u32, StoreError> {
-        let Some(own) = self.inner.channels.route_of(instance) else {
-            return Ok(1);
-        };
-        let routes = self.routes(instance.transport, &own.app).await?;
-        let numbers = routes
-            .iter()
-            .filter(|route| route.account == instance.account && route.business == own.account);
-        let numbers: BTreeSet<_> = numbers.map(|route| &route.number).collect();
-        Ok(u32::try_from(numbers.len()).unwrap_or(u32::MAX).max(1))
-    }
-
-    /// Returns the instances that get events through the callback of an app.
-    pub async fn routes(&self, kind: TransportKind, app: &str) -> Result<Vec<Route>, StoreError> {
-        ROUTES.scan(partition(kind, app)).all(self.store()).await
+    pub(super) async fn read_routes(&self, app: &AppKey) -> Result<Vec<Route>, StoreError> {
+        ROUTES
+            .scan(partition(app.kind, &app.id))
+            .all(self.store())
+            .await
     }
 }
 

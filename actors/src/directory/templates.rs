@@ -67,17 +67,8 @@ impl Directory {
         account: AccountId,
         id: TemplateId,
     ) -> Result<Option<Arc<StoredTemplate>>, DirectoryError> {
-        let cache = &self.inner.templates;
-        if let Some(template) = cache.get(&(account, id)) {
-            return Ok(Some(template));
-        }
-        let version = cache.version();
-        let stored = TEMPLATES.row(account, id).get(self.store()).await?;
-        let template = stored.map(Arc::new);
-        if let Some(template) = &template {
-            cache.insert_read(version, (account, id), Arc::clone(template));
-        }
-        Ok(template)
+        let read = || self.read_row(TEMPLATES.row(account, id), |row| row.map(Arc::new));
+        Ok(self.inner.templates.find(&(account, id), read).await?)
     }
 
     /// Returns a page of the templates of an account, newest first, and how many there are in

@@ -2,6 +2,9 @@
 //!
 //! Each owner says up to which position its logs are complete. A page ends at the lowest of these
 //! positions. If that holds back an item, a second round advances all logs to this item.
+//!
+//! What an owner has said stays true. So only the shards that were moving are asked for again, and
+//! a page needs no moment at which all have an owner: a restart has hardly any.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -27,7 +30,7 @@ pub(super) const MAX_ATTEMPTS: usize = 8;
 /// Delay after an attempt that found a shard without an owner.
 pub(super) const RETRY_DELAY: Duration = Duration::from_millis(250);
 
-/// Reads a stream in shards that the called node must own.
+/// Reads a stream in shards of the called node.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct ReadFeed {
     pub query: FeedQuery,
@@ -35,6 +38,9 @@ pub struct ReadFeed {
     pub reach: Option<u64>,
     /// Node that wants to be notified of the next item, if there is none now.
     pub watcher: Option<NodeId>,
+    /// Whether the reader asks again for shards that are missing. Those of version 0.3 do not.
+    #[serde(default)]
+    pub may_skip: bool,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -42,7 +48,12 @@ pub struct OwnerPage {
     pub page: ChangePage<FeedItem>,
     /// All shards of the account. Only the owner of its own shard knows them.
     pub account_shards: Option<Vec<Shard>>,
+    #[serde(default)]
+    pub skipped: Vec<UnreadShard>,
 }
+
+/// A shard, with its next owner if the former one has named it. The reader learns that later.
+type UnreadShard = (Shard, Option<NodeId>);
 
 impl OwnerRequest for ReadFeed {
     const METHOD: Method = Method(151);
@@ -50,7 +61,33 @@ impl OwnerRequest for ReadFeed {
     type Response = Result<OwnerPage, StoreError>;
     type Owner = Feed;
 
-    async fn execute(self, feed: &Feed) -> Self::Response {
+    async fn execute(mut self, feed: &Feed) -> Self::Response {
+        let (ownership, mut skipped) = (&feed.0.node.ownership, Vec::new());
+        loop {
+            let lost = match self.read(feed).await {
+                Ok(page) => return Ok(OwnerPage { skipped, ..page }),
+                Err(StoreError::NotOpen(shard) | StoreError::Fenced { shard, .. }) => shard,
+                Err(error) => return Err(error),
+            };
+            let shards = self.query.shards.get_or_insert_default();
+            if !self.may_skip
+                || !shards.contains(&lost)
+                || !ownership.may_send(feed.0.node.clock.mono())
+            {
+                return Err(StoreError::NotOpen(lost));
+            }
+            let moved = shards.extract_if(.., |shard| *shard == lost || !ownership.owns(*shard));
+            skipped.extend(moved.map(|shard| (shard, feed.owner_of(shard))));
+        }
+    }
+
+    fn traffic_class(&self) -> TrafficClass {
+        TrafficClass::Bulk
+    }
+}
+
+impl ReadFeed {
+    async fn read(&self, feed: &Feed) -> Result<OwnerPage, StoreError> {
         let (node, query) = (&feed.0.node, &self.query);
         let shards = query.shards.as_deref().unwrap_or_default();
         let owned = OwnedShards::of(node, shards)?;
@@ -73,16 +110,14 @@ impl OwnerRequest for ReadFeed {
         Ok(OwnerPage {
             page,
             account_shards: account_shards.map(|shards| shards.to_vec()),
+            skipped: Vec::new(),
         })
-    }
-
-    fn traffic_class(&self) -> TrafficClass {
-        TrafficClass::Bulk
     }
 }
 
 impl Feed {
-    /// Returns a page of a stream. It is incomplete while a shard of the account has no owner.
+    /// Returns a page of a stream. It is incomplete if a shard of the account stays without an
+    /// owner for longer than a handover.
     pub(super) async fn stream(
         &self,
         query: &FeedQuery,
@@ -100,7 +135,10 @@ impl Feed {
         let is_held_back = page.end > page.upto.max(query.from.unwrap_or_default());
         if is_held_back && page.changes.len() < query.limit {
             let reach = Some(page.end.record);
-            return self.ask_until_owned(query, reach, false).await;
+            let longer = self.ask_until_owned(query, reach, false).await?;
+            if longer.is_complete() || page.changes.is_empty() {
+                return Ok(longer);
+            }
         }
         Ok(page)
     }
@@ -124,56 +162,84 @@ impl Feed {
         is_watching: bool,
     ) -> Result<ChangePage<FeedItem>, StoreError> {
         let (node, account) = (&self.0.node, query.key.account);
-        let watcher = is_watching.then(|| node.ownership.node());
+        let mut watcher = is_watching.then(|| node.ownership.node());
+        let mut shards = self.known_shards(account);
+        let (mut parts, mut unread) = (Vec::new(), Vec::new());
         for _ in 0..MAX_ATTEMPTS {
-            let shards = self.known_shards(account);
-            let watch = self.begin_watch(&shards);
-            let Some(parts) = self.ask_owners(query, &shards, reach, watcher).await? else {
-                tokio::time::sleep(RETRY_DELAY).await;
-                continue;
-            };
-            let current = parts.iter().find_map(|part| part.account_shards.as_deref());
+            if unread.is_empty() {
+                unread.extend(shards.iter().map(|shard| (*shard, None)));
+            }
+            let watch = watcher.map(|_| self.begin_watch(&shards));
+            parts.extend(self.ask_owners(query, &mut unread, reach, watcher).await?);
+            let current = parts
+                .iter()
+                .find_map(|part: &OwnerPage| part.account_shards.as_deref());
             if let Some(current) = current.filter(|current| **current != *shards) {
                 self.set_known_shards(account, current);
-                continue;
+                shards = current.into();
+                (parts, unread) = (Vec::new(), Vec::new());
+            } else if unread.is_empty() {
+                let page = merge_pages(parts.into_iter().map(|part| part.page), query);
+                if let Some(watch) = watch {
+                    self.end_watch(watch, query, &page);
+                }
+                return Ok(page);
+            } else {
+                // An owner has one watch for each reader, which must cover all its shards.
+                watcher = None;
+                node.ownership.report_unreachable();
+                tokio::time::sleep(RETRY_DELAY).await;
             }
-            let page = merge_pages(parts.into_iter().map(|part| part.page), query);
-            if is_watching {
-                self.end_watch(watch, query, &page);
-            }
-            return Ok(page);
         }
         Ok(ChangePage::incomplete(query.from))
     }
 
-    /// Returns the page of each owner, or `None` if a shard has no owner that responds.
+    /// Returns the page of each owner that responds, and removes its shards from `unread`.
     async fn ask_owners(
         &self,
         query: &FeedQuery,
-        shards: &[Shard],
+        unread: &mut Vec<UnreadShard>,
         reach: Option<u64>,
         watcher: Option<NodeId>,
-    ) -> Result<Option<Vec<OwnerPage>>, StoreError> {
-        let ownership = &self.0.node.ownership;
+    ) -> Result<Vec<OwnerPage>, StoreError> {
         let mut owners: BTreeMap<NodeId, Vec<Shard>> = BTreeMap::new();
-        for shard in shards {
-            let owner = match ownership.locate(*shard) {
-                ShardLocation::Local(_) => ownership.node(),
-                ShardLocation::Remote(owner, _) => owner,
-                ShardLocation::Moving | ShardLocation::Unowned => return Ok(None),
-            };
-            owners.entry(owner).or_default().push(*shard);
+        for (shard, named) in std::mem::take(unread) {
+            match named.or_else(|| self.owner_of(shard)) {
+                Some(owner) => owners.entry(owner).or_default().push(shard),
+                None => unread.push((shard, None)),
+            }
         }
-        let asked = owners.into_iter().map(|(owner, shards)| {
-            let query = query.in_shards(shards);
+        let asked = owners.into_iter().map(|(owner, shards)| async move {
+            let query = query.in_shards(shards.clone());
             let request = ReadFeed {
                 query,
                 reach,
                 watcher,
+                may_skip: true,
             };
-            ask_node(self, owner, request)
+            (shards, ask_node(self, owner, request).await)
         });
-        join_all(asked).await.into_iter().collect()
+        let mut parts = Vec::new();
+        for (shards, response) in join_all(asked).await {
+            let Some(part) = response? else {
+                unread.extend(shards.into_iter().map(|shard| (shard, None)));
+                continue;
+            };
+            unread.extend_from_slice(&part.skipped);
+            if part.skipped.len() < shards.len() {
+                parts.push(part);
+            }
+        }
+        Ok(parts)
+    }
+
+    pub(super) fn owner_of(&self, shard: Shard) -> Option<NodeId> {
+        let ownership = &self.0.node.ownership;
+        match ownership.locate(shard) {
+            ShardLocation::Local(_) => Some(ownership.node()),
+            ShardLocation::Remote(owner, _) => Some(owner),
+            ShardLocation::Moving | ShardLocation::Unowned => None,
+        }
     }
 }
 

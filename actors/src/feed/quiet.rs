@@ -189,7 +189,7 @@ impl Feed {
 
     async fn is_due(&self, watch: &Watch) -> bool {
         let (account, shards) = (watch.query.key.account, watch.account_shards.as_deref());
-        if shards.is_some_and(|shards| !self.0.shards.is_kept(account, shards)) {
+        if shards.is_some_and(|shards| !self.is_kept(account, shards)) {
             return true;
         }
         let page = self.0.node.store.feed(&watch.query).await;

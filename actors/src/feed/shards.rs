@@ -11,7 +11,6 @@ use std::sync::Arc;
 
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
-use zajil_cluster::ShardLocation;
 use zajil_cluster::link::Method;
 use zajil_model::id::{AccountId, Epoch, Shard};
 use zajil_model::lease::NodeId;
@@ -25,6 +24,8 @@ use super::owners::ask_node;
 use crate::directory::instance_shards;
 use crate::rows::{SCAN_ROWS, TypedTable};
 use crate::runtime::cache::Cache;
+use crate::runtime::context::NodeContext;
+use crate::runtime::read_cache::{Lifetime, ReadCache};
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 /// Maximum number of cached lists. Most have a few shards, and none has more than 2 KiB.
@@ -41,28 +42,33 @@ const FOUND: TypedTable<AccountId, (), Vec<Shard>> =
 
 #[derive(Debug)]
 pub(super) struct AccountShards {
-    /// Lists of the accounts whose shard this node owns, with the epoch in which each was read.
-    kept: Cache<AccountId, (Epoch, Arc<[Shard]>)>,
+    /// Lists of the accounts whose shard this node owns, by the epoch in which each was read.
+    kept: ReadCache<(AccountId, Epoch), Arc<[Shard]>>,
     /// Lists as readers on this node last got them.
     known: Cache<AccountId, Arc<[Shard]>>,
 }
 
 impl AccountShards {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(node: &NodeContext) -> Self {
         Self {
-            kept: Cache::new(CACHE_CAPACITY),
+            kept: ReadCache::new(CACHE_CAPACITY, Lifetime::FOREVER, &node.clock, &node.tasks),
             known: Cache::new(CACHE_CAPACITY),
         }
-    }
-
-    /// Whether this node still keeps this list for the account.
-    pub(super) fn is_kept(&self, account: AccountId, shards: &[Shard]) -> bool {
-        let kept = self.kept.get(&account);
-        kept.is_some_and(|(_, kept)| *kept == *shards)
     }
 }
 
 impl Feed {
+    /// Whether this node still keeps this list for the account.
+    pub(super) fn is_kept(&self, account: AccountId, shards: &[Shard]) -> bool {
+        let epoch = self
+            .0
+            .node
+            .ownership
+            .epoch(home_shard(&self.0.node, account));
+        let kept = epoch.and_then(|epoch| self.0.shards.kept.peek(&(account, epoch)));
+        kept.is_some_and(|kept| *kept == *shards)
+    }
+
     pub(super) fn known_shards(&self, account: AccountId) -> Arc<[Shard]> {
         let known = self.0.shards.known.get(&account);
         known.unwrap_or_else(|| Arc::from([home_shard(&self.0.node, account)]))
@@ -78,11 +84,12 @@ impl Feed {
         account: AccountId,
         epoch: Epoch,
     ) -> Result<Arc<[Shard]>, StoreError> {
-        let (node, kept) = (&self.0.node, &self.0.shards.kept);
-        if let Some((_, shards)) = kept.get(&account).filter(|(read, _)| *read == epoch) {
-            return Ok(shards);
-        }
-        let (version, store) = (kept.version(), node.store.as_ref());
+        let read = || self.clone().read_shards(account);
+        self.0.shards.kept.get(&(account, epoch), read).await
+    }
+
+    async fn read_shards(self, account: AccountId) -> Result<Arc<[Shard]>, StoreError> {
+        let (node, store) = (&self.0.node, self.0.node.store.as_ref());
         let mut shards = BTreeSet::from([home_shard(node, account)]);
         let (mut scan, mut is_searched) = (ADDED.scan(account), false);
         while let Some(rows) = scan.next(store, SCAN_ROWS).await? {
@@ -94,9 +101,7 @@ impl Feed {
         if !is_searched {
             shards.extend(self.search_shards(account).await?);
         }
-        let shards: Arc<[Shard]> = shards.into_iter().collect();
-        kept.insert_read(version, account, (epoch, Arc::clone(&shards)));
-        Ok(shards)
+        Ok(shards.into_iter().collect())
     }
 
     pub(super) async fn add_to_list(
@@ -106,7 +111,10 @@ impl Feed {
     ) -> Result<(), StoreError> {
         let store = self.0.node.store.as_ref();
         ADDED.row(account, shard).set(store, &vec![shard]).await?;
-        self.0.shards.kept.forget(&account);
+        self.0
+            .shards
+            .kept
+            .forget_where(|(other, _)| *other == account);
         Ok(())
     }
 
@@ -125,8 +133,12 @@ impl Feed {
         let store = self.0.node.store.as_ref();
         let mut shards = instance_shards(store, account).await?;
         let request = FindFeedShards { account };
-        let owners = self.owners_of_all_shards().into_iter();
-        let asked = owners.map(|owner| ask_node(self, owner, request.clone()));
+        let owners: BTreeSet<NodeId> = Shard::all()
+            .filter_map(|shard| self.owner_of(shard))
+            .collect();
+        let asked = owners
+            .into_iter()
+            .map(|owner| ask_node(self, owner, request.clone()));
         let mut searched = BTreeSet::new();
         for response in join_all(asked).await {
             let (with_items, owned) = response?.unwrap_or_default();
@@ -140,15 +152,6 @@ impl Feed {
         let shards: Vec<Shard> = shards.collect();
         FOUND.row(account, ()).set(store, &shards).await?;
         Ok(shards)
-    }
-
-    fn owners_of_all_shards(&self) -> BTreeSet<NodeId> {
-        let ownership = &self.0.node.ownership;
-        let others = Shard::all().filter_map(|shard| match ownership.locate(shard) {
-            ShardLocation::Remote(owner, _) => Some(owner),
-            ShardLocation::Local(_) | ShardLocation::Moving | ShardLocation::Unowned => None,
-        });
-        others.chain([ownership.node()]).collect()
     }
 
     /// Simulated clusters have only the first few shards.

@@ -92,13 +92,32 @@ impl Instances {
         account: AccountId,
         held: bool,
     ) -> Result<Barrier, ChangeError> {
-        let ids = self.context.directory.instance_ids(account).await?;
-        let change = |id| self.change_instance(account, id, move |instance| instance.held = held);
-        let mut missing = Vec::new();
-        for changed in run_all(ids.into_iter().map(change).collect()).await {
-            missing.extend(changed?.barrier.missing);
-        }
-        Ok(Barrier { missing })
+        let instances = self.clone();
+        let store_and_apply = async move {
+            let stored = instances.context.directory.set_held(account, held).await?;
+            let instances = &instances;
+            let applied = stored.into_iter().map(|stored| async move {
+                match stored {
+                    Ok(instance) => instances
+                        .apply_instance(instance)
+                        .await
+                        .map_err(ChangeError::from),
+                    Err(id) => {
+                        let change = move |instance: &mut Instance| instance.held = held;
+                        Ok(instances
+                            .change_instance(account, id, change)
+                            .await?
+                            .barrier)
+                    }
+                }
+            });
+            let mut missing = Vec::new();
+            for barrier in run_all(applied.collect()).await {
+                missing.extend(barrier?.missing);
+            }
+            Ok::<_, ChangeError>(Barrier { missing })
+        };
+        self.node.run_to_end(store_and_apply).await?
     }
 
     /// Changes the settings of an instance, and replaces the given secrets.

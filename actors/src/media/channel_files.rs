@@ -15,9 +15,10 @@ use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::{StoreError, Table};
 use zajil_transport::{MediaIdError, MediaIds};
 
-use super::MediaLibrary;
+use super::{MediaLibrary, MediaPorts};
 use crate::rows::TypedTable;
 use crate::runtime::cache::Cache;
+use crate::runtime::read_cache::{Lifetime, ReadCache};
 
 mod upload;
 
@@ -65,7 +66,7 @@ struct ChannelFile {
 }
 
 pub(super) struct ChannelFiles {
-    uploaded: Cache<FileKey, ChannelFile>,
+    uploaded: ReadCache<FileKey, ChannelFile>,
     failed: Cache<FileKey, (Mono, MediaIdError)>,
     /// When the failures of an instance were last forgotten.
     forgotten_at: Cache<InstanceId, Mono>,
@@ -80,10 +81,15 @@ enum Upload {
     Running(watch::Receiver<Option<UploadResult>>),
 }
 
-impl Default for ChannelFiles {
-    fn default() -> Self {
+impl ChannelFiles {
+    pub(super) fn new(ports: &MediaPorts) -> Self {
         Self {
-            uploaded: Cache::new(CACHE_CAPACITY),
+            uploaded: ReadCache::new(
+                CACHE_CAPACITY,
+                Lifetime::FOREVER,
+                &ports.clock,
+                &ports.tasks,
+            ),
             failed: Cache::new(CACHE_CAPACITY),
             forgotten_at: Cache::new(CACHE_CAPACITY),
             repeated: Cache::new(CACHE_CAPACITY),
@@ -91,9 +97,7 @@ impl Default for ChannelFiles {
             slots: Semaphore::new(UPLOAD_SLOTS),
         }
     }
-}
 
-impl ChannelFiles {
     /// Counts a repeated upload of a file. Returns `false` if there were too many.
     fn count_repeat(&self, key: FileKey, now: Mono) -> bool {
         let counted = self.repeated.get(&key);
@@ -163,20 +167,12 @@ impl MediaLibrary {
     }
 
     async fn channel_file(&self, key: FileKey) -> Result<Option<ChannelFile>, StoreError> {
-        let cache = &self.0.channel_files.uploaded;
-        if let Some(file) = cache.get(&key) {
-            return Ok(Some(file));
-        }
-        let version = cache.version();
-        let stored = match CHANNEL_FILES.row(key.0, key.1).get(self.store()).await {
-            // The next upload replaces the corrupt row.
-            Err(StoreError::Corrupt { .. }) => None,
-            stored => stored?,
+        let read = || {
+            let (library, row) = (self.clone(), CHANNEL_FILES.row(key.0, key.1));
+            // The next upload replaces a corrupt row.
+            async move { row.get_if_intact(library.store()).await }
         };
-        if let Some(stored) = &stored {
-            cache.insert_read(version, key, stored.clone());
-        }
-        Ok(stored)
+        self.0.channel_files.uploaded.find(&key, read).await
     }
 
     /// Joins the upload of a file, or starts it.
@@ -193,7 +189,7 @@ impl MediaLibrary {
             return Upload::Running(upload.clone());
         }
         // An upload may have ended since the caller looked for its result.
-        let uploaded = files.uploaded.get(&key);
+        let uploaded = files.uploaded.peek(&key);
         if let Some(id) = uploaded.and_then(|file| file.usable(self.now(), rejected)) {
             return Upload::Ended(Ok(id));
         }
@@ -241,7 +237,7 @@ impl MediaLibrary {
                 self.0.metrics.uploads.increment(1);
                 let id = file.id.clone();
                 let row = CHANNEL_FILES.row(key.0, key.1).put(&file);
-                files.uploaded.insert_written(key, file);
+                files.uploaded.set(key, file);
                 if let Err(error) = self.store().write(vec![row]).await {
                     // The next owner of the instance uploads the file again.
                     tracing::warn!(instance = %key.0, %error, "cannot store the channel's id of a file");

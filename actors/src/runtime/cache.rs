@@ -1,4 +1,5 @@
-//! Bounded cache for values that are read far more often than they change.
+//! Bounded map that drops its unused entries. [`read_cache`](super::read_cache) fills one from the
+//! store.
 //!
 //! The cache has a young and an old generation. New entries, and old ones that are read, go to the
 //! young generation. When it has more than half of the maximum number of entries, it becomes the
@@ -9,9 +10,11 @@
 //! because the value may be outdated.
 
 use std::hash::Hash;
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
+use zajil_model::time::Mono;
 
 /// Values should be cheap to clone, because `get` returns clones.
 #[derive(Debug)]
@@ -114,6 +117,17 @@ impl<K: Hash + Eq + Clone, V: Clone> Cache<K, V> {
     }
 }
 
+impl<K: Hash + Eq + Clone> Cache<K, Mono> {
+    /// Whether `interval` has passed since this last returned `true` for the key.
+    pub(crate) fn is_due(&self, key: K, now: Mono, interval: Duration) -> bool {
+        let is_due = self.get(&key).is_none_or(|at| now.since(at) >= interval);
+        if is_due {
+            self.insert_written(key, now);
+        }
+        is_due
+    }
+}
+
 impl<K: Hash + Eq, V> CacheState<K, V> {
     fn add(&mut self, bound: usize, key: K, value: V) {
         self.young.insert(key, value);
@@ -140,6 +154,18 @@ mod tests {
         let kept = (0..1_000).filter(|key| cache.get(key).is_some()).count();
         assert!(kept <= 102, "{kept}");
         assert_eq!(cache.get(&1), None);
+    }
+
+    #[test]
+    fn each_key_is_due_once_in_an_interval() {
+        let (cache, interval) = (Cache::new(10), Duration::from_nanos(60));
+        let is_due = |key, at| cache.is_due(key, Mono::from_nanos(at), interval);
+
+        assert_eq!(
+            [0, 1, 59, 60, 61].map(|at| is_due(1, at)),
+            [true, false, false, true, false]
+        );
+        assert!(is_due(2, 61));
     }
 
     #[test]

@@ -282,7 +282,7 @@ const fn is_pictograph(character: char) -> bool {
 
 /// Errors of a message, in the order of its fields. The implementations of channels (messaging
 /// services) use this type for their own limits, too.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct FieldErrors(Vec<(String, String)>);
 
 impl FieldErrors {

@@ -5,11 +5,13 @@
 //! and has stored a ceiling above it. The next owner of a shard starts above the ceiling. Without
 //! new items, no log has to advance, and no ceiling is written.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use async_trait::async_trait;
-use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
+use futures_util::future::try_join_all;
+use futures_util::stream::{self, StreamExt as _};
 use zajil_model::id::{AccountId, SHARD_BITS, Shard, Tick};
 use zajil_model::time::Timestamp;
 
@@ -33,6 +35,15 @@ pub trait FeedSource: Send + Sync {
     /// Raises the ceiling of the log, which is the highest position that may be assigned, and
     /// stores it.
     async fn extend_log(&self) -> Result<(), StoreError>;
+
+    /// Adds the first items of a query that need no request. Returns where the others begin, if any.
+    fn items_in_memory(
+        &self,
+        query: &FeedQuery,
+        _: &mut Vec<(Cursor, FeedItem)>,
+    ) -> Result<Option<Cursor>, StoreError> {
+        Ok(Some(query.from.unwrap_or_default()))
+    }
 
     /// Returns the items of this shard that a query selects.
     async fn items(&self, query: &FeedQuery) -> Result<Vec<(Cursor, FeedItem)>, StoreError>;
@@ -65,19 +76,9 @@ pub async fn merge_changes<T: FeedSource>(
         record: reached.unwrap_or(now.0 << SHARD_BITS),
         within: 0,
     };
-    // Select the shards only after `advance_to`. In the other order, an item could be applied in
+    // Read the shards only after `advance_to`. In the other order, an item could be applied in
     // between, and the page would miss it.
-    let with_items = shards
-        .iter()
-        .filter(|shard| shard.feed_end(query.key) > start);
-    let reads: Vec<_> = with_items.map(|shard| shard.items(query)).collect();
-    let mut reads = stream::iter(reads).buffered(MAX_CONCURRENT_SHARDS);
-    let mut changes = Vec::new();
-    while let Some(items) = reads.try_next().await? {
-        changes.extend(items.into_iter().filter(|(cursor, _)| *cursor < upto));
-        changes.sort_by_key(|(cursor, _)| *cursor);
-        changes.truncate(query.limit);
-    }
+    let changes = first_items(shards, query, upto).await?;
     Ok(ChangePage::new(changes, query.from, upto, end_of_all()))
 }
 
@@ -147,6 +148,58 @@ impl CqlInner {
     }
 }
 
+/// Returns the first items below `upto`. Reads only the shards that may have one of them stored.
+async fn first_items<T: FeedSource>(
+    shards: &[T],
+    query: &FeedQuery,
+    upto: Cursor,
+) -> Result<Vec<(Cursor, FeedItem)>, StoreError> {
+    let mut first = FirstItems {
+        items: BTreeMap::new(),
+        limit: query.limit,
+        below: upto,
+    };
+    let mut unread = Vec::new();
+    for shard in shards {
+        if shard.feed_end(query.key) > query.from.unwrap_or_default() {
+            let mut items = Vec::new();
+            unread.extend(shard.items_in_memory(query, &mut items)?.zip(Some(shard)));
+            first.add(items);
+        }
+    }
+    unread.sort_by_key(|(begins, _)| *begins);
+    for group in unread.chunks(MAX_CONCURRENT_SHARDS) {
+        let needed = &group[..group.partition_point(|(begins, _)| *begins < first.below)];
+        let reads: Vec<_> = needed.iter().map(|(_, shard)| shard.items(query)).collect();
+        for items in try_join_all(reads).await? {
+            first.add(items);
+        }
+    }
+    Ok(first.items.into_iter().collect())
+}
+
+struct FirstItems {
+    items: BTreeMap<Cursor, FeedItem>,
+    limit: usize,
+    /// No item from here on is among the first.
+    below: Cursor,
+}
+
+impl FirstItems {
+    fn add(&mut self, items: Vec<(Cursor, FeedItem)>) {
+        for (cursor, item) in items {
+            if cursor < self.below {
+                self.items.insert(cursor, item);
+            }
+            if self.items.len() > self.limit
+                && let Some((last, _)) = self.items.pop_last()
+            {
+                self.below = last;
+            }
+        }
+    }
+}
+
 struct ShardFeed<'a> {
     shared: &'a CqlInner,
     serving: ServedShard,
@@ -166,13 +219,21 @@ impl FeedSource for ShardFeed<'_> {
         self.serving.open.raise_log().await
     }
 
+    fn items_in_memory(
+        &self,
+        query: &FeedQuery,
+        items: &mut Vec<(Cursor, FeedItem)>,
+    ) -> Result<Option<Cursor>, StoreError> {
+        self.serving.open.projection.feed_in_memory(query, items)
+    }
+
     async fn items(&self, query: &FeedQuery) -> Result<Vec<(Cursor, FeedItem)>, StoreError> {
-        let (key, from, limit) = (query.key, query.from, query.limit);
+        let query = FeedQuery::new(query.key, query.from, query.limit);
         let projection = Arc::clone(&self.serving.open.projection);
         let page = self
             .shared
-            .run_blocking(projection, move |p| p.feed(key, from, limit));
-        Ok(page.await?.changes)
+            .run_blocking(projection, move |p| p.read_feed_ahead(&query));
+        page.await
     }
 }
 

@@ -140,6 +140,7 @@ impl<'a, K: Kv, C: ChunkSource> Applier<'a, K, C> {
             FeedRange { first, end }
         });
         let pending = state.feed.entry(feed).or_default();
+        pending.earlier_end.get_or_insert(feed_range.end);
         for (cursor, change) in changes {
             state.dirty_bytes += CHANGE_BYTES;
             feed_range.end = cursor.behind();

@@ -6,6 +6,9 @@ use super::{Projection, feed};
 use crate::kv::Kv;
 use crate::{ChangePage, Cursor, FeedItem, FeedKey, StoreError};
 
+#[cfg(feature = "cql")]
+pub(super) mod windows;
+
 impl<K: Kv, C: ChunkSource> Projection<K, C> {
     /// Returns a cursor above all items of a stream.
     pub(crate) fn feed_end(&self, key: FeedKey) -> Cursor {
@@ -28,9 +31,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         Ok(self.feed_page(tail, stored))
     }
 
-    /// Like [`feed`](Self::feed), but only for readers that are near the end of the stream. Returns
-    /// `None` if the reader is far behind. Reads at most a few small rows, and none if there are no
-    /// new items.
+    /// Like [`feed`](Self::feed), but returns `None` if the page is not in memory.
     pub(crate) fn newest_feed(
         &self,
         key: FeedKey,
@@ -38,11 +39,10 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         limit: usize,
     ) -> Result<Option<ChangePage<FeedItem>>, StoreError> {
         let tail = self.feed_tail(key, from, limit)?;
-        let stored = match tail.stored {
-            Some((start, below)) => feed::read_newest(&self.kv, key, start, below)?,
-            None => Some(Vec::new()),
-        };
-        Ok(stored.map(|stored| self.feed_page(tail, stored)))
+        Ok(tail
+            .stored
+            .is_none()
+            .then(|| self.feed_page(tail, Vec::new())))
     }
 
     fn feed_tail(
@@ -63,22 +63,22 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         let mut is_stored = start < end;
         let sources = [state.frozen_feed.get(&key), state.feed.get(&key)];
         for unflushed in sources.into_iter().flatten() {
-            // The feed is in order. So if an unflushed change is at `start` or before, the page
-            // needs no changes from the key-value store.
-            is_stored &= unflushed.first().is_none_or(|first| first > start);
+            is_stored &= unflushed.earlier_end.is_none_or(|end| end > start);
             unflushed.read(start, limit, &mut changes)?;
         }
-        let below = changes.first().map(|(cursor, _)| *cursor);
+        let upto = Cursor {
+            record: state.applied + 1,
+            within: 0,
+        };
+        // The last row may grow after a slow scan has read it, so the scan must not take later ones.
+        let below = Some(changes.first().map_or(upto, |(cursor, _)| *cursor));
         Ok(FeedTail {
             key,
             from,
             limit,
             stored: is_stored.then_some((start, below)),
             changes,
-            upto: Cursor {
-                record: state.applied + 1,
-                within: 0,
-            },
+            upto,
             end,
         })
     }
@@ -136,7 +136,7 @@ mod tests {
     use crate::projection::{Budgets, Positioned};
 
     #[test]
-    fn reader_that_follows_the_feed_scans_each_flush_once() {
+    fn reader_that_follows_the_feed_scans_nothing() {
         let kv = CountingKv::default();
         let projection = Projection::open(kv, NoChunks, Budgets::default()).unwrap();
         let chunk = chunk(START, 0);
@@ -167,13 +167,13 @@ mod tests {
 
         apply(2, ack(0));
         projection.flush().unwrap();
-        assert_eq!(read(), (1, 1));
+        assert_eq!(read(), (1, 0));
         assert_eq!(read(), (0, 0));
 
         apply(3, Record::Rows(Vec::new()));
         apply(4, ack(1));
         apply(5, ack(2));
-        assert_eq!(read(), (2, 1), "one may have been flushed before");
+        assert_eq!(read(), (2, 0));
         apply(6, ack(3));
         assert_eq!(read(), (1, 0));
     }
@@ -232,9 +232,8 @@ mod tests {
         }
 
         let of_record = |record| Some(Cursor { record, within: 0 });
-        let last = [2, 3, 4].map(|index| chunk.id(index));
-        assert_eq!(newest(of_record(4)), Some(last.to_vec()));
-        assert_eq!(newest(of_record(3)), None);
+        assert_eq!(newest(of_record(6)), Some(vec![chunk.id(4)]));
+        assert_eq!(newest(of_record(5)), None);
         assert_eq!(newest(None), None);
         let all = projection.changes(chunk.account, None, 100).unwrap();
         assert_eq!(all.changes.len(), 5);

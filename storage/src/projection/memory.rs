@@ -103,8 +103,11 @@ pub(crate) struct ProjectionState {
     pub(crate) scheduled: u64,
     /// Items of the change feed since the last flush.
     pub(crate) feed: PendingFeeds,
-    /// Items of the change feed that a running flush is writing.
+    /// Items of the change feed that the running or last flush has taken. They stay until the next
+    /// one, so that readers at the end need no scan.
     pub(crate) frozen_feed: Arc<PendingFeeds>,
+    #[cfg(feature = "cql")]
+    pub(crate) feed_windows: Vec<super::feed_query::windows::FeedWindow>,
     /// Other changes since the last flush, by key.
     pub(crate) overlay: Overlay,
     /// LSN at which the messages of each period (week) begin.
@@ -284,6 +287,8 @@ impl ProjectionState {
         if expired.keys.is_empty() {
             return;
         }
+        #[cfg(feature = "cql")]
+        self.feed_windows.retain(|window| window.key != feed);
         // If no stored row remains, the feed begins with the unflushed changes. The old start is
         // before them, so it is still correct.
         feed_range.first = expired.next.unwrap_or(feed_range.first);

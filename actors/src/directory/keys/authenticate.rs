@@ -2,11 +2,12 @@
 
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use tokio::sync::Semaphore;
-use zajil_model::time::{Mono, Timestamp};
+use tokio_util::task::TaskTracker;
+use zajil_model::id::KeyId;
+use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_storage::StoreError;
 
 use super::{HASHES, KEYS};
@@ -14,9 +15,7 @@ use crate::directory::accounts::ACCOUNTS;
 use crate::directory::records::ApiKey;
 use crate::directory::{AuthError, Directory, secret};
 use crate::runtime::cache::Cache;
-
-/// Maximum age of a cached key, and so the time until a revocation applies on all nodes.
-const CACHE_TTL: Duration = Duration::from_secs(5);
+use crate::runtime::read_cache::{Lifetime, ReadCache};
 
 /// Maximum number of cached keys: as many as a large node has in use. Each takes about 500 bytes.
 const KEY_CACHE_CAPACITY: usize = 50_000;
@@ -34,8 +33,10 @@ const MAX_CONCURRENT_USE_WRITES: usize = 64;
 
 #[derive(Debug)]
 pub(in crate::directory) struct KeyCache {
-    known: Cache<[u8; 32], Arc<CachedKey>>,
+    known: ReadCache<[u8; 32], Arc<CachedKey>>,
     unknown: Cache<[u8; 32], Mono>,
+    /// When this node last wrote the use of each key.
+    used: Cache<KeyId, Mono>,
     writing: Arc<Semaphore>,
 }
 
@@ -44,17 +45,15 @@ struct CachedKey {
     key: Arc<ApiKey>,
     /// End of the validity of this secret text. Only set if a rotation has replaced the text.
     expires_at: Option<Timestamp>,
-    cached_until: Mono,
     is_suspended: bool,
-    /// Last use that was written to the store, in microseconds.
-    use_written: AtomicI64,
 }
 
 impl KeyCache {
-    pub(in crate::directory) fn new() -> Self {
+    pub(in crate::directory) fn new(clock: &Arc<dyn Clock>, tasks: &TaskTracker) -> Self {
         Self {
-            known: Cache::new(KEY_CACHE_CAPACITY),
+            known: ReadCache::new(KEY_CACHE_CAPACITY, Lifetime::SETTINGS, clock, tasks),
             unknown: Cache::new(UNKNOWN_CACHE_CAPACITY),
+            used: Cache::new(KEY_CACHE_CAPACITY),
             writing: Arc::new(Semaphore::new(MAX_CONCURRENT_USE_WRITES)),
         }
     }
@@ -88,18 +87,9 @@ impl Directory {
             return Err(AuthError::Invalid);
         }
         let hash = secret::hash(text);
-        let mono = self.inner.clock.mono();
-        let cached = self.inner.keys.known.get(&hash);
-        let cached = match cached.filter(|cached| mono < cached.cached_until) {
-            Some(cached) => cached,
-            // A key contains a checksum, so mistyped keys cause no read of the store. Cached keys
-            // have passed this check before.
-            None if !secret::is_well_formed(text) => return Err(AuthError::Invalid),
-            None => self
-                .find_key(&hash, mono)
-                .await?
-                .ok_or(AuthError::Invalid)?,
-        };
+        let read = || self.clone().read_key(hash, secret::is_well_formed(text));
+        let cached = self.inner.keys.known.find(&hash, read).await?;
+        let cached = cached.ok_or(AuthError::Invalid)?;
         let key = &cached.key;
         let has_expired = [cached.expires_at, key.expires_at]
             .into_iter()
@@ -114,32 +104,30 @@ impl Directory {
         if cached.is_suspended {
             return Err(AuthError::Suspended);
         }
-        self.note_use(&cached, now);
+        self.note_use(key, now);
         Ok(Arc::clone(key))
     }
 
-    /// Reads the key with this hash, and caches the result.
-    async fn find_key(
-        &self,
-        hash: &[u8; 32],
-        mono: Mono,
+    /// A key contains a checksum, so mistyped keys cause no read of the store.
+    async fn read_key(
+        self,
+        hash: [u8; 32],
+        is_well_formed: bool,
     ) -> Result<Option<Arc<CachedKey>>, StoreError> {
-        let keys = &self.inner.keys;
-        if keys.unknown.get(hash).is_some_and(|until| mono < until) {
+        let (unknown, now) = (&self.inner.keys.unknown, self.inner.clock.mono());
+        if !is_well_formed || unknown.get(&hash).is_some_and(|until| now < until) {
             return Ok(None);
         }
-        let (version, unknown_version) = (keys.known.version(), keys.unknown.version());
-        let Some(mut key) = self.key_of_hash(hash).await? else {
-            keys.unknown
-                .insert_read(unknown_version, *hash, mono + CACHE_TTL);
+        let version = unknown.version();
+        let Some(mut key) = self.key_of_hash(&hash).await? else {
+            unknown.insert_read(version, hash, now + Lifetime::SETTINGS.usable);
             return Ok(None);
         };
-        let former = key.former.as_ref().filter(|former| former.hash == *hash);
+        let former = key.former.as_ref().filter(|former| former.hash == hash);
         let expires_at = former.map(|former| former.until);
-        if expires_at.is_none() && key.hash != *hash {
+        if expires_at.is_none() && key.hash != hash {
             return Ok(None);
         }
-        let use_written = key.last_used_at.map_or(i64::MIN, Timestamp::as_micros);
         let account = ACCOUNTS.row((), key.account).get(self.store()).await?;
         let cap = account.as_ref().and_then(|account| account.max_rate_limit);
         key.rate_limit = key.rate_limit.min(cap.unwrap_or(u64::MAX));
@@ -147,10 +135,7 @@ impl Directory {
             is_suspended: account.is_some_and(|account| account.suspended),
             key: Arc::new(key),
             expires_at,
-            cached_until: mono + CACHE_TTL,
-            use_written: AtomicI64::new(use_written),
         });
-        keys.known.insert_read(version, *hash, Arc::clone(&cached));
         Ok(Some(cached))
     }
 
@@ -162,25 +147,18 @@ impl Directory {
     }
 
     /// Writes the time of the last use of a key in the background, at most once a minute.
-    fn note_use(&self, cached: &CachedKey, now: Timestamp) {
-        let written = cached.use_written.load(Ordering::Relaxed);
-        let due = Timestamp::from_micros(written) + USE_WRITE_INTERVAL;
-        if now < due {
+    fn note_use(&self, key: &ApiKey, now: Timestamp) {
+        if key.last_used_at.is_some_and(|at| now < at + USE_WRITE_INTERVAL) {
             return;
         }
         let Ok(permit) = Arc::clone(&self.inner.keys.writing).try_acquire_owned() else {
             return;
         };
-        let micros = now.as_micros();
-        let order = Ordering::Relaxed;
-        if cached
-            .use_written
-            .compare_exchange(written, micros, order, order)
-            .is_err()
-        {
+        let mono = self.inner.clock.mono();
+        if !self.inner.keys.used.is_due(key.id, mono, USE_WRITE_INTERVAL) {
             return;
         }
-        let (directory, account, id) = (self.clone(), cached.key.account, cached.key.id);
+        let (directory, account, id) = (self.clone(), key.account, key.id);
         self.inner.tracker.spawn(async move {
             let _permit = permit;
             let noted = directory

@@ -11,6 +11,7 @@ use zajil_model::instance::Instance;
 use zajil_storage::{RowWrite, Table};
 
 use super::{read_received, receive, request};
+use crate::support::faulty_store::store_with_faults;
 use crate::support::per_second;
 use crate::support::test_cluster::TestCluster;
 
@@ -163,4 +164,35 @@ async fn instances_from_before_the_list_are_found() {
     read_received(cluster.engine(1), account, FeedCursor::default()).await;
 
     assert!(cluster.take_calls::<ReadFeed>().contains(&3));
+}
+
+#[tokio::test(start_paused = true)]
+async fn feed_goes_on_while_a_node_hands_its_shards_over() {
+    let (faults, store) = store_with_faults();
+    let mut cluster = TestCluster::on(store, 3).await;
+    let account = cluster.account().await;
+    let instances = cluster.instances(account, 300, per_second(5.0)).await;
+    let staying = instances
+        .iter()
+        .find(|instance| cluster.owner(instance) == 1);
+    let (reader, staying) = (cluster.engine(1).clone(), staying.unwrap());
+    faults.delay_writes(Duration::from_millis(40));
+    let (mut after, mut pages) = (FeedCursor::default(), 0);
+    let follow = async {
+        loop {
+            pages += 1;
+            receive(&reader, staying, pages).await;
+            let page = read_received(&reader, account, after).await;
+            assert_eq!((page.is_complete, page.events.len()), (true, 1));
+            after = page.reached;
+            sleep(Duration::from_millis(100)).await;
+        }
+    };
+
+    tokio::select! {
+        _ = cluster.drain(3) => {}
+        () = follow => {}
+    }
+
+    assert!(pages > 3, "{pages}");
 }

@@ -58,7 +58,7 @@ async fn reused_name_leads_to_the_new_instance() {
         .update_instance(one.id, first.id, |instance| instance.name = "former".into());
     renamed.await.unwrap();
     let second = elsewhere.instance(&one, "sales").await;
-    node.directory.evict_instances();
+    node.directory.forget_all();
 
     let found = node.directory.instance(one.id, "sales").await.unwrap();
     assert_eq!(found.map(|instance| instance.id), Some(second.id));

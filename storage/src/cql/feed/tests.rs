@@ -2,7 +2,12 @@
 
 use std::sync::atomic::AtomicUsize;
 
+use zajil_model::lifecycle::{MessageEvent, Outcome};
+
 use super::*;
+use crate::codec::Record;
+use crate::projection::testing::{CountingKv, NoChunks, START, chunk};
+use crate::projection::{Budgets, Positioned, Projection};
 use crate::{Blob, LoggedEvent};
 
 /// A shard with at most one item. If it `is_lost`, its updates fail.
@@ -98,4 +103,92 @@ async fn failed_shard_does_not_interrupt_updates_of_others() {
 
     assert_eq!(page, Err(StoreError::Closed));
     assert!(shards[1].log.covers(Tick(500)));
+}
+
+/// A shard whose statuses are all in its key-value store, and the number of its reads.
+struct StoredShard(LogClock, Projection<CountingKv, NoChunks>, AtomicUsize);
+
+impl StoredShard {
+    /// Has a status at each tick from 1 to `statuses`.
+    fn new(number: u16, statuses: usize) -> Self {
+        let (shard, chunk) = (Shard::new(number).unwrap(), chunk(START, 0));
+        let projection =
+            Projection::open(CountingKv::default(), NoChunks, Budgets::default()).unwrap();
+        let ack = |index| {
+            let (id, at, event) = (chunk.id(index), START, MessageEvent::Acked);
+            Record::Outcomes(vec![Outcome { id, at, event }])
+        };
+        let accept = Record::Accept(Arc::clone(&chunk));
+        let records = [accept].into_iter().chain((0..statuses).map(ack));
+        let positioned = |(tick, record)| Positioned {
+            lsn: Tick(tick).id(shard),
+            len: 0,
+            record,
+        };
+        projection
+            .apply((0..).zip(records).map(positioned).collect())
+            .unwrap();
+        projection.flush().unwrap();
+        projection
+            .apply(vec![positioned((300, Record::Rows(Vec::new())))])
+            .unwrap();
+        projection.flush().unwrap();
+        let log = LogClock::new(shard, Tick(300), Tick(300), Arc::default());
+        Self(log, projection, AtomicUsize::new(0))
+    }
+}
+
+#[async_trait]
+impl FeedSource for StoredShard {
+    fn log(&self) -> &LogClock {
+        &self.0
+    }
+
+    fn feed_end(&self, key: FeedKey) -> Cursor {
+        self.1.feed_end(key)
+    }
+
+    async fn extend_log(&self) -> Result<(), StoreError> {
+        Err(StoreError::Closed)
+    }
+
+    fn items_in_memory(
+        &self,
+        query: &FeedQuery,
+        items: &mut Vec<(Cursor, FeedItem)>,
+    ) -> Result<Option<Cursor>, StoreError> {
+        self.1.feed_in_memory(query, items)
+    }
+
+    async fn items(&self, query: &FeedQuery) -> Result<Vec<(Cursor, FeedItem)>, StoreError> {
+        self.2.fetch_add(1, Ordering::Relaxed);
+        self.1.read_feed_ahead(query)
+    }
+}
+
+#[tokio::test]
+async fn reader_that_is_behind_reads_each_shard_once_for_a_window() {
+    for (count, statuses, reads) in [(100, 200, 2), (1_000, 3, 1)] {
+        let shards: Vec<_> = (1..=count)
+            .map(|number| StoredShard::new(number, statuses))
+            .collect();
+        let mut query = FeedQuery::new(
+            FeedStream::Statuses.of(AccountId::new(1).unwrap()),
+            None,
+            150,
+        );
+        let mut records = Vec::new();
+
+        while let Ok(page) = first_items(&shards, &query, Cursor::BEHIND_ALL).await
+            && let Some((last, _)) = page.last()
+        {
+            query.from = Some(last.behind());
+            records.extend(page.iter().map(|(cursor, _)| cursor.record));
+        }
+
+        assert_eq!(records.len(), shards.len() * statuses);
+        assert!(records.is_sorted_by(|one, next| one < next));
+        let most = shards.into_iter().map(|shard| shard.2.into_inner()).max();
+        assert_eq!(most, Some(reads));
+    }
 }

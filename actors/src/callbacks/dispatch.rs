@@ -1,0 +1,239 @@
+//! Finds the secret that signed a post, and the instances that its events are for.
+//!
+//! An event follows only a route that is as current as other settings. While the cached app is
+//! older, a post looks up the numbers that it addresses, so it never waits for all of them.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use rustc_hash::FxHashMap;
+use zajil_model::id::{AccountId, InstanceId};
+use zajil_model::time::{Mono, Timestamp};
+use zajil_transport::{Notice, TransportEvent};
+
+use super::{CallbackError, Callbacks};
+use crate::directory::apps::{App, AppKey, FOR_STRANGERS};
+use crate::directory::routes::{Route, SignerId, signer_id};
+use crate::rows::read_all;
+use crate::runtime::read_cache::Lifetime;
+
+/// An old app only decides whether a post is parsed, so it can outlast a long fault of the store.
+pub(super) const FOR_PARSING: Lifetime = Lifetime {
+    fresh: Lifetime::SETTINGS.fresh,
+    usable: Duration::from_secs(3_600),
+};
+
+/// Posts for unknown numbers share a read of their app at intervals of a millisecond for each of
+/// its numbers, within these limits. The upper one is a third of the time that a post may take.
+const MIN_READ_INTERVAL: Duration = Duration::from_millis(50);
+const MAX_READ_INTERVAL: Duration = Duration::from_secs(1);
+
+pub(super) struct Post<'a> {
+    pub(super) app: AppKey,
+    pub(super) signature: &'a str,
+    pub(super) body: &'a [u8],
+    pub(super) arrived: Mono,
+}
+
+/// An app, and which of its secrets signed a post.
+pub(super) struct Verified {
+    app: Arc<App>,
+    signer: SignerId,
+}
+
+type ByInstance<T> = FxHashMap<(AccountId, InstanceId), Vec<T>>;
+
+#[derive(Debug, Default)]
+pub(super) struct Dispatched {
+    pub(super) events: ByInstance<TransportEvent>,
+    /// Holds, their ends and limits, which count only if no later one is known.
+    pub(super) statements: ByInstance<(Timestamp, TransportEvent)>,
+    /// Number of events for phone numbers that no instance has.
+    pub(super) unknown: usize,
+    /// Whether there are events for instances that still have an old secret.
+    pub(super) has_old_secrets: bool,
+}
+
+impl Callbacks {
+    pub(super) async fn verify(
+        &self,
+        post: &Post<'_>,
+        lifetime: Lifetime,
+    ) -> Result<Verified, CallbackError> {
+        // If no secret matches, one may have been replaced just now.
+        for lifetime in [lifetime, FOR_STRANGERS] {
+            let app = self.directory.app(&post.app, lifetime).await?;
+            // Without a warning, because anybody can invent the names of apps.
+            let app = app.ok_or(CallbackError::WrongSignature)?;
+            let found = app
+                .verifiers
+                .iter()
+                .find(|(_, key)| key.is_signed(post.signature, post.body));
+            if let Some(&(signer, _)) = found {
+                return Ok(Verified { app, signer });
+            }
+        }
+        self.on_refused(&post.app);
+        Err(CallbackError::WrongSignature)
+    }
+
+    pub(super) async fn dispatch(
+        &self,
+        post: &Post<'_>,
+        mut verified: Verified,
+        notices: &[Notice],
+    ) -> Result<Dispatched, CallbackError> {
+        if post.arrived.since(verified.app.read_at) >= Lifetime::SETTINGS.usable {
+            // Boxed, like the other rare steps: every post has to carry the size of its future.
+            if let Some(found) = Box::pin(self.look_up(&post.app, &verified, notices)).await? {
+                return Ok(found);
+            }
+            verified = self.verify(post, Lifetime::SETTINGS).await?;
+        }
+        let dispatched = verified.dispatch(notices);
+        if dispatched.unknown == 0 || verified.app.read_at > post.arrived {
+            return Ok(dispatched);
+        }
+        // The instance may be new, so only a read that began after the post may drop its events.
+        let interval = Duration::from_millis(verified.app.routes.len() as u64);
+        let interval = interval.clamp(MIN_READ_INTERVAL, MAX_READ_INTERVAL);
+        let passed = post.arrived.since(Mono::from_nanos(0)).as_nanos() % interval.as_nanos();
+        tokio::time::sleep(interval - Duration::from_nanos(passed as u64)).await;
+        let since_arrival = Lifetime::of(self.node.clock.mono().since(post.arrived));
+        Ok(self.verify(post, since_arrival).await?.dispatch(notices))
+    }
+
+    /// Returns `None` unless each notice is for a number that had the secret, and still has it.
+    async fn look_up(
+        &self,
+        key: &AppKey,
+        old: &Verified,
+        notices: &[Notice],
+    ) -> Result<Option<Dispatched>, CallbackError> {
+        let mut reads = Vec::new();
+        for notice in notices {
+            match notice.number.as_deref() {
+                Some(number) if old.has_signed(old.app.routes_of(number)) => {
+                    reads.push(self.directory.number_routes(key, number));
+                }
+                _ => return Ok(None),
+            }
+        }
+        let (mut dispatched, current) = (Dispatched::default(), read_all(reads).await?);
+        let is_found = !current.is_empty() && current.iter().all(|routes| old.has_signed(routes));
+        for (notice, routes) in notices.iter().zip(current) {
+            old.assign(notice, &routes, &mut dispatched);
+        }
+        Ok(is_found.then_some(dispatched))
+    }
+}
+
+impl Verified {
+    fn dispatch(&self, notices: &[Notice]) -> Dispatched {
+        let mut dispatched = Dispatched::default();
+        for notice in notices {
+            if let Some(number) = &notice.number {
+                self.assign(notice, self.app.routes_of(number), &mut dispatched);
+            } else {
+                let routes = self
+                    .app
+                    .routes
+                    .iter()
+                    .filter(|route| route.business == notice.account);
+                self.assign(
+                    notice,
+                    &routes.cloned().collect::<Vec<_>>(),
+                    &mut dispatched,
+                );
+            }
+        }
+        dispatched
+    }
+
+    /// Assigns events to those of the addressed instances whose secret signed the post.
+    fn assign(&self, notice: &Notice, addressed: &[Route], dispatched: &mut Dispatched) {
+        let is_known = self.has_signed(addressed);
+        if !is_known && addressed.iter().any(|route| self.has_old_secret(route)) {
+            dispatched.has_old_secrets = true;
+        } else if !is_known {
+            dispatched.unknown += notice.events.len();
+        }
+        for route in addressed.iter().filter(|route| route.signer == self.signer) {
+            let (key, events) = (
+                (route.account, route.instance),
+                notice.events.iter().cloned(),
+            );
+            if let Some(at) = notice.stated_at {
+                let statements = dispatched.statements.entry(key).or_default();
+                statements.extend(events.map(|event| (at, event)));
+            } else {
+                dispatched.events.entry(key).or_default().extend(events);
+            }
+        }
+    }
+
+    fn has_signed(&self, routes: &[Route]) -> bool {
+        routes.iter().any(|route| route.signer == self.signer)
+    }
+
+    /// Whether an instance still has an old secret, while another instance of the account has the
+    /// one that signed the post.
+    fn has_old_secret(&self, route: &Route) -> bool {
+        let is_newer =
+            |other: &Route| other.account == route.account && other.signer == self.signer;
+        route.signer != signer_id("") && self.app.routes.iter().any(is_newer)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use zajil_transport::SessionEvent;
+
+    use super::*;
+
+    fn route(id: u64, account: u64, secret: &str) -> Route {
+        Route {
+            instance: InstanceId::new(id).unwrap(),
+            account: AccountId::new(account).unwrap(),
+            business: "700".into(),
+            number: id.to_string().into(),
+            signer: signer_id(secret),
+        }
+    }
+
+    #[test]
+    fn events_wait_until_all_instances_of_an_account_have_the_new_secret() {
+        let routes = vec![
+            route(1, 1, "new"),
+            route(2, 1, "old"),
+            route(3, 1, ""),
+            route(4, 2, "old"),
+        ];
+        let app = App {
+            read_at: Mono::from_nanos(0),
+            routes,
+            verifiers: Vec::new(),
+        };
+        let verified = Verified {
+            app: Arc::new(app),
+            signer: signer_id("new"),
+        };
+        let dispatch = |number: &str| {
+            let notice = Notice {
+                account: "700".into(),
+                number: Some(number.into()),
+                events: vec![TransportEvent::Session(SessionEvent::Replaced)],
+                stated_at: None,
+            };
+            let dispatched = verified.dispatch(&[notice]);
+            (dispatched.events.len(), dispatched.has_old_secrets)
+        };
+
+        assert_eq!(dispatch("1"), (1, false));
+        assert_eq!(dispatch("2"), (0, true));
+        // Instance 3 has no secret, so its events are dropped. The events of instance 4 are
+        // dropped, too: no instance of its account has the new secret, so its old secret must not
+        // make the channel repeat the post.
+        assert_eq!([dispatch("3"), dispatch("4")], [(0, false); 2]);
+    }
+}

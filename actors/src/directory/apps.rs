@@ -1,0 +1,206 @@
+//! Apps: the numbers and secrets behind one callback URL, as each node caches them.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio_util::task::TaskTracker;
+use zajil_model::id::AccountId;
+use zajil_model::instance::{Instance, TransportKind};
+use zajil_model::time::{Clock, Mono};
+use zajil_storage::StoreError;
+use zajil_transport::Verifier;
+
+use super::instances::INSTANCES;
+use super::routes::{Route, SignerId, signer_id};
+use super::{Directory, stored_instances};
+use crate::rows::read_all;
+use crate::runtime::cache::Cache;
+use crate::runtime::read_cache::{Lifetime, ReadCache};
+
+/// For requests that anybody can make: a new secret soon counts, and a flood costs one read.
+pub(crate) const FOR_STRANGERS: Lifetime = Lifetime::of(Duration::from_secs(1));
+
+/// Enough for 5,000 numbers that each have an app of their own.
+const CACHE_CAPACITY: usize = 20_000;
+
+/// Number of apps whose instances are kept for the verification of their URL, which is rare.
+const VERIFIED_APPS: usize = 8;
+
+/// Maximum length of an app's id, which anybody can invent. Those of Meta have up to 32 digits.
+const MAX_APP_BYTES: usize = 128;
+
+/// Maximum number of signing secrets of one account that are tried for an app. An app has a single
+/// secret, so there are several only while some instances still have an old one. A limit for all
+/// accounts together would let one of them crowd out the secret of another.
+const MAX_SIGNERS: usize = 8;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct AppKey {
+    pub(crate) kind: TransportKind,
+    pub(crate) id: Box<str>,
+}
+
+#[derive(Debug)]
+pub(crate) struct App {
+    pub(crate) read_at: Mono,
+    /// Sorted by number.
+    pub(crate) routes: Vec<Route>,
+    /// One for each signing secret, so that no post has to decrypt one.
+    pub(crate) verifiers: Vec<(SignerId, Box<dyn Verifier>)>,
+}
+
+impl App {
+    pub(crate) fn routes_of(&self, number: &str) -> &[Route] {
+        let rest = &self.routes[self.routes.partition_point(|route| *route.number < *number)..];
+        &rest[..rest.partition_point(|route| *route.number == *number)]
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct AppCache {
+    apps: ReadCache<AppKey, Arc<App>>,
+    /// Until when each counts as unknown. Apart, so that invented apps cannot evict real ones.
+    unknown: Cache<AppKey, Mono>,
+    numbers: ReadCache<(AppKey, Box<str>), Arc<[Route]>>,
+    instances: ReadCache<AppKey, Arc<[Instance]>>,
+}
+
+impl AppCache {
+    pub(super) fn new(clock: &Arc<dyn Clock>, tasks: &TaskTracker) -> Self {
+        Self {
+            apps: ReadCache::new(CACHE_CAPACITY, Lifetime::SETTINGS, clock, tasks),
+            unknown: Cache::new(CACHE_CAPACITY),
+            numbers: ReadCache::new(CACHE_CAPACITY, Lifetime::SETTINGS, clock, tasks),
+            instances: ReadCache::new(VERIFIED_APPS, FOR_STRANGERS, clock, tasks),
+        }
+    }
+
+    /// Known apps stay, or their callbacks would wait for all numbers whenever one is added.
+    pub(super) fn on_instance_changed(&self) {
+        self.unknown.clear();
+        self.instances.clear();
+    }
+}
+
+impl Directory {
+    /// Returns `None` if no instance has this app.
+    pub(crate) async fn app(
+        &self,
+        key: &AppKey,
+        lifetime: Lifetime,
+    ) -> Result<Option<Arc<App>>, StoreError> {
+        let (cache, clock) = (&self.inner.apps, &self.inner.clock);
+        if key.id.len() > MAX_APP_BYTES
+            || cache
+                .unknown
+                .get(key)
+                .is_some_and(|until| clock.mono() < until)
+        {
+            return Ok(None);
+        }
+        cache
+            .apps
+            .find_within(key, lifetime, || self.clone().read_app(key.clone()))
+            .await
+    }
+
+    /// Returns the routes of one number, without waiting for those of the others.
+    pub(crate) async fn number_routes(
+        &self,
+        app: &AppKey,
+        number: &str,
+    ) -> Result<Arc<[Route]>, StoreError> {
+        let key = (app.clone(), Box::<str>::from(number));
+        let read = || {
+            let (directory, (app, number)) = (self.clone(), key.clone());
+            async move { directory.read_number_routes(&app, &number).await }
+        };
+        self.inner.apps.numbers.get(&key, read).await
+    }
+
+    pub(crate) async fn app_instances(&self, key: &AppKey) -> Result<Arc<[Instance]>, StoreError> {
+        if self.app(key, Lifetime::FOREVER).await?.is_none() {
+            return Ok(Arc::default());
+        }
+        let read = || self.clone().read_app_instances(key.clone());
+        self.inner.apps.instances.get(key, read).await
+    }
+
+    /// Counts the connected numbers of an instance's business account, including its own. Those of
+    /// other accounts do not count: anybody can enter the id of a business account.
+    pub(crate) async fn numbers_of_business(&self, instance: &Instance) -> Result<u32, StoreError> {
+        let Some(own) = self.inner.channels.route_of(instance) else {
+            return Ok(1);
+        };
+        let key = AppKey {
+            kind: instance.transport,
+            id: own.app,
+        };
+        let app = self.app(&key, Lifetime::SETTINGS).await?;
+        let routes = app.iter().flat_map(|app| &app.routes);
+        let others = routes.filter(|route| {
+            route.account == instance.account
+                && route.business == own.account
+                && route.number != own.number
+        });
+        Ok(u32::try_from(others.count() + 1).unwrap_or(u32::MAX))
+    }
+
+    async fn read_app(self, key: AppKey) -> Result<Option<Arc<App>>, StoreError> {
+        let (read_at, unknown) = (self.inner.clock.mono(), &self.inner.apps.unknown);
+        let version = unknown.version();
+        let routes = self.read_routes(&key).await?;
+        let callback = self
+            .channels()
+            .get(key.kind)
+            .and_then(|factory| factory.callback());
+        if routes.is_empty() {
+            unknown.insert_read(version, key, read_at + FOR_STRANGERS.usable);
+            return Ok(None);
+        }
+        let (mut verifiers, mut accounts) = (Vec::new(), Vec::<AccountId>::new());
+        let mut known = BTreeSet::from([signer_id("")]);
+        for route in &routes {
+            if !known.contains(&route.signer)
+                && accounts
+                    .iter()
+                    .filter(|other| **other == route.account)
+                    .count()
+                    < MAX_SIGNERS
+                && let Some(instance) = INSTANCES
+                    .row(route.account, route.instance)
+                    .get(self.store())
+                    .await?
+                && let Ok(secrets) = self.channels().secrets_of(&instance)
+                && let Some(verifier) = callback.and_then(|callback| callback.verifier(&secrets))
+            {
+                // Not that of the route, because the secret may have changed since it was read.
+                let signer = self.signer_of(&instance);
+                known.insert(signer);
+                accounts.push(route.account);
+                verifiers.push((signer, verifier));
+            }
+        }
+        Ok(Some(Arc::new(App {
+            read_at,
+            routes,
+            verifiers,
+        })))
+    }
+
+    async fn read_app_instances(self, key: AppKey) -> Result<Arc<[Instance]>, StoreError> {
+        let routes = self.read_routes(&key).await?;
+        let (accounts, ids): (BTreeSet<_>, BTreeSet<_>) = routes
+            .iter()
+            .map(|route| (route.account, route.instance))
+            .unzip();
+        let reads = accounts
+            .into_iter()
+            .map(|account| stored_instances(self.store(), account));
+        let instances = read_all(reads).await?.into_iter().flatten();
+        Ok(instances
+            .filter(|instance| ids.contains(&instance.id))
+            .collect())
+    }
+}

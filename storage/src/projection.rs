@@ -45,14 +45,13 @@ mod queue_head;
 mod read;
 mod retention;
 mod schedule;
-mod search;
+pub(crate) mod search;
 pub(crate) mod state;
 #[cfg(test)]
 pub(crate) mod testing;
 
 use apply::Applier;
 use chunk_cache::{ChunkCache, ChunkSource};
-use id_index::NewestEntries;
 use memory::ProjectionState;
 
 /// Memory limits of a projection.
@@ -111,10 +110,10 @@ pub(crate) struct Projection<K, C> {
     /// key-value store. A flush at that moment would store the append as applied, but with only a
     /// part of its changes.
     is_consistent: Mutex<bool>,
-    /// Locked while a flush is written, so that only one runs. Contains the newest entries of the
-    /// id index, so that a flush does not have to read them.
-    flushes: Mutex<NewestEntries>,
+    /// Locked while a flush is written, so that only one runs.
+    flushes: Mutex<flush::NewestRows>,
     search_roots: search::Roots,
+    listed_chunks: list::ListedChunks,
     /// Log position from which a restart would replay.
     flushed: AtomicU64,
 }
@@ -142,6 +141,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             is_consistent: Mutex::new(true),
             flushes: Mutex::default(),
             search_roots: search::Roots::default(),
+            listed_chunks: list::ListedChunks::default(),
             flushed,
         })
     }

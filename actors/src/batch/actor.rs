@@ -228,7 +228,7 @@ impl BatchActor {
         let mut writes = vec![write];
         if record.life.state == BatchState::Finished {
             // All messages are settled, so no instance needs a notification.
-            writes.push(store::ACTIVE.row((), record.id).delete());
+            writes.push(record.active_row().delete());
         }
         let before = self.shared.record().life.state;
         let event = state
@@ -336,7 +336,7 @@ impl BatchActor {
             };
             if missing.is_empty() && record.life.state == BatchState::Cancelled {
                 // All instances have confirmed, so nothing is left to do after a restart.
-                let delete = store::ACTIVE.row((), record.id).delete();
+                let delete = record.active_row().delete();
                 if let Err(error) = ports.rows.write(vec![delete]).await {
                     tracing::warn!(batch = %record.id, %error, "cannot remove a cancelled batch from the unfinished ones");
                 }

@@ -176,34 +176,27 @@ impl OwnedActors<BatchKind> {
     /// be read, skips it until the next search.
     pub(super) async fn open_due_batches(&self) {
         let ports = &self.kind().ports;
-        let (mut scan, mut failures) = (store::ACTIVE.scan(()), 0);
-        loop {
-            let active = match store::next_active(&*ports.rows, &mut scan).await {
-                Ok(Some(page)) => page,
-                Ok(None) => return,
-                Err(error) => {
-                    tracing::warn!(%error, "cannot search for batches with work");
-                    return;
-                }
+        let active = store::active(&*ports.rows, None).await;
+        let active = active
+            .inspect_err(|error| tracing::warn!(%error, "cannot search for batches with work"));
+        let mut failures = 0;
+        for (id, account) in active.unwrap_or_default() {
+            let Ok(epoch) = ports.owned_epoch(id.shard()) else {
+                continue;
             };
-            for (account, id) in active {
-                let Ok(epoch) = ports.owned_epoch(id.shard()) else {
-                    continue;
-                };
-                if self.read(id, |_| ()).is_some() {
-                    continue;
-                }
-                let Err(error) = self.open_if_due(epoch, account, id).await else {
-                    failures = 0;
-                    continue;
-                };
-                tracing::error!(batch = %id, %error, "cannot read an unfinished batch");
-                // A corrupt row does not mean that the store has failed.
-                let is_damaged = matches!(error, BatchError::Store(StoreError::Corrupt { .. }));
-                failures += u32::from(!is_damaged);
-                if failures == MAX_FAILURES {
-                    return;
-                }
+            if self.read(id, |_| ()).is_some() {
+                continue;
+            }
+            let Err(error) = self.open_if_due(epoch, account, id).await else {
+                failures = 0;
+                continue;
+            };
+            tracing::error!(batch = %id, %error, "cannot read an unfinished batch");
+            // A corrupt row does not mean that the store has failed.
+            let is_damaged = matches!(error, BatchError::Store(StoreError::Corrupt { .. }));
+            failures += u32::from(!is_damaged);
+            if failures == MAX_FAILURES {
+                return;
             }
         }
     }

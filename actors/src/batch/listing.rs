@@ -82,11 +82,11 @@ impl Batches {
     }
 
     pub async fn deleted_senders(&self, record: &BatchRecord) -> Result<Vec<Sender>, BatchError> {
-        let (directory, mut deleted) = (&self.0.ports.directory, Vec::new());
-        for sender in &record.senders {
-            let found = directory.instance_of(record.account, sender.instance);
-            deleted.extend(found.await?.is_none().then(|| sender.clone()));
-        }
+        let (found, mut deleted) = (
+            record.read_senders(&self.0.ports).await?,
+            record.senders.clone(),
+        );
+        deleted.retain(|sender| found.iter().all(|instance| instance.id != sender.instance));
         Ok(deleted)
     }
 
@@ -96,10 +96,11 @@ impl Batches {
         account: AccountId,
     ) -> Result<Vec<BatchRecord>, StoreError> {
         let mut records = Vec::new();
-        for ids in self.unfinished_ids(account).await?.chunks(CONCURRENT_READS) {
-            let reads = ids
-                .iter()
-                .map(|id| async move { store::BATCHES.row(account, *id).get(self.store()).await });
+        let active = store::active(self.store(), Some(account)).await?;
+        for ids in active[active.len().saturating_sub(MAX_UNFINISHED)..].chunks(CONCURRENT_READS) {
+            let reads = ids.iter().map(|(id, _)| async move {
+                store::BATCHES.row(account, *id).get(self.store()).await
+            });
             for read in join_all(reads).await {
                 if !matches!(read, Err(StoreError::Corrupt { .. })) {
                     records.extend(read?);
@@ -107,17 +108,6 @@ impl Batches {
             }
         }
         Ok(records)
-    }
-
-    async fn unfinished_ids(&self, account: AccountId) -> Result<Vec<BatchId>, StoreError> {
-        // The scan returns the oldest batches first.
-        let (mut batches, mut scan) = (Vec::new(), store::ACTIVE.scan(()));
-        while let Some(active) = store::next_active(self.store(), &mut scan).await? {
-            let own = active.into_iter().filter(|(owner, _)| *owner == account);
-            batches.extend(own.map(|(_, batch)| batch));
-            batches.drain(..batches.len().saturating_sub(MAX_UNFINISHED));
-        }
-        Ok(batches)
     }
 
     pub async fn counts(&self, record: &BatchRecord) -> Result<StatusCounts, StoreError> {

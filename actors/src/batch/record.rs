@@ -157,6 +157,10 @@ pub struct BatchRecord {
     /// Whether rows are queued by the zones of their recipients. It cannot change once there are rows.
     #[serde(default)]
     pub has_zones: bool,
+    /// Whether it uses partitions that version 0.3 does not read: for refused rows, and in the list
+    /// of unfinished batches.
+    #[serde(default)]
+    pub is_spread: bool,
     /// Why the batch has paused by itself, until it is resumed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pause_cause: Option<PauseCause>,

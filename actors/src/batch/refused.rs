@@ -2,11 +2,11 @@
 //! personal data, and live as long as messages.
 
 use zajil_model::address::Address;
-use zajil_model::id::{AccountId, BatchId, InstanceId};
-use zajil_model::time::Timestamp;
+use zajil_model::id::{AccountId, BatchId, InstanceId, SHARD_BITS, Tick};
+use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{StoreError, Table};
 
-use super::store::{BATCHES, REFUSED};
+use super::store::{BATCHES, Further, PROGRESS, REFUSED, REFUSED_TOGETHER};
 use super::{BatchError, BatchRecord, Batches, RefusedRow};
 use crate::directory::DirectoryError;
 use crate::rows::{SCAN_ROWS, Scan, TypedTable};
@@ -49,7 +49,14 @@ impl Batches {
         since: Timestamp,
     ) -> Result<Vec<(BatchId, Timestamp, RefusedRow)>, StoreError> {
         let keys: Vec<_> = person.iter().map(Address::opt_out_key).collect();
-        let (mut scan, mut found) = (self.unexpired(account).await?, Vec::new());
+        // An id can be ahead of the creation of its batch, but never a day behind.
+        let mut scan = match Tick::at(Day(since.day().0 - 1).start()) {
+            Tick(0) => self.unexpired(account).await?,
+            Tick(tick) => BATCHES
+                .scan(account)
+                .after(BatchId::new(tick << SHARD_BITS)),
+        };
+        let mut found = Vec::new();
         while let Some(batches) = scan.next(self.store(), SCAN_ROWS).await? {
             for batch in batches {
                 let (batch, mut after) = (batch.value()?, None);
@@ -100,7 +107,11 @@ impl Batches {
                     is_first = false;
                     continue;
                 }
-                REFUSED.delete_partition(self.store(), batch.id).await?;
+                for partition in 0..=self.last_refused_partition(&batch).await? {
+                    REFUSED
+                        .delete_partition(self.store(), (batch.id, Further(partition)))
+                        .await?;
+                }
                 self.delete_cells(batch.id).await?;
                 if is_first {
                     EXPIRED
@@ -121,24 +132,34 @@ impl Batches {
         Ok(BATCHES.scan(account).after(last))
     }
 
+    async fn last_refused_partition(&self, batch: &BatchRecord) -> Result<u64, StoreError> {
+        let progress = PROGRESS.row(batch.id, ()).get(self.store()).await?;
+        Ok(batch.refused_partition(progress.unwrap_or_default().refused))
+    }
+
     async fn refused_in(
         &self,
         batch: &BatchRecord,
-        after: Option<u64>,
+        mut after: Option<u64>,
         limit: usize,
     ) -> Result<Vec<RefusedRow>, StoreError> {
         let (set, at) = (
             self.0.ports.opt_outs.suppressions(batch.account).await?,
             batch.life.created_at,
         );
-        let (mut scan, mut found) = (REFUSED.scan(batch.id).after(after), Vec::new());
-        while found.is_empty()
-            && let Some(rows) = scan.next(self.store(), limit).await?
-        {
-            found = rows
-                .iter()
-                .map(|row| row.value())
-                .collect::<Result<_, _>>()?;
+        let (mut partition, mut found) = (0, Vec::new());
+        while found.is_empty() {
+            let scan = REFUSED.scan((batch.id, Further(partition))).after(after);
+            found = scan.page(self.store(), limit).await?;
+            // Spares most batches the read of their progress.
+            let may_be_full = after >= Some(REFUSED_TOGETHER - 1);
+            match found.last() {
+                Some(last) => after = Some(last.row),
+                None if may_be_full && partition < self.last_refused_partition(batch).await? => {
+                    partition += 1
+                }
+                None => break,
+            }
             found.retain(|row: &RefusedRow| {
                 let at = row.source.origin_at.unwrap_or(at).min(at);
                 !set.has_erasure_since(at)

@@ -6,21 +6,18 @@
 //! also has a database row for each block.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use zajil_model::batch::BatchState;
 use zajil_model::batch::rate::PartRate;
-use zajil_model::batch::{BatchState, MAX_BATCH_AGE};
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, Shard, Tick};
-use zajil_model::instance::Instance;
-use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, RowWrite, StoreError, Table, TotalsFilter};
 
 use super::port::{PartPhase, PartState};
 use super::record::{BatchRecord, Progress, RefusedRow};
 use super::{BatchPorts, PartRules};
 use crate::directory::{Page, PageRequest};
-use crate::rows::{Scan, ScannedRow, TypedTable};
+use crate::rows::{ToBytes, TypedRow, TypedTable, bucket_of};
 
 /// Number of batches that are read at a time.
 const BATCH_PAGE_SIZE: usize = 500;
@@ -29,12 +26,6 @@ const BATCH_PAGE_SIZE: usize = 500;
 /// other is needed.
 const BLOCK_PAGE_SIZE: usize = 4;
 
-/// Number of batches that are read to spare a group of replies the search for their rows.
-const RECENT_BATCHES: usize = 16;
-
-/// Rows and their batch may be created on nodes whose clocks differ by this much.
-const CLOCK_SKEW: Duration = Duration::from_secs(300);
-
 pub(super) const BATCHES: TypedTable<AccountId, BatchId, BatchRecord> =
     TypedTable::new(Table::Batches, "batch");
 pub(super) const PROGRESS: TypedTable<BatchId, (), Progress> =
@@ -42,8 +33,15 @@ pub(super) const PROGRESS: TypedTable<BatchId, (), Progress> =
 pub(super) const ACCOUNTS: TypedTable<BatchId, (), AccountId> =
     TypedTable::plain(Table::BatchOwners, "owner of a batch");
 
-/// Unfinished batches of all accounts.
-pub(super) const ACTIVE: TypedTable<(), BatchId, AccountId> =
+/// Partitions of [`ACTIVE`] besides the first. A database keeps a deleted row for ten days, so each
+/// has room for 10,000 batches a day. Every search for work reads all.
+const ACTIVE_LISTS: u64 = 16;
+
+/// Half of the rows at which ScyllaDB warns of a partition, and 200 MB at most.
+pub(super) const REFUSED_TOGETHER: u64 = 50_000;
+
+/// Unfinished batches, by [`active_list`].
+const ACTIVE: TypedTable<Further, BatchId, AccountId> =
     TypedTable::plain(Table::Meta, "unfinished batch").prefixed("active batches");
 
 /// Progress of a part after each block, by the id of the block's last message.
@@ -51,15 +49,26 @@ const PARTS: TypedTable<(BatchId, InstanceId), u64, PartProgressRow> =
     TypedTable::new(Table::Batches, "progress of a batch part").prefixed("filled");
 
 /// Refused rows of an upload, by their number.
-pub(super) const REFUSED: TypedTable<BatchId, u64, RefusedRow> =
+pub(super) const REFUSED: TypedTable<(BatchId, Further), u64, RefusedRow> =
     TypedTable::new(Table::RefusedRows, "refused row");
+
+/// Number of a partition. The first has the key that version 0.3 uses for all rows.
+pub(super) struct Further(pub(super) u64);
+
+impl ToBytes for Further {
+    fn write_to(&self, bytes: &mut Vec<u8>) {
+        if self.0 > 0 {
+            self.0.write_to(bytes);
+        }
+    }
+}
 
 pub(super) fn new_rows(record: &BatchRecord) -> Vec<RowWrite> {
     let (account, id) = (record.account, record.id);
     vec![
         BATCHES.row(account, id).insert(record),
         ACCOUNTS.row(id, ()).put(&account),
-        ACTIVE.row((), id).put(&account),
+        record.active_row().put(&account),
     ]
 }
 
@@ -188,48 +197,31 @@ pub(super) async fn list(
     })
 }
 
-/// Returns a time before which no row was created that an instance has sent after `since`. `None` if
-/// it has certainly sent none.
-pub(crate) async fn recent_rows_from(
+/// Returns the unfinished batches of an account, or of all, oldest first and without damaged rows.
+pub(super) async fn active(
     store: &dyn RowStore,
-    instance: &Instance,
-    since: Timestamp,
-) -> Result<Option<Timestamp>, StoreError> {
-    let newest = BATCHES
-        .scan(instance.account)
-        .reversed()
-        .page(store, RECENT_BATCHES)
-        .await?;
-    let oldest_possible = since - MAX_BATCH_AGE;
-    if newest
-        .get(RECENT_BATCHES - 1)
-        .is_some_and(|record| record.life.created_at > oldest_possible)
-    {
-        return Ok(Some(oldest_possible));
+    account: Option<AccountId>,
+) -> Result<Vec<(BatchId, AccountId)>, StoreError> {
+    let mut found = Vec::new();
+    for list in 0..=ACTIVE_LISTS {
+        if list > 0 && account.is_some_and(|account| active_list(account) != list) {
+            continue;
+        }
+        let mut scan = ACTIVE.scan(Further(list));
+        while let Some(rows) = scan.next(store, BATCH_PAGE_SIZE).await? {
+            found.extend(
+                rows.iter()
+                    .filter_map(|row| row.sort().zip(row.value().ok())),
+            );
+        }
     }
-    let has_sent = |record: &&BatchRecord| {
-        record.life.started_at.is_some()
-            && record.life.ended_at.is_none_or(|at| at >= since)
-            && record
-                .senders
-                .iter()
-                .any(|sender| sender.instance == instance.id)
-    };
-    Ok(newest
-        .iter()
-        .filter(has_sent)
-        .map(|record| record.life.created_at - CLOCK_SKEW)
-        .min())
+    found.retain(|(_, owner)| account.is_none_or(|account| account == *owner));
+    found.sort_unstable();
+    Ok(found)
 }
 
-/// Returns the next page of a scan of [`ACTIVE`], without damaged rows, or `None` at its end.
-pub(super) async fn next_active(
-    store: &dyn RowStore,
-    scan: &mut Scan<BatchId, AccountId>,
-) -> Result<Option<Vec<(AccountId, BatchId)>>, StoreError> {
-    let rows = scan.next(store, BATCH_PAGE_SIZE).await?;
-    let named = |row: &ScannedRow<_, _>| row.value().ok().zip(row.sort());
-    Ok(rows.map(|rows| rows.iter().filter_map(named).collect()))
+const fn active_list(account: AccountId) -> u64 {
+    1 + bucket_of(account.get(), ACTIVE_LISTS as u16) as u64
 }
 
 /// Returns the state of a batch for the instances that send it, or `None` if the batch does not
@@ -247,6 +239,16 @@ pub async fn part_state(
 }
 
 impl BatchRecord {
+    pub(super) fn active_row(&self) -> TypedRow<AccountId> {
+        let list = self.is_spread.then(|| active_list(self.account));
+        ACTIVE.row(Further(list.unwrap_or(0)), self.id)
+    }
+
+    /// Returns the partition for the refused rows of a block that follows this many others.
+    pub(super) fn refused_partition(&self, earlier: u64) -> u64 {
+        u64::from(self.is_spread) * (earlier / REFUSED_TOGETHER)
+    }
+
     pub fn part_state(&self, instance: InstanceId) -> PartState {
         let phase = match self.life.state {
             BatchState::Draft => PartPhase::Held,
@@ -321,12 +323,21 @@ mod tests {
             &[TWO],
             &[],
         );
-        let active = ACTIVE.row((), id(2)).key;
+        let spread = ACTIVE.row(Further(active_list(id(1))), id(2)).key;
+        assert_key(
+            &spread,
+            Table::Meta,
+            &[b"active batches", &10_u64.to_be_bytes()],
+            &[TWO],
+        );
+        let further = REFUSED.row((id(1), Further(3)), 2).key;
+        assert_key(&further, Table::RefusedRows, &[ONE, THREE], &[TWO]);
+        let active = ACTIVE.row(Further(0), id(2)).key;
         assert_key(&active, Table::Meta, &[b"active batches"], &[TWO]);
         let part = PARTS.row((id(1), id(2)), 3).key;
         assert_key(&part, Table::Batches, &[b"filled", ONE, TWO], &[THREE]);
         assert_key(
-            &REFUSED.row(id(1), 2).key,
+            &REFUSED.row((id(1), Further(0)), 2).key,
             Table::RefusedRows,
             &[ONE],
             &[TWO],

@@ -388,9 +388,16 @@ impl LocalUpload {
         } else {
             Vec::new()
         };
+        let partition = self
+            .record
+            .refused_partition(progress.refused - refused.len() as u64);
         let mut list_rows: Vec<_> = refused
             .iter()
-            .map(|row| store::REFUSED.row(self.record.id, row.row).put(row))
+            .map(|row| {
+                store::REFUSED
+                    .row((self.record.id, store::Further(partition)), row.row)
+                    .put(row)
+            })
             .collect();
         if self.ports.shard_router.ownership().is_alone() {
             list_rows.extend(cells);

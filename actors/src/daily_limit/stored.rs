@@ -21,8 +21,11 @@ type StoredContact = (Timestamp, u64);
 const LIMITS: TypedTable<BusinessKey, (), Option<u32>> =
     TypedTable::new(Table::Conversations, "daily limit").prefixed("daily limit");
 
-/// By the hash of their address. A business adds at most its limit to one partition a day, and
-/// those whose messages fail.
+/// Partitions of a business in a day. The highest limit puts 25,000 people into each, besides those
+/// whose messages fail.
+const PARTS: u64 = 4;
+
+/// By the hash of their address.
 const PEOPLE: ExpiringTable<(BusinessKey, u64), StoredContact> =
     ExpiringTable::new(Table::Conversations, "business people", 1);
 
@@ -44,7 +47,8 @@ impl Changed {
     pub(super) fn into_rows(self, Business { account, key }: Business) -> RowGroup {
         let mut group = RowGroup::default();
         for ((day, person), contact) in self.0 {
-            group.put(&PEOPLE, day, key, ((account, key), person), &contact);
+            let part = key ^ (person % PARTS);
+            group.put(&PEOPLE, day, part, ((account, key), person), &contact);
         }
         group
     }
@@ -67,8 +71,11 @@ pub(super) async fn read(
     count.limit = limit;
     // Twice, because the clock of another node may be ahead.
     let latest = now + USE_WITHIN * 2;
+    let mut scans = Vec::new();
     for day in BTreeSet::from([since.day(), now.day(), latest.day()]) {
-        let scan = PEOPLE.scan(day, key);
+        scans.extend((0..PARTS).map(|part| PEOPLE.scan(day, key ^ part)));
+    }
+    for scan in scans {
         let found = scan.of_first(store, (account, key), None, usize::MAX, |(at, _)| {
             *at > since
         });

@@ -16,6 +16,7 @@ use crate::rows::{MAX_UPDATE_ATTEMPTS, TypedRow, TypedTable};
 mod change;
 mod earlier;
 mod find;
+mod generations;
 pub(super) mod groups;
 pub(super) mod import;
 mod index;
@@ -141,10 +142,19 @@ impl Directory {
     }
 
     /// Spreads the further contacts of an account over many partitions, if it has many.
-    pub async fn spread_contacts(&self, account: AccountId) -> Result<(), StoreError> {
+    /// `is_upgraded`: no node of version 0.3 is live, which reads only the first generation.
+    pub async fn spread_contacts(
+        &self,
+        account: AccountId,
+        is_upgraded: bool,
+    ) -> Result<(), StoreError> {
         let (store, mark) = (self.store(), SPREAD.row(account, ()));
-        if self.contact_count(account).await? >= SPREAD_FROM && mark.get(store).await?.is_none() {
+        let count = self.contact_count(account).await?;
+        if count >= SPREAD_FROM && mark.get(store).await?.is_none() {
             mark.set(store, &()).await?;
+        }
+        if count >= SPREAD_FROM && is_upgraded {
+            self.add_generation(account, count).await?;
         }
         Ok(())
     }

@@ -4,7 +4,7 @@
 //! the busiest account. A list of the periods in use tells what to delete, however long ago that was.
 
 use zajil_model::time::Day;
-use zajil_storage::{RowStore, StoreError, Table};
+use zajil_storage::{RowKey, RowStore, StoreError, Table};
 
 use super::{FromBytes, SCAN_ROWS, Scan, ToBytes, TypedRow, TypedTable, bucket_of};
 
@@ -47,6 +47,11 @@ impl<S: ToBytes, V: ToBytes + FromBytes> ExpiringTable<S, V> {
     /// Returns the row which says that the period of a day is in use.
     pub(super) fn period_row(&self, day: Day) -> TypedRow<()> {
         self.periods.row((), self.period_of(day))
+    }
+
+    /// Returns the partition whose sort keys are the periods in use.
+    pub(crate) fn list_of_periods(&self) -> RowKey {
+        self.periods.partition(())
     }
 
     /// Returns the periods that are in use, oldest first.

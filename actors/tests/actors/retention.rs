@@ -201,3 +201,44 @@ async fn batch_that_is_dated_ahead_keeps_no_other_list() {
         }
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn refused_rows_of_further_partitions_are_read_and_deleted() {
+    let (world, clock) = World::with_wrong_clock(0).await;
+    let (batches, new) = (
+        world.engine.batches(),
+        new_batch(std::slice::from_ref(&world.instance)),
+    );
+    let id = batches.create(world.account, new).await.unwrap().record.id;
+    let mut upload = batches.upload(world.account, id, 0).await.unwrap();
+    for count in [1_000; 50].into_iter().chain([2]) {
+        let rows = vec![Err::<NewRow, RowErrors>(Vec::new()); count];
+        upload.append_rows(rows).await.unwrap();
+    }
+    drop(upload);
+    let second = [id.get(), 1].map(u64::to_be_bytes).concat();
+    let in_second = async || {
+        world
+            .store
+            .rows(Table::RefusedRows, &second, None, 9, false)
+            .await
+            .unwrap()
+            .len()
+    };
+
+    for (after, next) in [
+        (49_998, &[49_999][..]),
+        (49_999, &[50_000, 50_001]),
+        (50_001, &[]),
+    ] {
+        let rows = batches.refused(world.account, id, Some(after), 9).await;
+        assert_eq!(
+            Vec::from_iter(rows.unwrap().iter().map(|row| row.row)),
+            next
+        );
+    }
+    assert_eq!(in_second().await, 2);
+    clock.set_ahead_by(46 * 86_400);
+    world.sweep().await;
+    assert_eq!(in_second().await, 0);
+}

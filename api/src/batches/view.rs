@@ -18,10 +18,10 @@ use crate::state::ApiState;
 use crate::stats::{counts, show_instance_stats};
 
 pub(crate) fn show_batch_summary(record: &BatchRecord) -> BatchSummary {
-    let name = |sender: &zajil_actors::batch::record::Sender| InstanceName {
+    let names = record.senders.iter().map(|sender| InstanceName {
         id: sender.instance.get(),
         name: sender.name.clone(),
-    };
+    });
     let copying = record.copying.as_ref().filter(|_| record.is_incomplete());
     let not_before = record.retry_of.map(|retry| retry.not_before);
     BatchSummary {
@@ -29,7 +29,7 @@ pub(crate) fn show_batch_summary(record: &BatchRecord) -> BatchSummary {
         name: record.name.clone(),
         state: record.life.state.into(),
         sealed: record.life.sealed,
-        instances: record.senders.iter().map(name).collect(),
+        instances: names.collect(),
         ttl: record.ttl_seconds,
         duplicates: record.duplicates.into(),
         on_ambiguous: record.on_ambiguous.into(),

@@ -105,6 +105,7 @@ impl Gossip {
         let metrics = GossipMetrics::new();
         let context = SocketContext {
             listen: config.listen,
+            advertise: config.advertise,
             cluster: config.cluster.clone(),
             sender: DatagramSender {
                 node: own.node,
@@ -230,7 +231,7 @@ async fn open(
     })
 }
 
-fn advertised(mut advertise: SocketAddr, listening: SocketAddr) -> SocketAddr {
+pub(super) fn advertised(mut advertise: SocketAddr, listening: SocketAddr) -> SocketAddr {
     if advertise.port() == 0 {
         advertise.set_port(listening.port());
     }

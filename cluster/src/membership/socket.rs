@@ -27,6 +27,7 @@ pub(super) use plain::PlainSocket;
 #[derive(Clone, Debug)]
 pub(super) struct SocketContext {
     pub(super) listen: SocketAddr,
+    pub(super) advertise: SocketAddr,
     pub(super) cluster: String,
     pub(super) sender: DatagramSender,
     pub(super) metrics: GossipMetrics,

@@ -65,6 +65,22 @@ async fn duplicate_node_is_rejected_by_the_original() {
 }
 
 #[tokio::test]
+async fn restarted_node_does_not_take_itself_for_a_copy() {
+    let two = node(2, &[]).go().await;
+    let mut start = node(1, &[two.address()]);
+    let one = start.go().await;
+    until("two sees one", || sees(&two, 1)).await;
+    one.stop().await;
+    (start.listen, start.incarnation) = (one.address(), 2);
+
+    let again = start.go().await;
+    until("it sees its peer", || sees(&again, 2)).await;
+    rounds(4).await;
+
+    assert_eq!(again.drops(DropReason::Own), 0);
+}
+
+#[tokio::test]
 async fn replayed_and_forged_datagrams_are_dropped() {
     let (tap, tapped) = tap().await;
     let one = node(1, &[]).go().await;

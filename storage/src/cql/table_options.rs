@@ -24,6 +24,9 @@ const DEFAULT_GRACE: i32 = 864_000;
 /// third server any more, and reads fail until the server responds again.
 const THIRD_SERVER_AFTER: &str = "100ms";
 
+/// ScyllaDB adds tables such as `rows$paxos` to the keyspace, which nobody may alter.
+const OWN_TABLES: &str = "'intents', 'kv', 'log', 'redo', 'rows', 'schema_version', 'shards'";
+
 struct TableOptions {
     table: String,
     grace: i32,
@@ -55,31 +58,28 @@ fn is_default_retry(value: &str) -> bool {
 /// Replaces unsuitable defaults. If that fails, only logs a warning, because the node can work
 /// without it.
 pub(super) async fn replace_defaults(session: &Session, keyspace: &str) {
-    let changed = async {
-        for options in read(session, keyspace).await? {
-            if let Some(changes) = options.changes() {
-                run(
-                    session,
-                    &format!("ALTER TABLE {} WITH {changes}", options.table),
-                )
-                .await?;
-            }
-        }
-        Ok::<_, CqlOpenError>(())
-    };
-    if let Err(error) = changed.await {
+    let warn = |error: &CqlOpenError| {
         tracing::warn!(
             %error,
-            "the options of the tables are unchanged: a database server that hangs can stop all sending, and \
+            "the options of a table are unchanged: a database server that hangs can stop all sending, and \
              deleted messages stay on disk for 9 days longer"
         );
+    };
+    let tables = read(session, keyspace).await.inspect_err(warn);
+    for options in tables.unwrap_or_default() {
+        if let Some(changes) = options.changes() {
+            let statement = format!("ALTER TABLE {} WITH {changes}", options.table);
+            run(session, &statement).await.inspect_err(warn).ok();
+        }
     }
 }
 
 async fn read(session: &Session, keyspace: &str) -> Result<Vec<TableOptions>, CqlOpenError> {
     let failed = |error: &dyn std::fmt::Display| step("read the options of the tables", &error);
-    let query = "SELECT table_name, gc_grace_seconds, speculative_retry FROM system_schema.tables \
-                 WHERE keyspace_name = ?";
+    let query = format!(
+        "SELECT table_name, gc_grace_seconds, speculative_retry FROM system_schema.tables \
+         WHERE keyspace_name = ? AND table_name IN ({OWN_TABLES})"
+    );
     let rows = session.query_unpaged(query, (keyspace,)).await;
     let rows = rows.map_err(|error| failed(&error))?.into_rows_result();
     let rows = rows.map_err(|error| failed(&error))?;
@@ -118,12 +118,26 @@ mod tests {
     }
 
     #[test]
-    fn defaults_are_replaced_once() {
+    fn defaults_of_own_tables_are_replaced_once() {
         TestKeyspace::with(async |keyspace| {
             let session = &keyspace.db.session;
+            let all = "SELECT table_name FROM system_schema.tables WHERE keyspace_name = ?";
+            let own = session
+                .query_unpaged(all, (keyspace.name(),))
+                .await
+                .unwrap();
+            let own = own.into_rows_result().unwrap();
+            let own = own.rows::<(String,)>().unwrap().map(|row| row.unwrap().0);
+            let own: Vec<_> = own.filter(|table| !table.ends_with("$paxos")).collect();
+            let other = format!(
+                "CREATE TABLE {}.other (id int PRIMARY KEY)",
+                keyspace.name()
+            );
+            run(session, &other).await.unwrap();
 
             let tables = read(session, keyspace.name()).await.unwrap();
 
+            assert!(tables.iter().map(|options| &options.table).eq(&own));
             let grace = |table: &str| {
                 tables
                     .iter()

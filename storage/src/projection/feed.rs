@@ -22,10 +22,6 @@ const EVENTS: u8 = 2;
 /// Maximum number of changes in a row, so that a page reads little more than it returns.
 pub(super) const ROW_CHANGES: usize = 512;
 
-/// Maximum number of unread rows for a reader that counts as near the end of the feed. A flush
-/// writes a row every few seconds, and such readers poll at least every two seconds.
-const NEWEST_ROWS: usize = 3;
-
 pub(crate) type FeedEntry = (Cursor, FeedItem);
 
 /// Returns the stream of the first item.
@@ -154,42 +150,6 @@ pub(crate) fn read<K: Kv>(
     )?;
     changes.truncate(limit);
     fault.map_or(Ok(changes), Err)
-}
-
-/// Reads the items of a stream from `from` (inclusive) to `below` (exclusive), if they are in
-/// the newest rows. Otherwise returns `None`. Needs one scan; [`read`] needs two.
-pub(crate) fn read_newest<K: Kv>(
-    kv: &K,
-    feed: FeedKey,
-    from: Cursor,
-    below: Option<Cursor>,
-) -> Result<Option<Vec<FeedEntry>>, StoreError> {
-    let first = key::feed(feed, from.record, from.within);
-    let (mut rows, mut is_cut) = (Vec::new(), false);
-    let all = key::feeds(feed);
-    kv.scan(KvSpace::Main, &all, Direction::Down, &mut |key, value| {
-        is_cut = rows.len() == NEWEST_ROWS;
-        if is_cut {
-            return ControlFlow::Break(());
-        }
-        rows.push(value.to_vec());
-        // A row that begins at `from` or before is the oldest one with changes in the range.
-        if key <= first.as_slice() {
-            ControlFlow::Break(())
-        } else {
-            ControlFlow::Continue(())
-        }
-    })?;
-    if is_cut {
-        return Ok(None);
-    }
-    let is_in_range = |cursor: Cursor| cursor >= from && below.is_none_or(|below| cursor < below);
-    let mut changes = Vec::new();
-    for row in rows.iter().rev() {
-        let row = decode(row)?.into_iter();
-        changes.extend(row.filter(|(cursor, _)| is_in_range(*cursor)));
-    }
-    Ok(Some(changes))
 }
 
 /// Returns every account with statuses. Needs one short scan per account.

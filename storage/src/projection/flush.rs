@@ -19,6 +19,7 @@ use super::key::{self, QueueKey};
 use super::load::ProjectionPosition;
 use super::memory::{PendingFeeds, ProjectionState};
 use super::overlay::KeyChanges;
+use super::pending_feed::OpenRows;
 use super::queue_head::{DayCounts, QueueHead};
 use super::search::{Roots, SearchChanges};
 use super::{PARTIAL_APPEND, Projection, id_index};
@@ -27,6 +28,13 @@ use crate::kv::{Kv, KvSpace, KvWrite};
 
 /// Number of blocks that are encoded between two pauses: less than half a millisecond of work.
 const BLOCKS_PER_STEP: usize = 64;
+
+/// What the last flushes have written, so that the next one does not have to read it.
+#[derive(Debug, Default)]
+pub(super) struct NewestRows {
+    ids: NewestEntries,
+    pub(super) feeds: OpenRows,
+}
 
 struct ChangedBlock {
     block: Arc<Block>,
@@ -114,7 +122,7 @@ impl FlushBatch {
     fn writes<K: Kv>(
         &mut self,
         kv: &K,
-        newest: &mut NewestEntries,
+        newest: &mut NewestRows,
         roots: &Roots,
         pause: &dyn Fn(),
     ) -> Result<Vec<KvWrite>, StoreError> {
@@ -128,7 +136,7 @@ impl FlushBatch {
             .chunks
             .iter()
             .filter(|chunk| key::period_of(chunk.first) >= retired);
-        let mut writes = id_index::writes(kv, newest, chunks.copied().collect())?;
+        let mut writes = id_index::writes(kv, &mut newest.ids, chunks.copied().collect())?;
         pause();
         // These changes come first. They may delete a queue head or a count that was created again
         // later, under the same key.
@@ -168,7 +176,7 @@ impl FlushBatch {
             writes.push(main(key::totals(*queue, *day), Some(of_day.encode())));
         }
         for (feed, changes) in self.feed.iter() {
-            writes.extend(changes.writes(*feed));
+            writes.extend(changes.writes(*feed, &mut newest.feeds)?);
         }
         writes.push(main(key::PROJECTED.to_vec(), Some(self.projected.encode())));
         Ok(writes)
@@ -209,7 +217,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
 
     fn write_out(
         &self,
-        newest: &mut NewestEntries,
+        newest: &mut NewestRows,
         pause: Option<&dyn Fn()>,
     ) -> Result<u64, StoreError> {
         let nothing_half_applied = self.is_consistent.lock();
@@ -245,7 +253,6 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             let mut state = self.state.write();
             state.overlay.thaw();
             state.search.thaw();
-            state.frozen_feed = Arc::default();
             state.flushing = false;
             state.evict(&self.budgets);
             drop(state);

@@ -4,13 +4,31 @@
 //! then needs a fifth of the memory. And no list grows to many megabytes, which would have to be
 //! copied while the projection is locked.
 
+use rustc_hash::FxHashMap;
+
 use super::feed::{self, FeedEntry, ROW_CHANGES};
 use super::key;
 use crate::kv::{KvSpace, KvWrite};
 use crate::{Cursor, FeedKey, StoreError};
 
+/// Size up to which a row grows: about 200 statuses. A row for each flush would put 120,000 a week
+/// into one partition of a database.
+const OPEN_BYTES: usize = 2_048;
+
+/// Bounds the memory to 512 KiB. A shard has far fewer busy streams.
+const MAX_OPEN_ROWS: usize = 256;
+
+/// The last stored row of each stream, while it is small.
+#[derive(Debug, Default)]
+pub(crate) struct OpenRows {
+    rows: FxHashMap<FeedKey, Vec<u8>>,
+    from: u64,
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct PendingFeed {
+    /// All earlier items of the stream have lower cursors.
+    pub(super) earlier_end: Option<Cursor>,
     full_rows: Vec<EncodedRow>,
     /// Changes after those of `full_rows`: at most [`ROW_CHANGES`].
     newest: Vec<FeedEntry>,
@@ -37,11 +55,6 @@ impl PendingFeed {
         self.newest.push(entry);
     }
 
-    pub(crate) fn first(&self) -> Option<Cursor> {
-        let newest = self.newest.first().map(|(cursor, _)| *cursor);
-        self.full_rows.first().map(|row| row.first).or(newest)
-    }
-
     /// Adds the changes from `start` on to `changes`, until it has `limit` entries.
     pub(crate) fn read(
         &self,
@@ -65,16 +78,49 @@ impl PendingFeed {
         Ok(())
     }
 
-    pub(crate) fn writes(&self, feed: FeedKey) -> impl Iterator<Item = KvWrite> {
-        let full = self.full_rows.iter();
-        let full = full.map(|row| (row.first, row.bytes.to_vec()));
-        let newest = self.newest.first();
-        let newest = newest.map(|(first, _)| (*first, feed::encode(&self.newest)));
-        full.chain(newest).map(move |(first, bytes)| KvWrite {
+    /// Adds a few changes to the open row of the stream, if it has one.
+    pub(crate) fn writes(
+        &self,
+        feed: FeedKey,
+        open: &mut OpenRows,
+    ) -> Result<Vec<KvWrite>, StoreError> {
+        let write = |first: Cursor, bytes| KvWrite {
             space: KvSpace::Main,
             key: key::feed(feed, first.record, first.within),
             value: Some(bytes),
-        })
+        };
+        let mut writes = Vec::from_iter(
+            self.full_rows
+                .iter()
+                .map(|row| write(row.first, row.bytes.to_vec())),
+        );
+        let mut last = open
+            .rows
+            .remove(&feed)
+            .map_or(Ok(Vec::new()), |row| feed::decode(&row))?;
+        if !writes.is_empty() || last.len() + self.newest.len() > ROW_CHANGES {
+            last.clear();
+        }
+        last.extend_from_slice(&self.newest);
+        if let Some((first, _)) = last.first() {
+            let bytes = feed::encode(&last);
+            if bytes.len() < OPEN_BYTES
+                && first.record >= open.from
+                && open.rows.len() < MAX_OPEN_ROWS
+            {
+                open.rows.insert(feed, bytes.clone());
+            }
+            writes.push(write(*first, bytes));
+        }
+        Ok(writes)
+    }
+}
+
+impl OpenRows {
+    /// From now on, no row grows that begins below this record. Only such rows may be deleted.
+    pub(crate) fn close_below(&mut self, record: u64) {
+        self.rows.clear();
+        self.from = record;
     }
 }
 
@@ -106,7 +152,6 @@ mod tests {
     #[test]
     fn pages_begin_and_end_anywhere() {
         let (pending, all) = filled(2 * ROW_CHANGES + 5);
-        assert_eq!(pending.first(), Some(all[0].0));
 
         for from in [0, ROW_CHANGES - 1, ROW_CHANGES, 2 * ROW_CHANGES + 4] {
             for limit in [1, 2, ROW_CHANGES + 1, all.len() + 1] {
@@ -120,12 +165,39 @@ mod tests {
     }
 
     #[test]
+    fn small_flushes_share_a_row_until_it_is_closed() {
+        let (stream, (_, all)) = (
+            FeedStream::Statuses.of(AccountId::new(1).unwrap()),
+            filled(600),
+        );
+        let (mut open, mut stored) = (OpenRows::default(), std::collections::BTreeMap::new());
+
+        for (number, entry) in all.iter().enumerate() {
+            if number == 10 {
+                open.close_below(entry.0.record + 1);
+            }
+            let mut pending = PendingFeed::default();
+            pending.push(entry.clone());
+            for write in pending.writes(stream, &mut open).unwrap() {
+                stored.insert(write.key, write.value.unwrap());
+            }
+        }
+
+        let rows = Vec::from_iter(stored.values().map(|row| feed::decode(row).unwrap()));
+        assert_eq!([rows.len(), rows[0].len(), rows[1].len()], [4, 10, 1]);
+        assert_eq!(rows.concat(), all);
+    }
+
+    #[test]
     fn rows_contain_each_change_once() {
         for count in [1, ROW_CHANGES, 2 * ROW_CHANGES + 1] {
             let (pending, all) = filled(count);
 
-            let writes = pending.writes(FeedStream::Statuses.of(AccountId::new(1).unwrap()));
-            let rows = writes.map(|write| feed::decode(&write.value.unwrap()).unwrap());
+            let stream = FeedStream::Statuses.of(AccountId::new(1).unwrap());
+            let writes = pending.writes(stream, &mut OpenRows::default()).unwrap();
+            let rows = writes
+                .into_iter()
+                .map(|write| feed::decode(&write.value.unwrap()).unwrap());
 
             assert!(rows.eq(all.chunks(ROW_CHANGES)), "{count} changes");
         }

@@ -61,6 +61,8 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     /// The age of a change follows from its log position, because earlier calls have stored log
     /// positions together with the time.
     pub(crate) fn trim_feed(&self, now: Timestamp) -> Result<bool, StoreError> {
+        let next_record = self.state.read().applied + 1;
+        self.flushes.lock().feeds.close_below(next_record);
         let positions = self.scan(&key::log_positions(), Direction::Up, usize::MAX)?;
         let positions = positions.into_iter().map(|(key, value)| {
             let at = key::read_log_position(&key).ok_or_else(|| corrupt("log position"))?;

@@ -60,7 +60,10 @@ impl ContactImport<'_> {
     /// Returns an outcome for each row, in any order. After an error, some rows may be stored.
     pub async fn store(&self, rows: Vec<NewContact>) -> Result<Vec<ImportOutcome>, DirectoryError> {
         self.directory.store().room().require_ample()?;
-        self.directory.spread_contacts(self.account).await?;
+        let is_upgraded = !self.options.keeps_one_group;
+        self.directory
+            .spread_contacts(self.account, is_upgraded)
+            .await?;
         let find = |phone| self.directory.contact_id(self.account, phone);
         let ids = read_all(phones(&rows).into_iter().map(find)).await?;
         // Rows that could conflict take turns: those of one bucket, and those of one new person.

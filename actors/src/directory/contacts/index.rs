@@ -9,15 +9,12 @@ use std::collections::BTreeMap;
 use zajil_model::id::{AccountId, ContactId};
 use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
-use super::COUNT_PARTS;
+use super::generations::{BUCKETS, Generations};
 use super::newest_first::NewestFirst;
 use crate::rows::{TypedTable, bucket_of, read_all};
 
-/// Partitions of a group. With 50 million contacts, each has 400,000 ids, about 10 MB. Each belongs
-/// to one part of the count of contacts, so new contacts that take turns there do so here, too.
-const BUCKETS: u64 = 8 * COUNT_PARTS;
-
-/// Partitions for the sizes of an account. With 10,000 large groups, each has 80,000 rows.
+/// Partitions for the sizes of an account. With 1,000 groups in 50 million contacts, each has 56,000
+/// rows.
 pub(super) const SIZE_PARTITIONS: u16 = 16;
 
 /// The value is [`ENTRY`].
@@ -39,8 +36,14 @@ pub(super) struct GroupIndex<'a> {
     pub(super) group: i64,
 }
 
+/// Each belongs to one part of the count of contacts, so new contacts that take turns there do so
+/// here, too.
 pub(super) const fn bucket(id: ContactId) -> u16 {
-    (id.tick().0 % BUCKETS) as u16
+    (id.tick().0 % BUCKETS as u64) as u16
+}
+
+fn stored_bucket(generations: &Generations, id: ContactId) -> u16 {
+    generations.of(Some(id)) * BUCKETS + bucket(id)
 }
 
 /// Divides work by bucket. Changes in different buckets never conflict over a size.
@@ -63,16 +66,25 @@ impl<'a> GroupIndex<'a> {
         before: Option<ContactId>,
         expected: usize,
     ) -> Result<NewestFirst<'a, u16>, StoreError> {
+        let last = self.generations().await?.of(before);
         let (buckets, mut scans) = (self.buckets().await?, Vec::new());
-        for (bucket, _) in &buckets {
-            let scan = MEMBERS.scan((self.account, self.group, *bucket));
-            scans.push((scan, expected / buckets.len()));
+        let page = expected / buckets.len().clamp(1, usize::from(BUCKETS));
+        for (bucket, _) in buckets
+            .into_iter()
+            .filter(|(bucket, _)| bucket / BUCKETS <= last)
+        {
+            scans.push((
+                bucket / BUCKETS,
+                MEMBERS.scan((self.account, self.group, bucket)),
+                page,
+            ));
         }
-        NewestFirst::open(self.store, scans, before).await
+        Ok(NewestFirst::new(self.store, scans, before))
     }
 
     pub(super) async fn has(self, id: ContactId) -> Result<bool, StoreError> {
-        let row = MEMBERS.row((self.account, self.group, bucket(id)), id);
+        let bucket = stored_bucket(&self.generations().await?, id);
+        let row = MEMBERS.row((self.account, self.group, bucket), id);
         Ok(row.get_bytes(self.store).await?.is_some())
     }
 
@@ -83,8 +95,10 @@ impl<'a> GroupIndex<'a> {
         ids: &[ContactId],
         is_member: bool,
     ) -> Result<Vec<RowWrite>, StoreError> {
+        let generations = &self.generations().await?;
         let write = |id| async move {
-            let row = MEMBERS.row((self.account, self.group, bucket(id)), id);
+            let bucket = stored_bucket(generations, id);
+            let row = MEMBERS.row((self.account, self.group, bucket), id);
             let version = row.get_bytes(self.store).await?;
             let growth = i64::from(is_member) - i64::from(version.is_some());
             let write = if is_member {
@@ -92,22 +106,29 @@ impl<'a> GroupIndex<'a> {
             } else {
                 row.delete_version(version)
             };
-            Ok::<_, StoreError>((write, growth))
+            Ok::<_, StoreError>((write, bucket, growth))
         };
-        let changes = read_all(ids.iter().copied().map(write)).await?;
-        let growth: i64 = changes.iter().map(|(_, growth)| growth).sum();
-        let mut writes: Vec<_> = changes.into_iter().map(|(write, _)| write).collect();
-        if growth != 0 {
-            let row = SIZES.row(self.size_partition(), (self.group, bucket(ids[0])));
+        let (mut writes, mut growths) = (Vec::new(), BTreeMap::<u16, i64>::new());
+        for (write, bucket, growth) in read_all(ids.iter().copied().map(write)).await? {
+            writes.push(write);
+            *growths.entry(bucket).or_default() += growth;
+        }
+        growths.retain(|_, growth| *growth != 0);
+        for (bucket, growth) in growths {
+            let row = SIZES.row(self.size_partition(), (self.group, bucket));
             let (size, version) = row.get_with_version(self.store).await?;
             writes.push(row.replace(version, &size.unwrap_or(0).saturating_add_signed(growth)));
         }
         Ok(writes)
     }
 
+    async fn generations(self) -> Result<Generations, StoreError> {
+        Generations::read(self.store, self.account).await
+    }
+
     async fn buckets(self) -> Result<Vec<(u16, u64)>, StoreError> {
         let scan = SIZES.scan(self.size_partition());
-        scan.of_first(self.store, self.group, None, BUCKETS as usize, |_| true)
+        scan.of_first(self.store, self.group, None, usize::MAX, |_| true)
             .await
     }
 

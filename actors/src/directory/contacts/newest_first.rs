@@ -12,11 +12,13 @@ const MIN_PAGE: usize = 8;
 
 pub(super) struct NewestFirst<'a, V> {
     store: &'a dyn RowStore,
-    /// Those that have rows left.
+    /// Those of the current generation that have rows left.
     partitions: Vec<Partition<V>>,
+    unread: Vec<Partition<V>>,
 }
 
 struct Partition<V> {
+    generation: u16,
     scan: Scan<ContactId, V>,
     read_ahead: VecDeque<(ContactId, V)>,
     page: usize,
@@ -24,28 +26,43 @@ struct Partition<V> {
 }
 
 impl<'a, V: Send + Sync> NewestFirst<'a, V> {
-    /// Begins below `before`. Each scan comes with the number of rows to read at once.
-    pub(super) async fn open(
+    /// Begins below `before`. Each scan comes with its generation, in ascending order, and with the
+    /// number of rows to read at once.
+    pub(super) fn new(
         store: &'a dyn RowStore,
-        scans: Vec<(Scan<ContactId, V>, usize)>,
+        scans: Vec<(u16, Scan<ContactId, V>, usize)>,
         before: Option<ContactId>,
-    ) -> Result<Self, StoreError> {
-        let open = |(scan, page): (Scan<_, _>, usize)| async move {
-            let mut partition = Partition {
-                scan: scan.reversed().after(before),
-                read_ahead: VecDeque::new(),
-                page: page.max(MIN_PAGE),
-                has_ended: false,
-            };
-            partition.fill(store).await.map(|()| partition)
+    ) -> Self {
+        let unread = |(generation, scan, page): (u16, Scan<_, _>, usize)| Partition {
+            generation,
+            scan: scan.reversed().after(before),
+            read_ahead: VecDeque::new(),
+            page: page.max(MIN_PAGE),
+            has_ended: false,
         };
-        let partitions = read_all(scans.into_iter().map(open)).await?;
-        Ok(Self { store, partitions })
+        Self {
+            store,
+            partitions: Vec::new(),
+            unread: scans.into_iter().map(unread).collect(),
+        }
     }
 
     pub(super) async fn next(&mut self) -> Result<Option<(ContactId, V)>, StoreError> {
-        self.partitions
-            .retain(|partition| !partition.read_ahead.is_empty());
+        let has_rows = |partition: &Partition<V>| !partition.read_ahead.is_empty();
+        self.partitions.retain(has_rows);
+        while self.partitions.is_empty()
+            && let Some(newest) = self.unread.last().map(|last| last.generation)
+        {
+            let begin = self
+                .unread
+                .partition_point(|other| other.generation < newest);
+            let store = self.store;
+            let fill = |mut partition: Partition<V>| async move {
+                partition.fill(store).await.map(|()| partition)
+            };
+            self.partitions = read_all(self.unread.split_off(begin).into_iter().map(fill)).await?;
+            self.partitions.retain(has_rows);
+        }
         let next_id =
             |partition: &&mut Partition<V>| partition.read_ahead.front().map(|(id, _)| *id);
         let Some(newest) = self.partitions.iter_mut().max_by_key(next_id) else {

@@ -6,6 +6,7 @@
 use zajil_model::id::{AccountId, ContactId};
 use zajil_storage::{RowStore, StoreError, Table};
 
+use super::generations::{BUCKETS, Generations};
 use super::newest_first::NewestFirst;
 use crate::directory::Contact;
 use crate::rows::{TypedRow, TypedTable, Version, bucket_of};
@@ -13,9 +14,6 @@ use crate::rows::{TypedRow, TypedTable, Version, bucket_of};
 /// Number of contacts from which further ones are spread. ScyllaDB warns of a partition with twice
 /// as many rows.
 pub(super) const SPREAD_FROM: u64 = 50_000;
-
-/// With 10 million contacts, each partition has 80,000.
-const BUCKETS: u16 = 128;
 
 const FIRST: TypedTable<AccountId, ContactId, Contact> =
     TypedTable::new(Table::Contacts, "contact");
@@ -34,7 +32,11 @@ pub(super) async fn new_row(
     id: ContactId,
 ) -> Result<TypedRow<Contact>, StoreError> {
     Ok(match SPREAD.row(account, ()).get(store).await? {
-        Some(()) => further_row(account, id),
+        Some(()) => further_row(
+            account,
+            Generations::read(store, account).await?.of(Some(id)),
+            id,
+        ),
         None => FIRST.row(account, id),
     })
 }
@@ -45,12 +47,19 @@ pub(super) async fn find(
     account: AccountId,
     id: ContactId,
 ) -> Result<(TypedRow<Contact>, Version), StoreError> {
-    let (first, further) = (FIRST.row(account, id), further_row(account, id));
-    if let Some(bytes) = first.get_bytes(store).await? {
-        return Ok((first, Some(bytes)));
+    for row in [FIRST.row(account, id), further_row(account, 0, id)] {
+        if let Some(bytes) = row.get_bytes(store).await? {
+            return Ok((row, Some(bytes)));
+        }
     }
-    let version = further.get_bytes(store).await?;
-    Ok((further, version))
+    // Only a wrong clock puts a contact into an earlier generation than its own.
+    for generation in (1..=Generations::read(store, account).await?.of(Some(id))).rev() {
+        let row = further_row(account, generation, id);
+        if let Some(bytes) = row.get_bytes(store).await? {
+            return Ok((row, Some(bytes)));
+        }
+    }
+    Ok((FIRST.row(account, id), None))
 }
 
 pub(super) async fn get(
@@ -62,8 +71,11 @@ pub(super) async fn get(
     row.decode(&version)
 }
 
-fn further_row(account: AccountId, id: ContactId) -> TypedRow<Contact> {
-    FURTHER.row((account, bucket_of(id.get(), BUCKETS)), id)
+fn further_row(account: AccountId, generation: u16, id: ContactId) -> TypedRow<Contact> {
+    FURTHER.row(
+        (account, generation * BUCKETS + bucket_of(id.get(), BUCKETS)),
+        id,
+    )
 }
 
 /// Reads the contacts of an account below `before`. `expected` is the number to read at once.
@@ -73,12 +85,15 @@ pub(super) async fn all(
     before: Option<ContactId>,
     expected: usize,
 ) -> Result<NewestFirst<'_, Contact>, StoreError> {
-    let mut scans = vec![(FIRST.scan(account), expected)];
+    let mut scans = vec![(0, FIRST.scan(account), expected)];
     if SPREAD.row(account, ()).get(store).await?.is_some() {
         let page = expected / usize::from(BUCKETS);
-        scans.extend((0..BUCKETS).map(|bucket| (FURTHER.scan((account, bucket)), page)));
+        let end = (Generations::read(store, account).await?.of(before) + 1) * BUCKETS;
+        scans.extend(
+            (0..end).map(|bucket| (bucket / BUCKETS, FURTHER.scan((account, bucket)), page)),
+        );
     }
-    NewestFirst::open(store, scans, before).await
+    Ok(NewestFirst::new(store, scans, before))
 }
 
 #[cfg(test)]
@@ -88,9 +103,11 @@ mod tests {
 
     #[test]
     fn stored_keys_stay_the_same() {
-        let (first, further) = (FIRST.row(id(1), id(2)), further_row(id(1), id(2)));
+        let (first, further) = (FIRST.row(id(1), id(2)), further_row(id(1), 0, id(2)));
         assert_key(&first.key, Table::Contacts, &[ONE], &[TWO]);
         assert_key(&further.key, Table::Contacts, &[ONE, &[0, 30]], &[TWO]);
+        let later = further_row(id(1), 2, id(2));
+        assert_key(&later.key, Table::Contacts, &[ONE, &[1, 30]], &[TWO]);
         let mark = SPREAD.row(id(1), ());
         assert_key(&mark.key, Table::Meta, &[b"spread", ONE], &[]);
     }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
@@ -86,6 +87,7 @@ pub(crate) struct BatchFixture {
     pub(crate) instances: Vec<Arc<Instance>>,
     pub(crate) listeners: Arc<Listeners>,
     pub(crate) batches: Batches,
+    pub(crate) upgraded: Arc<AtomicBool>,
 }
 
 impl BatchFixture {
@@ -119,8 +121,10 @@ impl BatchFixture {
             tracker: node.tracker.clone(),
             accepted: AcceptedMetrics::new(),
         };
+        let upgraded = Arc::clone(&ports.upgraded);
         let batches = Batches::start(ports).await;
         Self {
+            upgraded,
             node,
             account,
             instances,

@@ -8,7 +8,7 @@ use zajil_model::id::AccountId;
 use zajil_model::phone::Phone;
 use zajil_storage::{RowKey, RowWrite, Table};
 
-use crate::records::support::{Node, phone};
+use crate::records::support::{Node, phone, seconds};
 
 fn contact(recipient: Phone, name: &str, group: i64) -> NewContact {
     NewContact {
@@ -209,4 +209,61 @@ async fn contacts_of_a_large_account_are_spread_and_still_in_order() {
         );
         assert_eq!(directory.delete_contact(account, contact.id).await, Ok(()));
     }
+}
+
+#[tokio::test]
+async fn millions_of_contacts_get_new_partitions_after_the_upgrade() {
+    let node = Node::new();
+    let (account, directory) = (node.account("acme").await.id, &node.directory);
+    let key =
+        |name: &str, rest: &[u8]| [name.as_bytes(), &account.get().to_be_bytes(), rest].concat();
+    let count = RowKey::new(Table::Meta, key("contacts", &[]), 0_u64.to_be_bytes());
+    let many = RowWrite::put(count, 8_000_000_u64.to_be_bytes().to_vec());
+    node.store.write(vec![many]).await.unwrap();
+
+    // The second import announces a generation, and the third uses it.
+    for (first, keeps_one_group) in [(0, true), (10, false), (20, false)] {
+        let options = ImportOptions {
+            keeps_one_group,
+            ..ImportOptions::default()
+        };
+        let people = (first..first + 10).map(|n| contact(phone(n), "Sara", 1));
+        directory
+            .import_contacts(account, options)
+            .store(people.collect())
+            .await
+            .unwrap();
+        node.clock.pass(seconds(1_000));
+    }
+    directory.index_groups().await.unwrap();
+
+    for table in [key("", &[]), key("members", &1_i64.to_be_bytes())] {
+        let mut counts = [0; 3];
+        for bucket in 0..384_u16 {
+            let partition = [&table[..], &bucket.to_be_bytes()].concat();
+            let rows = node
+                .store
+                .rows(Table::Contacts, &partition, None, 99, false);
+            counts[usize::from(bucket / 128)] += rows.await.unwrap().len();
+        }
+        assert_eq!(counts, [20, 10, 0]);
+    }
+    let listed = all(&node, account, &ContactFilter::default()).await.items;
+    assert!(listed.len() == 30 && listed.is_sorted_by(|newer, older| newer.id > older.id));
+    for (group_id, after) in [(None, 8), (None, 12), (Some(1), 8), (Some(1), 12)] {
+        let filter = ContactFilter {
+            group_id,
+            ..ContactFilter::default()
+        };
+        let page = PageRequest { skip: 0, limit: 3 };
+        let page = directory.contacts(account, &filter, Some(listed[after].id), page);
+        assert_eq!(page.await.unwrap().items, listed[after + 1..after + 4]);
+    }
+    for contact in [&listed[0], &listed[29]] {
+        assert_eq!(directory.delete_contact(account, contact.id).await, Ok(()));
+    }
+    assert_eq!(
+        directory.group_sizes(account, vec![1]).await.unwrap()[&1],
+        28
+    );
 }

@@ -1,6 +1,8 @@
 //! Tests of row uploads to a batch: how uploads are resumed, and which rows are accepted, refused
 //! or duplicates.
 
+use std::sync::atomic::Ordering;
+
 use zajil_actors::batch::{BatchError, ChosenTemplate, Duplicates, NewBatch, NewRow};
 use zajil_actors::opt_outs::Suppression;
 use zajil_model::batch::BatchCommand;
@@ -8,6 +10,7 @@ use zajil_model::channel_template::{ChannelTemplate, TemplateCategory, TemplateS
 use zajil_model::lifecycle::Status;
 use zajil_model::suppression::OptOutScope;
 use zajil_model::time::Clock;
+use zajil_storage::Table;
 
 use crate::records::batch_fixture::{BatchFixture, row, rows};
 use crate::records::support::phone;
@@ -235,4 +238,32 @@ async fn sealed_or_cancelled_batch_accepts_no_rows() {
             10
         );
     }
+}
+
+#[tokio::test]
+async fn only_batches_before_the_upgrade_share_one_list() {
+    let (fixture, mut ids) = (BatchFixture::new().await, Vec::new());
+    for is_upgraded in [false, true] {
+        fixture.upgraded.store(is_upgraded, Ordering::Release);
+        ids.push(fixture.draft().await);
+    }
+    let unfinished = async || {
+        let found = fixture
+            .batches
+            .using(fixture.account.id, fixture.instances[0].id);
+        Vec::from_iter(found.await.unwrap().iter().map(|record| record.id))
+    };
+
+    let shared = fixture
+        .node
+        .store
+        .rows(Table::Meta, b"active batches", None, 9, false);
+    let shared = Vec::from_iter(shared.await.unwrap().into_iter().map(|row| row.key.sort));
+    assert_eq!(shared, [ids[0].get().to_be_bytes()]);
+    ids.sort_unstable();
+    assert_eq!(unfinished().await, ids);
+    for id in ids {
+        fixture.command(id, BatchCommand::Cancel).await;
+    }
+    assert_eq!(unfinished().await, []);
 }

@@ -47,6 +47,7 @@ async fn encrypted(node: u64) -> EncryptedSocket {
     };
     let context = SocketContext {
         listen: free(),
+        advertise: free(),
         cluster: "home".to_owned(),
         sender,
         metrics: GossipMetrics::new(),

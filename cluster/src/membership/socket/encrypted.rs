@@ -17,6 +17,7 @@ use zajil_model::time::Timestamp;
 use super::{DropLog, SocketContext};
 use crate::membership::codec::{Codec, DecodedDatagram};
 use crate::membership::encryption::{self, ClusterTag, MAX_DATAGRAM_LENGTH, Nonce, OVERHEAD};
+use crate::membership::gossip::advertised;
 use crate::membership::keys::KeyRing;
 use crate::metrics::gossip::DropReason;
 
@@ -92,6 +93,10 @@ impl Socket for EncryptedSocket {
         to: SocketAddr,
         message: ChitchatEnvelope,
     ) -> anyhow::Result<SendOutcome> {
+        // The library also writes to earlier incarnations of this node, which had its address.
+        if to == advertised(self.cipher.context.advertise, self.local_addr()?) {
+            return Ok(SendOutcome { num_bytes_sent: 0 });
+        }
         let encrypted = match self.codec.encode(message).await {
             Some(plain) if plain.len() + OVERHEAD <= MAX_DATAGRAM_LENGTH => {
                 self.cipher.encrypt(plain)

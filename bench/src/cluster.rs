@@ -90,8 +90,17 @@ impl Cluster {
 
     /// Like [`Self::start`], over a given CQL server.
     pub(crate) async fn start_over(server: Server, count: u8) -> Result<Self> {
+        Self::start_with(ClusterBuilder::new(), server, count).await
+    }
+
+    /// Like [`Self::start_over`], with the settings of a builder.
+    pub(crate) async fn start_with(
+        builder: ClusterBuilder,
+        server: Server,
+        count: u8,
+    ) -> Result<Self> {
         let (min, max) = LATENCY_MS;
-        let start = ClusterBuilder::new()
+        let start = builder
             .run_as(Program::CurrentExecutable(ZAJIL_SUBCOMMAND))
             .nodes(count)
             .paces(Vec::new())

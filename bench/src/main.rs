@@ -55,9 +55,12 @@ struct Arguments {
     /// Zajil is.
     #[arg(long)]
     quick: bool,
-    /// Number of rows in the benchmark `audience`.
+    /// Number of rows in the benchmarks `audience` and `cql_campaign`.
     #[arg(long)]
     rows: Option<u32>,
+    /// Number of instances in the benchmarks `cql_callbacks`, `cql_reads` and `cql_campaign`.
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    numbers: Option<u32>,
     /// Folder for temporary data. Its disk is the one that is measured.
     #[arg(long, value_name = "FOLDER")]
     dir: Option<PathBuf>,
@@ -125,6 +128,7 @@ fn run(benchmark: &Benchmark, arguments: &Arguments) -> Result<()> {
     let run = BenchOptions::new(
         arguments.seconds,
         arguments.rows,
+        arguments.numbers,
         arguments.quick,
         arguments.dir.clone(),
     );

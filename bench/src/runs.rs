@@ -183,6 +183,21 @@ const OF_SINGLE_NODES: &[Benchmark] = &[
         run: |run| Box::pin(campaign::many_numbers(run)),
     },
     Benchmark {
+        name: "campaign_thousand",
+        what: "the same over 1,000 numbers at 2 a second each",
+        run: |run| Box::pin(campaign::thousand_numbers(run)),
+    },
+    Benchmark {
+        name: "campaign_peak",
+        what: "the same over 8 numbers at 1,000 a second each: highest rate",
+        run: |run| Box::pin(campaign::peak(run)),
+    },
+    Benchmark {
+        name: "campaign_webhook",
+        what: "`campaign` with a webhook, without, and a bare sender that posts each event",
+        run: |run| Box::pin(campaign::webhook(run)),
+    },
+    Benchmark {
         name: "campaign_people",
         what: "`campaign` with a marketing cap over 10 million people, and without",
         run: |run| Box::pin(campaign::people::run(run)),
@@ -266,6 +281,21 @@ const OF_CLUSTERS: &[Benchmark] = &[
         run: |run| Box::pin(cql::marketing_cap::run(run)),
     },
     Benchmark {
+        name: "cql_callbacks",
+        what: "300 callbacks a second for 2,000 numbers of one app, on three nodes: refusals",
+        run: |run| Box::pin(cql::many_numbers::callbacks(run)),
+    },
+    Benchmark {
+        name: "cql_reads",
+        what: "CQL requests of a page, of totals and of a person at 1,000 numbers; a restart",
+        run: |run| Box::pin(cql::many_numbers::reads(run)),
+    },
+    Benchmark {
+        name: "cql_campaign",
+        what: "a campaign over 10 and 1,000 numbers on three nodes: CQL requests and CPU",
+        run: |run| Box::pin(cql::many_numbers::campaign(run)),
+    },
+    Benchmark {
         name: "cql_keyed",
         what: "single messages over three CQL servers, with and without an Idempotency-Key",
         run: |run| Box::pin(cql::keyed(run)),
@@ -306,6 +336,7 @@ const OF_CLUSTERS: &[Benchmark] = &[
 pub(crate) struct BenchOptions {
     seconds: Option<f64>,
     rows: Option<u32>,
+    numbers: Option<u32>,
     quick: bool,
     dir: Option<PathBuf>,
 }
@@ -317,12 +348,14 @@ impl BenchOptions {
     pub(crate) fn new(
         seconds: Option<f64>,
         rows: Option<u32>,
+        numbers: Option<u32>,
         quick: bool,
         dir: Option<PathBuf>,
     ) -> Self {
         Self {
             seconds,
             rows,
+            numbers,
             quick,
             dir,
         }

@@ -26,6 +26,7 @@ use crate::simulator::Simulator;
 use crate::tcp_proxy::{LoadBalancer, ProxyTarget, TcpProxy};
 
 mod cluster;
+pub mod many;
 mod people;
 mod scenario;
 
@@ -52,20 +53,35 @@ pub struct CloudApi {
 }
 
 impl CloudApi {
+    pub(crate) const NUMBERS: u32 = 10;
+
     /// Starts the simulator with a script and ten phone numbers. It records send requests in its
     /// ledger, a file in `folder`.
     ///
     /// # Errors
     /// The simulator ended, or did not print its address.
     pub async fn start(folder: &Path, script: &Value) -> Result<Self> {
-        Self::start_as(Program::UnderTest, folder, script).await
+        Self::start_as(Program::UnderTest, folder, script, Self::NUMBERS).await
     }
 
-    pub(crate) async fn start_as(program: Program, folder: &Path, script: &Value) -> Result<Self> {
+    pub(crate) async fn start_as(
+        program: Program,
+        folder: &Path,
+        script: &Value,
+        numbers: u32,
+    ) -> Result<Self> {
         let receivers = Arc::new(LoadBalancer::default());
         let webhook_proxy = TcpProxy::to(ProxyTarget::Nodes(receivers.clone())).await?;
         let node = format!("http://{}", webhook_proxy.address());
-        let arguments = ["--graph", "127.0.0.1:0", "--webhook", &node];
+        let numbers = numbers.to_string();
+        let arguments = [
+            "--graph",
+            "127.0.0.1:0",
+            "--webhook",
+            &node,
+            "--numbers",
+            &numbers,
+        ];
         let simulator = Simulator::start(program, &arguments, LISTENS_AT, folder, script).await?;
         Ok(Self {
             graph_proxy: TcpProxy::to(ProxyTarget::Fixed(simulator.address)).await?,
@@ -99,16 +115,10 @@ impl CloudApi {
     /// The node refuses the request.
     pub async fn create_instance(&mut self, operator: &Operator, account: u64, pace: Pace) -> u64 {
         let place = u32::try_from(self.instances.len()).expect("there are few numbers");
-        let number = credentials::phone_number_id(place);
-        let mut document = instance_request(&format!("cloud-{place}"), &number);
-        document["pacing"] = json!({
-            "rate": { "count": pace.rate, "per": "second" }, "burst": pace.burst,
-        });
-        let made = operator.create_instance(account, &document).await;
-        let made = made.expect_status(201).json();
-        assert!(made["warnings"].is_null(), "{made}");
-        let id = made["data"]["id"].as_u64().expect("an instance has an id");
-        self.instances.insert(number, id);
+        let (id, warnings) = create_numbered(operator, account, place, pace).await;
+        assert!(warnings.is_null(), "{warnings}");
+        self.instances
+            .insert(credentials::phone_number_id(place), id);
         id
     }
 
@@ -224,6 +234,19 @@ pub async fn post_signed_webhook(node: &Node, secret: &str, body: &str) -> Respo
     let address = node.addresses().api().expect("the node runs");
     let result = post_signed(&Http::new(), address, secret, body).await;
     result.expect("a running node responds")
+}
+
+/// Returns the id of the instance, and the warnings about its set-up.
+async fn create_numbered(operator: &Operator, account: u64, place: u32, pace: Pace) -> (u64, Value) {
+    let number = credentials::phone_number_id(place);
+    let mut document = instance_request(&format!("cloud-{place}"), &number);
+    document["pacing"] = json!({
+        "rate": { "count": pace.rate, "per": "second" }, "burst": pace.burst,
+    });
+    let made = operator.create_instance(account, &document).await;
+    let made = made.expect_status(201).json();
+    let id = made["data"]["id"].as_u64().expect("an instance has an id");
+    (id, made["warnings"].clone())
 }
 
 async fn post_signed(http: &Http, to: SocketAddr, secret: &str, body: &str) -> Result<Response> {

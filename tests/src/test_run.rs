@@ -16,6 +16,14 @@ pub fn short_or_long<T>(short: T, long: T) -> T {
     if is_long() { long } else { short }
 }
 
+/// Returns the size that a variable such as `ZAJIL_TEST_NUMBERS` sets for a smaller machine.
+///
+/// # Panics
+/// The variable is not a number.
+pub fn size_or(variable: &str, default: u32) -> u32 {
+    setting(variable).map_or(default, |text| text.parse().expect("a size is a number"))
+}
+
 /// Returns a random number generator with the seed in `ZAJIL_TEST_SEED`, else with a fixed
 /// one, or a random one in long runs. Prints the seed, so that a failure can be repeated.
 ///

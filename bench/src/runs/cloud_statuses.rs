@@ -145,7 +145,7 @@ async fn load(address: SocketAddr, webhooks: PathBuf, seconds: f64) -> Result<Lo
 }
 
 /// Creates the signed callbacks for the messages, in the order in which Meta would send them.
-fn requests(messages: &[LedgerLine]) -> Vec<String> {
+pub(super) fn requests(messages: &[LedgerLine]) -> Vec<String> {
     let statuses = messages.iter().enumerate().flat_map(|(n, message)| {
         let at = n * 1_000 / RATE as usize;
         STATUSES.map(|(status, after)| (at + after, status, message))

@@ -17,6 +17,7 @@ use crate::test_node::Speed;
 use crate::workload::{BULK, instance_name};
 
 mod keyed;
+pub(super) mod many_numbers;
 pub(super) mod marketing_cap;
 mod peer;
 mod requests;

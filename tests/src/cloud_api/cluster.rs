@@ -3,11 +3,13 @@
 use anyhow::Result;
 use serde_json::json;
 use tempfile::TempDir;
+use zajil_graph_simulator::credentials::phone_number_id;
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 
-use super::CloudApi;
+use super::{CloudApi, many};
 use crate::cluster::{Cluster, ClusterBuilder};
 use crate::operator::Pace;
+use crate::program::Program;
 use crate::test_run::temp_folder;
 
 /// The fields are dropped in this order, so that the nodes end before the Graph API.
@@ -33,7 +35,9 @@ impl CloudCluster {
         let home = temp_folder()?;
         let key_file = home.path().join("secrets.key");
         std::fs::write(&key_file, SecretKeys::file_text([7; KEY_BYTES]))?;
-        let mut cloud_api = CloudApi::start(home.path(), &json!({})).await?;
+        let numbers = CloudApi::NUMBERS.max(paces.len().try_into()?);
+        let mut cloud_api =
+            CloudApi::start_as(Program::UnderTest, home.path(), &json!({}), numbers).await?;
         let builder = builder
             .paces(Vec::new())
             .with("cloud.base_url", cloud_api.base_url())
@@ -42,12 +46,11 @@ impl CloudCluster {
         let Some(mut cluster) = builder.start(test).await? else {
             return Ok(None);
         };
-        for (pace, number) in paces.iter().zip(cluster.running().into_iter().cycle()) {
-            let (operator, account) = (cluster.node(number).operator(), cluster.account.id);
-            let instance = cloud_api.create_instance(&operator, account, *pace).await;
-            cluster.rules.paces.insert(instance, *pace);
-            cluster.instances.push(instance);
-        }
+        many::create_instances(&mut cluster, paces).await;
+        cloud_api.instances = (0..)
+            .map(phone_number_id)
+            .zip(cluster.instances.clone())
+            .collect();
         Ok(Some(Self {
             cluster,
             cloud_api,

@@ -33,6 +33,12 @@ impl CloudApi {
 }
 
 impl People {
+    /// Posts to this address only.
+    #[must_use]
+    pub fn at(self, address: SocketAddr) -> Self {
+        Self { address, ..self }
+    }
+
     /// Lets people write a text to the `place`th number, in one callback. Each has the phone number
     /// that [`phone_number`] returns, and a user id. Repeats the callback until it gets 200, as Meta
     /// does, and returns the time of that response.

@@ -198,7 +198,8 @@ impl StoredData {
     /// Runs scripts on a node that stops afterwards. Returns the responses and all names.
     async fn run(&self, scripts: &[&str], mut names: Names) -> Result<(Vec<Value>, Names)> {
         let (home, options) = (self.home.path(), self.options.clone());
-        let mut cloud_api = CloudApi::start_as(options.program, home, &json!({})).await?;
+        let mut cloud_api =
+            CloudApi::start_as(options.program, home, &json!({}), CloudApi::NUMBERS).await?;
         if scripts.contains(&LASTING) {
             // A new simulator has paused no template, so a read of them would end the stored hold.
             let setup = json!({ "is_call_limit_reached": true });

@@ -3,6 +3,7 @@
 //! The nodes of a cluster are upgraded one by one under load. Repeated requests with an old
 //! `Idempotency-Key` get their stored response. While one old and two new nodes run, each of them
 //! creates, pauses and resumes batches. A node that is still old can be started again.
+//! Messages of both versions stay findable by their recipient while the index of people fills.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -57,6 +58,29 @@ async fn again(cluster: &Cluster, message: &TextMessage) -> Result<Vec<u64>> {
         .customer
         .call(Method::POST, "/messages/send", options);
     Ok(ids(&sent.await?.expect_status(201)))
+}
+
+/// Asserts that every node finds exactly these messages, each of which has its own recipient.
+async fn assert_findable(cluster: &Cluster, messages: &[TextMessage], sent: &[Vec<u64>]) {
+    for node in cluster.running() {
+        let customer = cluster.customer_at(node);
+        for (message, ids) in messages.iter().zip(sent) {
+            let number = &message.recipient[1..];
+            for (path, list) in [
+                (format!("/messages?recipient={number}"), "data"),
+                (
+                    format!("/messages?client_ref={}", message.client_ref),
+                    "data",
+                ),
+                (format!("/people/{number}/export"), "outbound"),
+            ] {
+                let found = customer.must_get(&path).await;
+                let found = found[list].as_array().into_iter().flatten();
+                let found: Vec<_> = found.filter_map(|message| message["id"].as_u64()).collect();
+                assert_eq!(&found, ids, "node {node}: {path}");
+            }
+        }
+    }
 }
 
 const fn next_node(node: u8) -> u8 {
@@ -203,7 +227,7 @@ async fn cluster_of_the_previous_version_is_upgraded_under_load() -> Result<()> 
     let Some(mut cluster) = builder.start("cluster upgrade").await? else {
         return Ok(());
     };
-    let messages: Vec<_> = (0..20)
+    let mut messages: Vec<_> = (0..20)
         .map(|n| TextMessage::to(&phone_number(900 + n), format!("before-{n}")))
         .collect();
     let mut sent = Vec::new();
@@ -227,6 +251,13 @@ async fn cluster_of_the_previous_version_is_upgraded_under_load() -> Result<()> 
         cluster.start(node).await?;
         cluster.await_balanced(seconds(60)).await;
         load.await_successes(30, seconds(60)).await;
+        let message = TextMessage::to(&phone_number(950 + step as u32), format!("step-{step}"));
+        sent.push(ids(&cluster
+            .customer
+            .send_idempotently(cluster.instances[0], &message)
+            .await));
+        messages.push(message);
+        assert_findable(&cluster, &messages, &sent).await;
         for (message, ids) in messages.iter().zip(&sent) {
             let repeated = again(&cluster, message).await?;
             assert_eq!(
@@ -241,6 +272,23 @@ async fn cluster_of_the_previous_version_is_upgraded_under_load() -> Result<()> 
         }
     }
     load.stop().await;
+    let is_filled = async || {
+        let mut backlogs = Vec::new();
+        for node in cluster.running() {
+            backlogs.push(
+                cluster
+                    .node(node)
+                    .metric("zajil_cql_person_index_backlog_seconds")
+                    .await,
+            );
+        }
+        assert_findable(&cluster, &messages, &sent).await;
+        backlogs
+            .iter()
+            .all(|backlog| *backlog == Some(0.0))
+            .then_some(())
+    };
+    zajil_tests::until("the index of people is filled", seconds(300), is_filled).await;
 
     let evidence = with_batch_messages(cluster.evidence().await, &recipients, cluster.instances[0]);
     checker::check(&evidence, &cluster.rules).assert_clean();

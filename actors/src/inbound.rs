@@ -24,7 +24,7 @@ pub use list::{InboundQuery, count, list};
 pub(crate) use retention::{delete_old_indexes, delete_old_messages};
 pub use votes::votes;
 pub use window::last_written;
-pub(crate) use write::{DayCount, NewMessages};
+pub(crate) use write::{KnownInbound, NewMessages};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InboundRecord {

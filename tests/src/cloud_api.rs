@@ -237,7 +237,12 @@ pub async fn post_signed_webhook(node: &Node, secret: &str, body: &str) -> Respo
 }
 
 /// Returns the id of the instance, and the warnings about its set-up.
-async fn create_numbered(operator: &Operator, account: u64, place: u32, pace: Pace) -> (u64, Value) {
+async fn create_numbered(
+    operator: &Operator,
+    account: u64,
+    place: u32,
+    pace: Pace,
+) -> (u64, Value) {
     let number = credentials::phone_number_id(place);
     let mut document = instance_request(&format!("cloud-{place}"), &number);
     document["pacing"] = json!({

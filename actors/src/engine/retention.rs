@@ -127,7 +127,7 @@ impl Sweep<'_> {
         let lines = engine.audit_log().delete_expired(id, now);
         self.note("delete audit entries", lines.await);
         // Imports check this themselves. Contacts that are created one by one grow slowly enough.
-        let contacts = engine.directory().spread_contacts(id);
+        let contacts = engine.directory().spread_contacts(id, engine.is_upgraded());
         self.note("spread contacts", contacts.await);
     }
 

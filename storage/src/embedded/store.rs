@@ -359,7 +359,7 @@ impl ChangeFeed for EmbeddedStore {
     async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
         let (key, from, limit) = (query.key, query.from, query.limit);
         // Webhooks and clients read the feed all the time. As long as they keep up, this needs no
-        // blocking thread: new changes are in memory or, most of the time, in fjall's cache.
+        // blocking thread: new changes are in memory.
         if let Some(projection) = self.free_projection()?
             && let Some(page) = projection
                 .newest_feed(key, from, limit)

@@ -118,6 +118,11 @@ pub(crate) fn heads(instance: InstanceId) -> KeyRange {
     tagged(b'Q', instance.get())
 }
 
+/// Whether a key of the main space is that of a queue's head or counts.
+pub(crate) const fn is_summary(key: &[u8]) -> bool {
+    matches!(key, [b'Q' | b'T', ..])
+}
+
 pub(crate) fn read_head(key: &[u8]) -> Option<QueueKey> {
     read_queue(key.get(1..)?).map(|(queue, _)| queue)
 }

@@ -43,7 +43,12 @@ pub async fn create_instances(cluster: &mut Cluster, paces: &[Pace]) {
 
 /// Starts to send a template with two parameters to people, `rate` a second over all instances. That
 /// needs a batch for each hundred instances. Returns their paths.
-pub async fn start_campaign(cluster: &Cluster, template: &str, people: Range<u32>, rate: f64) -> Vec<String> {
+pub async fn start_campaign(
+    cluster: &Cluster,
+    template: &str,
+    people: Range<u32>,
+    rate: f64,
+) -> Vec<String> {
     let (customer, parts) = (&cluster.customer, cluster.instances.chunks(MAX_INSTANCES));
     let (count, mut batches) = (parts.len() as u32, Vec::new());
     let first_of = |part: u32| people.start + (people.end - people.start) * part / count;

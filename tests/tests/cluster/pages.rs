@@ -50,7 +50,9 @@ async fn check_pages(numbers: u32) -> Result<()> {
     };
     let (cluster, rows) = (&mut cloud.cluster, numbers * 5);
     let (customer, console) = (cluster.customer_at(1), Console::open(cluster).await?);
-    let batch = many::start_campaign(cluster, 0..rows, 2.0).await.remove(0);
+    let batch = many::start_campaign(cluster, "autumn_offer", 0..rows, 2.0)
+        .await
+        .remove(0);
     let id = batch.trim_start_matches("/batches/");
     let cursor = customer.must_get("/messages").await["next_cursor"].take();
     for path in [

@@ -42,7 +42,7 @@ async fn database_requests(cluster: &Cluster) -> f64 {
 
 /// Returns its batches when all rows are sent.
 async fn send_campaign(cluster: &Cluster, people: u32) -> Vec<String> {
-    let batches = many::start_campaign(cluster, 0..people, 1_000.0).await;
+    let batches = many::start_campaign(cluster, "autumn_offer", 0..people, 1_000.0).await;
     cluster.customer.await_settled(seconds(180)).await;
     batches
 }

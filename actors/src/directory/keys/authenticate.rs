@@ -148,14 +148,22 @@ impl Directory {
 
     /// Writes the time of the last use of a key in the background, at most once a minute.
     fn note_use(&self, key: &ApiKey, now: Timestamp) {
-        if key.last_used_at.is_some_and(|at| now < at + USE_WRITE_INTERVAL) {
+        if key
+            .last_used_at
+            .is_some_and(|at| now < at + USE_WRITE_INTERVAL)
+        {
             return;
         }
         let Ok(permit) = Arc::clone(&self.inner.keys.writing).try_acquire_owned() else {
             return;
         };
         let mono = self.inner.clock.mono();
-        if !self.inner.keys.used.is_due(key.id, mono, USE_WRITE_INTERVAL) {
+        if !self
+            .inner
+            .keys
+            .used
+            .is_due(key.id, mono, USE_WRITE_INTERVAL)
+        {
             return;
         }
         let (directory, account, id) = (self.clone(), key.account, key.id);

@@ -41,6 +41,8 @@ pub(crate) struct FaultyStore {
     outcomes_to_refuse: AtomicUsize,
     refused: AtomicUsize,
     messages_read: AtomicUsize,
+    /// Number of messages that were read by their id.
+    pub(crate) lookups: AtomicUsize,
     /// Whether the next accept blocks its thread.
     blocks_next_accept: AtomicBool,
     /// Whether appends lose their accepted messages. Their rows are still written.
@@ -86,6 +88,7 @@ pub(crate) struct FaultyStore {
     /// An instance for which reads of the checkpoint panic; 0 is none.
     crashing_instance: AtomicU64,
     appends: AtomicUsize,
+    row_writes: AtomicUsize,
     /// A shard whose appends get their results late, and the delay.
     slow_shard: Mutex<Option<(Shard, Duration)>>,
     /// Delay of reads of single rows.
@@ -193,6 +196,10 @@ impl FaultyStore {
     pub(crate) fn delay_row_reads(&self, time: Duration) {
         self.row_read_ms
             .store(time.as_millis() as u64, Ordering::Relaxed);
+    }
+
+    pub(crate) fn row_writes(&self) -> usize {
+        self.row_writes.load(Ordering::Relaxed)
     }
 
     pub(crate) fn read_cost(&self) -> usize {

@@ -294,7 +294,11 @@ impl Sender {
         );
         let sending = async {
             // A number that gets no callbacks holds its marketing back.
-            let template = if statuses == 0 { "appointment" } else { "autumn_offer" };
+            let template = if statuses == 0 {
+                "appointment"
+            } else {
+                "autumn_offer"
+            };
             many::start_campaign(&self.cluster.nodes, template, people, rate).await;
             await_with_progress("all are sent", LOAD_MARGIN, async || {
                 let counts = self.graph.counts().await.map_err(|_| None)?;

@@ -28,9 +28,7 @@ impl Instances {
         let reported_at = state
             .sent_at
             .or(state.ended_at.filter(|_| state.by_channel));
-        // The search for an expired id would read each of its days in vain.
-        let oldest_kept = self.node.clock.now().day().0 - ids::RETENTION_DAYS;
-        if let Some(at) = reported_at.filter(|at| is_named && at.day().0 >= oldest_kept) {
+        if let Some(at) = reported_at.filter(|_| is_named) {
             particulars.channel_id = ids::channel_id_of(store, instance.id, at.day(), id).await?;
         }
         if let Some(failure) = state.failure {

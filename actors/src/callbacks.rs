@@ -234,7 +234,8 @@ impl Callbacks {
             tracing::warn!(
                 channel = %app.kind,
                 app = &*app.id,
-                "events are refused, because their instance lacks the secret that signed them: save \
+                "events are refused, because their instance lacks the secret that signed them: \
+                 unless they are forged, save \
                  the app secret again with `zajil instance secrets`"
             );
         }
@@ -252,12 +253,9 @@ impl Callbacks {
         } else {
             self.directory.recent_instance(account, id).await
         };
-        let Ok(instance) = instance else {
+        // The number of a deleted instance may have a new one, which the repeated post finds.
+        let Ok(Some(instance)) = instance else {
             return false;
-        };
-        let Some(instance) = instance else {
-            // The instance was deleted meanwhile.
-            return true;
         };
         self.note_arrival(id);
         let request = ReportEvents { instance, events };

@@ -42,6 +42,13 @@ impl OwnerRequest for ReportEvents {
     type Owner = Callbacks;
 
     async fn execute(self, callbacks: &Callbacks) -> Self::Response {
+        // The owner learns of a deletion before the node that got the post.
+        let known = callbacks
+            .directory
+            .recent_instance(self.instance.account, self.instance.id);
+        if matches!(known.await, Ok(None)) {
+            return Err(EngineError::unavailable("the instance was deleted"));
+        }
         callbacks.store(&self.instance, self.events).await
     }
 

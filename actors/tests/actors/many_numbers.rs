@@ -320,3 +320,21 @@ async fn suspension_keeps_a_simultaneous_change() {
     let stored = stored().await;
     assert!(stored.iter().all(|instance| instance.held) && stored[99].paused);
 }
+
+#[tokio::test(start_paused = true)]
+async fn number_that_is_added_again_loses_no_event() {
+    let sender = Sender::with_numbers(0).await;
+    let (id, directory) = (sender.add(1).await, sender.engine.directory());
+    sender.post("app", "right", 1).await.unwrap();
+
+    directory.delete_instance(sender.account, id).await.unwrap();
+    sender.add(1).await;
+
+    assert_eq!(
+        sender.post("app", "right", 1).await,
+        Err(CallbackError::NotStored)
+    );
+    sleep(SECOND * 5).await;
+    sender.post("app", "right", 1).await.unwrap();
+    assert_eq!(*sender.channel.1.lock(), ["1", "1"]);
+}

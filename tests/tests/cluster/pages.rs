@@ -58,7 +58,10 @@ async fn check_pages(numbers: u32) -> Result<()> {
     for path in [
         "/stats",
         "/messages",
-        &format!("/messages?cursor={}", cursor.as_str().unwrap()),
+        &format!(
+            "/messages?cursor={}",
+            cursor.as_str().expect("the response has this field")
+        ),
         "/messages?page=9",
         "/messages?status=pending",
         "/messages?status=failed",

@@ -51,8 +51,12 @@ async fn assert_attributed(cluster: &Cluster, batches: &[String], expected: [u32
     let mut counted = [0; 2];
     for batch in batches {
         let batch = cluster.customer.must_get(batch).await;
-        counted[0] += batch["replies"].as_u64().unwrap();
-        counted[1] += batch["opt_outs"].as_u64().unwrap();
+        counted[0] += batch["replies"]
+            .as_u64()
+            .expect("the response has this field");
+        counted[1] += batch["opt_outs"]
+            .as_u64()
+            .expect("the response has this field");
     }
     assert_eq!(counted, expected.map(u64::from));
 }
@@ -145,12 +149,12 @@ async fn check_costs(numbers: usize) -> Result<()> {
         let row = messages
             .iter()
             .find(|row| row["recipient_number"] == phone_number(person))
-            .unwrap();
+            .expect("each person has a row");
         cluster
             .instances
             .iter()
             .position(|id| row["instance"]["id"] == *id)
-            .unwrap() as u32
+            .expect("the row has one of the instances") as u32
     };
 
     for (first, text, limit) in [(0, "Hello", 4.0), (WRITERS, "STOP", 7.0)] {

@@ -30,6 +30,9 @@ pub(crate) enum Lateness {
     /// For messages to WhatsApp, and for writes without a condition. One database server can pass
     /// such a write to another one late.
     Often = 25,
+    /// For appends with rows of a batch. They are few, so otherwise hardly any would arrive after a
+    /// takeover.
+    VeryOften = 300,
 }
 
 type Packet = Box<dyn FnOnce() + Send>;

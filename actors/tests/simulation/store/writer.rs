@@ -178,11 +178,17 @@ impl NodeStore {
         let (answer, answered) = oneshot::channel();
         let (wire, database) = (self.0.wire.clone(), Arc::clone(&self.0.database));
         let (group, reached) = (Arc::clone(group), Arc::clone(&self.0.reached));
-        self.0.wire.send(there, Lateness::Often, move || {
+        let has_rows = owned_shard::parts(&group).next().is_some();
+        let lateness = if has_rows {
+            Lateness::VeryOften
+        } else {
+            Lateness::Often
+        };
+        self.0.wire.send(there, lateness, move || {
             let accepts = owned_shard::accepts(&group);
             if database.append(shard, position, &group) == Appended::Void {
                 reached.note(Rare::LateAppend);
-                if owned_shard::parts(&group).next().is_some() {
+                if has_rows {
                     reached.note(Rare::LateRows);
                 }
             }

@@ -1,21 +1,29 @@
+# Runs the tests. The nightly run and the release call this workflow too. See docs/RELEASE.md.
 name: CI
 
 on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
+    inputs:
+      long-group:
+        description: The group to run in its long form. Without it, all groups run their short form.
+        type: string
 
 permissions:
   contents: read
 
+# The group of tests is part of the name, so that the nightly jobs do not displace each other.
 concurrency:
-  group: ci-${{ github.ref }}
+  group: ci-${{ github.workflow }}-${{ github.ref }}-${{ inputs.long-group }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
   test:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    runs-on: ${{ vars.TEST_RUNNER || 'ubuntu-24.04' }}
+    # GitHub ends every job after 360 minutes.
+    timeout-minutes: ${{ inputs.long-group && 350 || 120 }}
     # The tests install Debian packages, mount disks and create network namespaces.
     container:
       image: rust:1.95-bookworm
@@ -25,16 +33,33 @@ jobs:
       GIT_CONFIG_COUNT: 1
       GIT_CONFIG_KEY_0: safe.directory
       GIT_CONFIG_VALUE_0: "*"
+      LONG_GROUP: ${{ inputs.long-group }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with:
           # Tests of upgrades build the previous version.
           fetch-depth: 0
           persist-credentials: false
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
           node-version: 20
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
           init-shell: none
-      - run: .ci/run
+      # The key covers Cargo.lock and the compiler. Only the short form on main saves the cache,
+      # because a single group may compile only some of the libraries.
+      - name: Cache the compiled libraries
+        uses: Swatinem/rust-cache@6323deb102c322ba6fcbdcafc7e3dddab59af2b6 # v2.9.2
+        with:
+          shared-key: tests
+          save-if: ${{ github.ref == 'refs/heads/main' && !inputs.long-group }}
+      - name: Cache the downloads of Maven
+        uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        with:
+          path: /root/.m2/repository
+          key: maven-${{ hashFiles('tests/cql/pom.xml') }}
+      - name: Run the tests
+        run: .ci/run ${LONG_GROUP:+long "$LONG_GROUP"}
+      # The cache would keep the folders of the installed tools, but not their files.
+      - name: Leave only the build for the cache
+        run: find target -mindepth 1 -maxdepth 1 -type d ! -name debug -exec rm -rf {} +

@@ -1,4 +1,5 @@
-# A tag publishes a release. A start by hand only builds and checks its files. See docs/RELEASE.md.
+# A tag publishes a release once the tests have passed. A start by hand does everything except
+# publish. See docs/RELEASE.md.
 name: Release
 
 on:
@@ -14,6 +15,10 @@ env:
   IMAGE: ${{ vars.IMAGE }}
 
 jobs:
+  test:
+    uses: ./.github/workflows/ci.yml
+
+  # This job uses no cache, so that the published files come from the sources alone.
   build:
     strategy:
       matrix:
@@ -32,17 +37,17 @@ jobs:
       GIT_CONFIG_KEY_0: safe.directory
       GIT_CONFIG_VALUE_0: "*"
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
           node-version: 20
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
           init-shell: none
       - run: .ci/release target/release-files
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
         with:
           name: ${{ matrix.arch }}
           path: target/release-files
@@ -50,17 +55,17 @@ jobs:
 
   publish:
     if: github.event_name == 'push'
-    needs: build
+    needs: [test, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
       contents: write
       packages: write
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@37930b1c2abaa49bbe596cd826c3c89aef350131 # v7.0.0
         with:
           path: target
       - run: deploy/publish target/amd64 target/arm64

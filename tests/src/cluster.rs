@@ -24,8 +24,10 @@ use crate::wait::{await_with_progress, seconds, until};
 use crate::whatsapp::WhatsApp;
 
 mod config;
+mod cql_proxy;
 
 pub use config::ClusterConfig;
+pub use cql_proxy::CqlProxy;
 
 /// UDP port of gossip on every node.
 pub(crate) const GOSSIP: u16 = 7_946;
@@ -151,16 +153,12 @@ impl ClusterBuilder {
         self
     }
 
-    /// Starts the nodes with the database server that all tests share. Returns `None` if this
-    /// machine cannot run a database server.
+    /// Starts the nodes with the database server that all tests share.
     ///
     /// # Errors
     /// A process cannot be started.
-    pub async fn start(self, test: &str) -> Result<Option<Cluster>> {
-        match Cql::shared(test).await {
-            Some(cql) => Ok(Some(self.start_on(cql, test).await?)),
-            None => Ok(None),
-        }
+    pub async fn start(self, test: &str) -> Result<Cluster> {
+        self.start_on(Cql::shared(test).await, test).await
     }
 
     /// Starts the nodes with this database server.
@@ -249,20 +247,6 @@ impl Cluster {
         let at = self.node_mut(number).kill().await;
         self.rules.kills.push(at);
         at
-    }
-
-    /// Kills the node that owns an instance. `round` selects the instance. Waits until the next
-    /// owner sends messages of this instance, then restarts the killed node.
-    ///
-    /// # Errors
-    /// The killed node does not start.
-    pub async fn fail_over(&mut self, round: usize) -> Result<()> {
-        let instance = self.instances[round % self.instances.len()];
-        let owner = self.owner(instance).await;
-        let killed = self.kill(owner).await;
-        let paused = self.await_sends(instance, killed, seconds(40)).await;
-        println!("round {round}: instance {instance} of node {owner} paused {paused:?}");
-        self.start(owner).await
     }
 
     /// Suspends a node. Its connections stay open, but it does not respond. Returns the time of the
@@ -402,23 +386,6 @@ impl Cluster {
                 }
             }
             None
-        })
-        .await
-    }
-
-    /// Waits until an instance submits a message after the time `at`. Returns the delay.
-    ///
-    /// # Panics
-    /// The instance submits nothing within `timeout`.
-    pub async fn await_sends(&self, instance: u64, at: i64, timeout: Duration) -> Duration {
-        until("the instance sends again", timeout, async || {
-            let frames = self.whatsapp.frames();
-            let first = frames
-                .iter()
-                .filter(|frame| frame.instance == instance && frame.handed_over_at > at)
-                .map(|frame| frame.handed_over_at)
-                .min()?;
-            Some(Duration::from_micros(first.abs_diff(at)))
         })
         .await
     }

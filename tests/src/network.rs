@@ -19,7 +19,6 @@ use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
 use crate::cql::Cql;
-use crate::test_run::report_skipped;
 
 mod cut;
 mod database_proxy;
@@ -38,6 +37,10 @@ use tools::{ip, ip_now, nft, nft_list};
 /// Lock file. Only one simulated network runs on a machine at a time, because its processes need
 /// all cores.
 const LOCK_FILE: &str = "/run/zajil-test-network.lock";
+
+/// Tells the user what to do if a network cannot be created.
+const REQUIREMENTS: &str = "this test creates network namespaces: run it as root, with the programs \
+                            ip and nft (on Debian, install the packages iproute2 and nftables)";
 
 /// Prefix of the names of namespaces and cables. The id of the process that created them follows.
 /// The prefix is short, because the name of a cable may have only 15 characters.
@@ -69,23 +72,17 @@ pub struct Network {
 }
 
 impl Network {
-    /// Creates a network with access to the database. Returns `None` and prints the reason if this
-    /// machine does not allow network namespaces.
+    /// Creates a network with access to the database.
     ///
     /// # Errors
-    /// The first namespace was created, but the rest of the network was not.
-    pub async fn start(test: &str, cql: &Cql) -> Result<Option<Self>> {
-        let lock = match acquire_lock().await {
-            Ok(lock) => lock,
-            Err(why) => return Ok(skip(test, &why)),
-        };
+    /// This machine does not allow network namespaces, or lacks a tool.
+    pub async fn start(cql: &Cql) -> Result<Self> {
+        let lock = acquire_lock().await.context(REQUIREMENTS)?;
         remove_leftovers();
         let name = format!("{PREFIX}{}", std::process::id());
         let cleanup = Cleanup(name.clone());
         let database = database(cql).await?;
-        if let Err(why) = probe(&name, database).await {
-            return Ok(skip(test, &why));
-        }
+        probe(&name, database).await.context(REQUIREMENTS)?;
         let subnet = random_subnet();
         connect_hosts(&name, subnet).await?;
         let switch = SocketAddr::new(address(subnet, SWITCH).into(), 0);
@@ -93,14 +90,14 @@ impl Network {
         for number in 1..=HOSTS {
             nft(&namespace(&name, number), &database_proxy.route().rules()).await?;
         }
-        Ok(Some(Self {
+        Ok(Self {
             name,
             subnet,
             database_proxy,
             cuts: Mutex::default(),
             _cleanup: cleanup,
             _lock: lock,
-        }))
+        })
     }
 
     pub fn host(&self, number: u8) -> Host {
@@ -199,14 +196,6 @@ impl Network {
         }
         Ok(())
     }
-}
-
-fn skip<T>(test: &str, why: &anyhow::Error) -> Option<T> {
-    report_skipped(
-        test,
-        &format!("this machine cannot create network namespaces: {why:#}"),
-    );
-    None
 }
 
 fn namespace(name: &str, number: u8) -> String {

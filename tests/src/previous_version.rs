@@ -4,13 +4,14 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use tokio::process::Command;
+use tokio::sync::Mutex;
 
 use crate::program;
-use crate::test_run::{setting, skip_in_short_run};
+use crate::test_run::setting;
 
-pub const VERSION: &str = "0.3";
+pub const VERSION: &str = "0.4";
 
-const COMMIT: &str = "74dd5e7";
+const COMMIT: &str = "00e199a";
 
 /// Returns the program that `ZAJIL_TEST_PREVIOUS` names, else the one that long runs build.
 pub fn path() -> PathBuf {
@@ -21,19 +22,24 @@ pub fn path_if_named() -> Option<PathBuf> {
     setting("ZAJIL_TEST_PREVIOUS").map(PathBuf::from)
 }
 
-/// Builds the program unless it exists. This takes as long as a full build, so a short run skips
-/// the test instead. Returns whether the test can run.
+/// Builds the program unless it exists. This takes as long as a full build, so only tests of the
+/// long form call this function.
 ///
 /// # Errors
-/// The commit is not in this repository, or does not build.
-pub async fn provide(test: &str) -> Result<bool> {
-    if !path().exists() {
-        if skip_in_short_run(test, &format!("it has to build version {VERSION}")) {
-            return Ok(false);
-        }
-        build().await?;
+/// `ZAJIL_TEST_PREVIOUS` names no file, or the commit is not in this repository or does not build.
+pub async fn provide() -> Result<()> {
+    // Tests that run side by side would unpack the source over each other's build.
+    static BUILDING: Mutex<()> = Mutex::const_new(());
+    let _building = BUILDING.lock().await;
+    if path().exists() {
+        return Ok(());
     }
-    Ok(true)
+    ensure!(
+        path_if_named().is_none(),
+        "ZAJIL_TEST_PREVIOUS names {}, which does not exist",
+        path().display()
+    );
+    build().await
 }
 
 async fn build() -> Result<()> {

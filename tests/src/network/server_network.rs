@@ -2,14 +2,14 @@
 
 use std::fs::File;
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 
 use crate::cql::Machines;
 
 use super::tools::nft;
 use super::{
-    Cleanup, PREFIX, acquire_lock, address, connect_hosts, create_switch, namespace, random_subnet,
-    remove_leftovers, skip,
+    Cleanup, PREFIX, REQUIREMENTS, acquire_lock, address, connect_hosts, create_switch, namespace,
+    random_subnet, remove_leftovers,
 };
 
 /// Rules that drop all packets between a host and the switch.
@@ -40,30 +40,24 @@ pub struct ServerNetwork {
 }
 
 impl ServerNetwork {
-    /// Creates a network. Returns `None` and prints the reason if this machine does not allow
-    /// network namespaces.
+    /// Creates a network.
     ///
     /// # Errors
-    /// The first namespace was created, but the rest of the network was not.
-    pub async fn start(test: &str) -> Result<Option<Self>> {
-        let lock = match acquire_lock().await {
-            Ok(lock) => lock,
-            Err(why) => return Ok(skip(test, &why)),
-        };
+    /// This machine does not allow network namespaces, or lacks a tool.
+    pub async fn start() -> Result<Self> {
+        let lock = acquire_lock().await.context(REQUIREMENTS)?;
         remove_leftovers();
         let name = format!("{PREFIX}{}", std::process::id());
         let cleanup = Cleanup(name.clone());
-        if let Err(why) = probe(&name).await {
-            return Ok(skip(test, &why));
-        }
+        probe(&name).await.context(REQUIREMENTS)?;
         let subnet = random_subnet();
         connect_hosts(&name, subnet).await?;
-        Ok(Some(Self {
+        Ok(Self {
             name,
             subnet,
             _cleanup: cleanup,
             _lock: lock,
-        }))
+        })
     }
 
     /// Returns the hosts for [`CqlServer::start_on`](crate::cql::CqlServer::start_on).

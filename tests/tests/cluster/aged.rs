@@ -16,7 +16,7 @@ use zajil_tests::cluster::{Cluster, ClusterBuilder};
 use zajil_tests::cql::{Cql, CqlServer, Plan as Servers};
 use zajil_tests::customer::TextMessage;
 use zajil_tests::load::phone_number;
-use zajil_tests::test_run::{seeded_rng, skip_in_short_run};
+use zajil_tests::test_run::seeded_rng;
 use zajil_tests::wait::seconds;
 
 /// Maximum number of deleted rows that a read may pass. Cassandra's default is 100,000.
@@ -75,17 +75,10 @@ async fn finish_batches(cql: &Cql, keyspace: &str) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it starts its own database server"]
 async fn node_starts_although_many_rows_were_deleted() -> Result<()> {
-    if skip_in_short_run(
-        "node_starts_although_many_rows_were_deleted",
-        "it starts its own database server",
-    ) {
-        return Ok(());
-    }
     let servers = Servers::one_node().strict().tombstones(LIMIT);
-    let Some(server) = CqlServer::start("cluster aged", servers).await else {
-        return Ok(());
-    };
+    let server = CqlServer::start("cluster aged", servers).await;
     let mut cluster = ClusterBuilder::new()
         .nodes(1)
         .start_on(server.cql().clone(), "cluster aged")
@@ -153,18 +146,11 @@ async fn schedule(cluster: &Cluster, rng: &mut StdRng) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it starts its own database server"]
 async fn shard_that_had_many_owners_is_still_flushed() -> Result<()> {
-    if skip_in_short_run(
-        "shard_that_had_many_owners_is_still_flushed",
-        "it starts its own database server",
-    ) {
-        return Ok(());
-    }
     let mut rng = seeded_rng("cluster_aged");
     let servers = Servers::one_node().strict();
-    let Some(server) = CqlServer::start("cluster aged shard", servers).await else {
-        return Ok(());
-    };
+    let server = CqlServer::start("cluster aged shard", servers).await;
     let mut cluster = ClusterBuilder::new()
         .nodes(1)
         .start_on(server.cql().clone(), "cluster aged shard")

@@ -13,7 +13,7 @@ use zajil_tests::cluster::ClusterBuilder;
 use zajil_tests::customer::{TextMessage, ids};
 use zajil_tests::http::{Http, RequestOptions, Response};
 use zajil_tests::load::{Load, phone_number};
-use zajil_tests::test_run::{seeded_rng, skip_in_short_run};
+use zajil_tests::test_run::seeded_rng;
 use zajil_tests::wait::seconds;
 
 /// Sends messages to every instance through every node. Returns their ids.
@@ -66,17 +66,10 @@ async fn assert_same_everywhere(cluster: &Cluster, sent: &BTreeSet<u64>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it takes about a minute"]
 async fn any_node_accepts_requests_and_a_fourth_gets_its_share() -> Result<()> {
-    if skip_in_short_run(
-        "any_node_accepts_requests_and_a_fourth_gets_its_share",
-        "it takes about a minute",
-    ) {
-        return Ok(());
-    }
     let mut rng = seeded_rng("cluster_any_node");
-    let Some(mut cluster) = ClusterBuilder::new().start("cluster any node").await? else {
-        return Ok(());
-    };
+    let mut cluster = ClusterBuilder::new().start("cluster any node").await?;
 
     let sent = send_everywhere(&cluster).await?;
     cluster.customer.await_settled(seconds(60)).await;

@@ -11,7 +11,7 @@ use zajil_tests::cql::Cql;
 use zajil_tests::load::Load;
 use zajil_tests::node::NodeOptions;
 use zajil_tests::program;
-use zajil_tests::test_run::{seeded_rng, skip_in_short_run, temp_folder};
+use zajil_tests::test_run::{seeded_rng, temp_folder};
 use zajil_tests::wait::seconds;
 
 /// Asserts that a node does not start. Returns its error.
@@ -39,9 +39,7 @@ async fn create_keys(home: &Path, name: &str, cluster: &str) -> Result<String> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn node_names_the_setting_that_prevents_its_start() -> Result<()> {
-    let Some(cql) = Cql::shared("cluster bad input").await else {
-        return Ok(());
-    };
+    let cql = Cql::shared("cluster bad input").await;
     let home = temp_folder()?;
     let data = |name: &str| home.path().join(name);
     let config = ClusterConfig::new(cql, "cluster bad input");
@@ -111,21 +109,13 @@ fn code(status: ExitStatus) -> i32 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it takes about a minute"]
 async fn copied_data_folder_and_foreign_nodes_are_refused() -> Result<()> {
-    if skip_in_short_run(
-        "copied_data_folder_and_foreign_nodes_are_refused",
-        "it takes about a minute",
-    ) {
-        return Ok(());
-    }
     let mut rng = seeded_rng("cluster_bad_input");
-    let Some(mut cluster) = ClusterBuilder::new()
+    let mut cluster = ClusterBuilder::new()
         .nodes(2)
         .start("cluster twins")
-        .await?
-    else {
-        return Ok(());
-    };
+        .await?;
     let load = Load::new(&cluster.instances).start(&cluster.customer, &mut rng);
     load.await_successes(20, seconds(60)).await;
 

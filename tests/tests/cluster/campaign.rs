@@ -11,7 +11,6 @@ use zajil_tests::batches::{RecipientFile, with_batch_messages};
 use zajil_tests::checker::{self, Barrier, BarrierScope};
 use zajil_tests::clock::wall_micros;
 use zajil_tests::cluster::ClusterBuilder;
-use zajil_tests::test_run::skip_in_short_run;
 use zajil_tests::wait::seconds;
 
 /// Creates a batch with these rows for all instances, through one node. Returns its path.
@@ -58,16 +57,9 @@ async fn await_frames(cluster: &Cluster, more: usize) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it takes minutes"]
 async fn batch_is_controlled_at_any_node_and_survives_a_kill() -> Result<()> {
-    if skip_in_short_run(
-        "batch_is_controlled_at_any_node_and_survives_a_kill",
-        "it takes minutes",
-    ) {
-        return Ok(());
-    }
-    let Some(mut cluster) = ClusterBuilder::new().start("cluster campaign").await? else {
-        return Ok(());
-    };
+    let mut cluster = ClusterBuilder::new().start("cluster campaign").await?;
     let file = RecipientFile::mixed(100_000, &[]);
     let batch = upload(&cluster, 1, "campaign", &file.text).await;
     control_batch(&cluster, 2, &batch, "start").await;

@@ -14,7 +14,7 @@ use zajil_tests::cluster::ClusterBuilder;
 use zajil_tests::load::Load;
 use zajil_tests::prometheus::Prometheus;
 use zajil_tests::scenario::ScenarioBuilder;
-use zajil_tests::test_run::{seeded_rng, skip_in_short_run, temp_folder};
+use zajil_tests::test_run::{seeded_rng, temp_folder};
 use zajil_tests::wait::{await_with_progress, seconds};
 use zajil_tests::{Scenario, program};
 
@@ -102,9 +102,7 @@ async fn panels_of_a_single_node_have_values() -> Result<()> {
     let paces = [(200.0, 20), (2.0, 1)];
     let scenario = ScenarioBuilder::new().paces(&paces).start().await?;
     let folder = scenario.folder.path();
-    let Some(prometheus) = Prometheus::start(folder, &[&scenario.node]).await? else {
-        return Ok(());
-    };
+    let prometheus = Prometheus::start(folder, &[&scenario.node]).await?;
     start_batch(&scenario, scenario.instances[1]).await;
     let backup = json!({ "file": folder.join("backup") });
     let written = scenario.operator.operations("/backup", backup).await;
@@ -120,21 +118,15 @@ async fn panels_of_a_single_node_have_values() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it takes about a minute"]
 async fn panels_of_a_cluster_have_values() -> Result<()> {
-    if skip_in_short_run("panels_of_a_cluster_have_values", "it takes about a minute") {
-        return Ok(());
-    }
     let mut rng = seeded_rng("dashboards of a cluster");
     let home = temp_folder()?;
     let keys = program::create_keys(home.path()).await?;
     let builder = ClusterBuilder::new().keys(keys);
-    let Some(cluster) = builder.start("dashboards").await? else {
-        return Ok(());
-    };
+    let cluster = builder.start("dashboards").await?;
     let nodes = [1, 2, 3].map(|number| cluster.node(number));
-    let Some(prometheus) = Prometheus::start(home.path(), &nodes).await? else {
-        return Ok(());
-    };
+    let prometheus = Prometheus::start(home.path(), &nodes).await?;
 
     let load = Load::new(&cluster.instances).start(&cluster.customer, &mut rng);
 

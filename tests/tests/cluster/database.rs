@@ -1,4 +1,6 @@
-//! Database outages in a cluster: nodes refuse new messages, lose no accepted ones, and recover.
+//! A database that dies: nodes refuse new messages, lose no accepted ones, and recover.
+//!
+//! The journey covers a database that hangs.
 
 use std::time::Duration;
 
@@ -9,13 +11,13 @@ use zajil_tests::cluster::ClusterBuilder;
 use zajil_tests::cql::{CqlServer, Plan as Servers};
 use zajil_tests::customer::TextMessage;
 use zajil_tests::load::{Load, phone_number};
-use zajil_tests::test_run::{seeded_rng, skip_in_short_run};
+use zajil_tests::test_run::seeded_rng;
 use zajil_tests::wait::{seconds, until};
 
 /// Time limit for a stop, as in a service manager.
 const STOP_TIMEOUT: Duration = seconds(20);
 
-/// Number of times that the database hangs and dies.
+/// Number of times that the database dies.
 const ROUNDS: usize = 5;
 
 /// Waits during an outage. Without the database, nodes cannot store the outcomes of messages in
@@ -57,17 +59,10 @@ async fn await_reads(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn hanging_or_dead_database_loses_nothing() -> Result<()> {
-    if skip_in_short_run(
-        "hanging_or_dead_database_loses_nothing",
-        "it takes several minutes",
-    ) {
-        return Ok(());
-    }
+#[ignore = "long form: it takes several minutes"]
+async fn dead_database_loses_nothing() -> Result<()> {
     let mut rng = seeded_rng("cluster_database");
-    let Some(server) = CqlServer::start("cluster database", Servers::one_node()).await else {
-        return Ok(());
-    };
+    let server = CqlServer::start("cluster database", Servers::one_node()).await;
     let mut cluster = ClusterBuilder::new()
         .start_on(server.cql().clone(), "cluster database")
         .await?;
@@ -75,11 +70,6 @@ async fn hanging_or_dead_database_loses_nothing() -> Result<()> {
 
     for _ in 0..ROUNDS {
         load.await_successes(30, seconds(60)).await;
-        server.freeze(1).await?;
-        wait_without_database(&mut cluster, seconds(5)).await;
-        server.thaw(1).await?;
-        load.await_successes(30, seconds(60)).await;
-
         server.kill(1).await?;
         wait_without_database(&mut cluster, seconds(3)).await;
         await_refusal(&cluster).await;
@@ -96,17 +86,10 @@ async fn hanging_or_dead_database_loses_nothing() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it takes about a minute"]
 async fn stop_without_a_database_ends_in_time_and_logs_why() -> Result<()> {
-    if skip_in_short_run(
-        "stop_without_a_database_ends_in_time_and_logs_why",
-        "it takes about a minute",
-    ) {
-        return Ok(());
-    }
     let mut rng = seeded_rng("cluster_database");
-    let Some(server) = CqlServer::start("cluster stop", Servers::one_node()).await else {
-        return Ok(());
-    };
+    let server = CqlServer::start("cluster stop", Servers::one_node()).await;
     let mut cluster = ClusterBuilder::new()
         .nodes(1)
         .start_on(server.cql().clone(), "cluster stop")

@@ -9,7 +9,7 @@ use zajil_tests::cluster::ClusterConfig;
 use zajil_tests::cql::{CqlServer, Plan};
 use zajil_tests::node::{Node, NodeOptions};
 use zajil_tests::released::data_folder;
-use zajil_tests::test_run::{skip_in_short_run, temp_folder};
+use zajil_tests::test_run::temp_folder;
 use zajil_tests::wait::{await_with_progress, seconds};
 
 /// Creates an authority, and writes its certificate to `NAME.pem`.
@@ -102,10 +102,7 @@ async fn only_the_right_certificates_open_the_database() -> Result<()> {
     let folder = temp_folder()?;
     let home = folder.path();
     create_certificates(home)?;
-    let Some(server) = CqlServer::start_with_tls("database tls", Plan::one_node(), home).await
-    else {
-        return Ok(());
-    };
+    let server = CqlServer::start_with_tls("database tls", Plan::one_node(), home).await;
     let config = ClusterConfig::new(server.cql().clone(), "database tls");
     let plain = config.node_options(1);
     let tls = |authority, client| with_tls(plain.clone(), authority, client);
@@ -135,9 +132,19 @@ async fn only_the_right_certificates_open_the_database() -> Result<()> {
         assert_refused(options, home, remedy).await;
     }
 
-    if skip_in_short_run("import, export and a node with TLS", "they open all shards") {
-        return Ok(());
-    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: the import, the export and the node each open all shards"]
+async fn import_export_and_a_node_work_with_tls() -> Result<()> {
+    let folder = temp_folder()?;
+    let home = folder.path();
+    create_certificates(home)?;
+    let server = CqlServer::start_with_tls("database tls", Plan::one_node(), home).await;
+    let config = ClusterConfig::new(server.cql().clone(), "database tls");
+    let right = with_tls(config.node_options(1), "ca.pem", Some("client.pem"));
+
     let file = data_folder("0.1").join("export");
     let import = ["import", file.to_str().context("the path is no text")?];
     right.run(&import, home).await?;

@@ -16,7 +16,6 @@ use zajil_tests::load::phone_number;
 use zajil_tests::node::{Node, NodeOptions};
 use zajil_tests::program;
 use zajil_tests::scenario::{Scenario, ScenarioBuilder};
-use zajil_tests::test_run::is_long;
 use zajil_tests::wait::seconds;
 
 /// Number of shards in a cluster. It never changes.
@@ -134,13 +133,9 @@ async fn assert_processed_once(single_node: &SingleNode, customer: &Customer) ->
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it takes about a minute"]
 async fn restored_database_sends_only_the_confirmed_plan() -> Result<()> {
-    if !is_long() {
-        return Ok(());
-    }
-    let Some(cql) = Cql::shared("restored_database_sends_only_the_confirmed_plan").await else {
-        return Ok(());
-    };
+    let cql = Cql::shared("restored_database_sends_only_the_confirmed_plan").await;
     let mut old = SingleNode::new().await?;
     old.scenario.node.start_again().await?;
     let (customer, paused) = (old.scenario.customer.clone(), old.scenario.instances[1]);
@@ -197,9 +192,7 @@ async fn restored_database_sends_only_the_confirmed_plan() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn data_moves_to_a_database_and_back_with_its_ids() -> Result<()> {
     const TEST: &str = "data_moves_to_a_database_and_back_with_its_ids";
-    let Some(cql) = Cql::shared(TEST).await else {
-        return Ok(());
-    };
+    let cql = Cql::shared(TEST).await;
     let single_node = SingleNode::new().await?;
     let config = ClusterConfig::new(cql, "export import");
     let (alone, shared) = (NodeOptions::new(), config.node_options(1));

@@ -15,7 +15,7 @@ use zajil_tests::clock::Stopwatch;
 use zajil_tests::cluster::ClusterBuilder;
 use zajil_tests::cql::Cql;
 use zajil_tests::load::Load;
-use zajil_tests::test_run::{seeded_rng, skip_in_short_run};
+use zajil_tests::test_run::seeded_rng;
 use zajil_tests::wait::seconds;
 
 /// Share of lost responses to conditional writes. It is low, because the node waits some seconds
@@ -90,17 +90,10 @@ impl LossyProxy {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it takes several minutes"]
 async fn lost_write_responses_create_no_second_owner() -> Result<()> {
-    if skip_in_short_run(
-        "lost_write_responses_create_no_second_owner",
-        "it takes several minutes",
-    ) {
-        return Ok(());
-    }
     let mut rng = seeded_rng("cluster_lost_answers");
-    let Some(cql) = Cql::shared("cluster lost answers").await else {
-        return Ok(());
-    };
+    let cql = Cql::shared("cluster lost answers").await;
     let mut lossy_proxy = LossyProxy::open(&cql).await?;
     let builder = ClusterBuilder::new().database_address(LOSSY_NODE, lossy_proxy.at);
     let mut cluster = builder.start_on(cql, "cluster lost answers").await?;

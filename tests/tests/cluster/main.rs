@@ -1,19 +1,16 @@
 //! Scenarios that need a database, most of them with several nodes. They wait for real leases, so
-//! they run one at a time, with nothing beside them.
+//! they need a machine that is not overloaded: the journey runs alone, and the others two at a time.
 
 mod aged;
 mod any_node;
 mod bad_input;
 mod campaign;
-mod claims;
-mod cloud;
+mod cloud_proof;
 mod dashboards;
 mod database;
 mod database_tls;
-mod drain;
 mod export_import;
-mod freeze;
-mod kills;
+mod journey;
 mod lost_answers;
 mod many_numbers;
 mod metrics;
@@ -25,6 +22,4 @@ mod released_interface;
 mod replies;
 mod server_cut;
 mod server_lost;
-mod tls;
 mod upgrade;
-mod webhooks;

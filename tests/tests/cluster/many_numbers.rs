@@ -19,7 +19,7 @@ use zajil_tests::http::{Http, RequestOptions};
 use zajil_tests::ledger::{FinalMessage, Frame};
 use zajil_tests::load::phone_number;
 use zajil_tests::operator::Pace;
-use zajil_tests::test_run::{size_or, skip_in_short_run};
+use zajil_tests::test_run::size_or;
 use zajil_tests::wait::{await_with_progress, millis, seconds, until};
 use zajil_tests::webhook_receiver::WebhookReceiver;
 
@@ -42,13 +42,8 @@ struct Stop {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it takes minutes"]
 async fn thousands_of_numbers_survive_a_kill_and_a_restart() -> Result<()> {
-    if skip_in_short_run(
-        "thousands_of_numbers_survive_a_kill_and_a_restart",
-        "it takes minutes",
-    ) {
-        return Ok(());
-    }
     let (numbers, rate) = (
         size_or("ZAJIL_TEST_NUMBERS", 2_000),
         size_or("ZAJIL_TEST_RATE", 15),
@@ -57,11 +52,7 @@ async fn thousands_of_numbers_survive_a_kill_and_a_restart() -> Result<()> {
         rate * CAMPAIGN_SECONDS,
         vec![Pace::new(20.0, 1); numbers as usize],
     );
-    let Some(mut cloud) =
-        CloudCluster::start(ClusterBuilder::new(), &paces, "many numbers").await?
-    else {
-        return Ok(());
-    };
+    let mut cloud = CloudCluster::start(ClusterBuilder::new(), &paces, "many numbers").await?;
     cloud.post_callbacks_to_all();
     let (cluster, meta) = (&mut cloud.cluster, &cloud.cloud_api);
     let (customer, instances) = (cluster.customer_at(1), cluster.instances.clone());

@@ -43,13 +43,10 @@ const FAMILIES_OF_SEVERAL: [&str; 33] = [
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_cluster_metric_exists_from_the_start() -> Result<()> {
-    let Some(cluster) = ClusterBuilder::new()
+    let cluster = ClusterBuilder::new()
         .nodes(1)
         .start("cluster metrics")
-        .await?
-    else {
-        return Ok(());
-    };
+        .await?;
 
     let page = MetricsPage::of(cluster.node(1)).await;
 

@@ -10,14 +10,13 @@ use std::time::Duration;
 use anyhow::Result;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
-use zajil_model::lease::LEASE_DURATION;
 use zajil_tests::Cluster;
-use zajil_tests::clock::{Stopwatch, wall_micros};
+use zajil_tests::clock::wall_micros;
 use zajil_tests::cluster::ClusterBuilder;
 use zajil_tests::cql::Cql;
 use zajil_tests::load::{self, Load};
 use zajil_tests::network::{Cut, Network};
-use zajil_tests::test_run::{seeded_rng, short_or_long, skip_in_short_run};
+use zajil_tests::test_run::seeded_rng;
 use zajil_tests::wait::{millis, seconds, until};
 
 const NODES: [u8; 3] = [1, 2, 3];
@@ -25,27 +24,18 @@ const NODES: [u8; 3] = [1, 2, 3];
 /// Longer than a lease is valid without renewal.
 const LONGER_THAN_A_LEASE: Duration = seconds(8);
 
-/// Time limit for the takeover from a node that does not renew its lease.
-const TAKEOVER_TIMEOUT: Duration = seconds(30);
+/// Number of times that all connections are cut, each time in another order.
+const ROUNDS_OF_CUTS: usize = 4;
 
 /// Time limit for gossip to notice a change, and for nodes to join again.
 const DETECTION_TIMEOUT: Duration = seconds(60);
 
-/// Starts nodes in a simulated network. Returns `None` if this machine does not allow such
-/// networks.
-async fn on_a_network(test: &str) -> Result<Option<(Arc<Network>, Cluster)>> {
-    let Some(cql) = Cql::shared(test).await else {
-        return Ok(None);
-    };
-    let Some(network) = Network::start(test, &cql).await? else {
-        return Ok(None);
-    };
-    let network = Arc::new(network);
-    let cluster = ClusterBuilder::new()
-        .on_network(&network)
-        .start_on(cql, test)
-        .await?;
-    Ok(Some((network, cluster)))
+/// Starts nodes in a simulated network.
+async fn on_a_network(test: &str) -> Result<(Arc<Network>, Cluster)> {
+    let cql = Cql::shared(test).await;
+    let network = Arc::new(Network::start(&cql).await?);
+    let builder = ClusterBuilder::new().on_network(&network);
+    Ok((network, builder.start_on(cql, test).await?))
 }
 
 /// Running load for each node.
@@ -84,15 +74,6 @@ fn others(number: u8) -> Vec<u8> {
     NODES.into_iter().filter(|it| *it != number).collect()
 }
 
-/// Returns the state that a node reports about itself.
-async fn state(cluster: &Cluster, number: u8) -> String {
-    let status = cluster.node(number).get("/cluster").await.data();
-    let all = status["nodes"].as_array().cloned().unwrap_or_default();
-    let own = all.iter().find(|node| node["here"] == true);
-    let state = own.and_then(|own| own["state"].as_str());
-    state.unwrap_or_default().to_owned()
-}
-
 async fn count(cluster: &Cluster, number: u8, metric: &str) -> u64 {
     let counted = cluster.node(number).metric(metric).await;
     counted.unwrap_or_else(|| panic!("node {number} has no {metric}")) as u64
@@ -111,29 +92,6 @@ async fn moves(cluster: &Cluster) -> BTreeMap<u8, [u64; 4]> {
         moves.insert(number, counted);
     }
     moves
-}
-
-/// Waits until a node reports that its lease is not valid. Returns the time on the stopwatch
-/// `since`.
-async fn await_invalid_lease(cluster: &Cluster, number: u8, since: Stopwatch) -> Duration {
-    until("the node stands still", TAKEOVER_TIMEOUT, async || {
-        let is_live = state(cluster, number).await == "live";
-        (!is_live).then(|| since.elapsed())
-    })
-    .await
-}
-
-/// Waits until one of these nodes runs an instance. Returns its number.
-async fn await_next_owner(cluster: &Cluster, instance: u64, among: &[u8]) -> u8 {
-    until("another node takes over", TAKEOVER_TIMEOUT, async || {
-        for number in among {
-            if cluster.runs(*number, instance).await {
-                return Some(*number);
-            }
-        }
-        None
-    })
-    .await
 }
 
 /// Records that messages in flight since `from` may be repeated, because no node could store their
@@ -157,21 +115,14 @@ async fn check_guarantees(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it takes minutes, and needs network namespaces"]
 async fn nodes_with_database_access_keep_their_shards_despite_cuts() -> Result<()> {
-    if skip_in_short_run(
-        "nodes_with_database_access_keep_their_shards_despite_cuts",
-        "it takes about a minute",
-    ) {
-        return Ok(());
-    }
     let mut rng = seeded_rng("cluster_network, between nodes");
-    let Some((network, cluster)) = on_a_network("network between nodes").await? else {
-        return Ok(());
-    };
+    let (network, cluster) = on_a_network("network between nodes").await?;
     let customers = Customers::start(&cluster, &mut rng);
     let mut order = NODES;
 
-    for _ in 0..short_or_long(1, 2) {
+    for _ in 0..2 {
         order.shuffle(&mut rng);
         let [one, other, third] = order;
         customers.await_successes(&NODES, 20).await;
@@ -181,7 +132,7 @@ async fn nodes_with_database_access_keep_their_shards_despite_cuts() -> Result<(
         await_dead(&cluster, one, 2).await;
         await_dead(&cluster, other, 1).await;
         await_dead(&cluster, third, 1).await;
-        tokio::time::sleep(short_or_long(seconds(4), seconds(30))).await;
+        tokio::time::sleep(seconds(30)).await;
         customers.await_successes(&NODES, 20).await;
         assert_eq!(moves(&cluster).await, before, "shards moved without gossip");
         network.heal(Cut::Gossip(one)).await?;
@@ -199,7 +150,7 @@ async fn nodes_with_database_access_keep_their_shards_despite_cuts() -> Result<(
         for node in NODES {
             network.cut(packet_loss(node)).await?;
         }
-        tokio::time::sleep(short_or_long(seconds(10), seconds(60))).await;
+        tokio::time::sleep(seconds(60)).await;
         customers.await_successes(&NODES, 20).await;
         println!("{} packets were lost", network.dropped().await?);
         assert!(network.dropped().await? > 0, "nothing was lost");
@@ -237,25 +188,18 @@ async fn rejected_datagrams(cluster: &Cluster) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it takes minutes, and needs network namespaces"]
 async fn late_and_repeated_gossip_changes_nothing() -> Result<()> {
-    if skip_in_short_run(
-        "late_and_repeated_gossip_changes_nothing",
-        "it takes about a minute",
-    ) {
-        return Ok(());
-    }
     let mut rng = seeded_rng("cluster_network, disturbed gossip");
-    let Some((network, cluster)) = on_a_network("network gossip").await? else {
-        return Ok(());
-    };
+    let (network, cluster) = on_a_network("network gossip").await?;
     let customers = Customers::start(&cluster, &mut rng);
     customers.await_successes(&NODES, 20).await;
     let (before, dropped) = (moves(&cluster).await, rejected_datagrams(&cluster).await);
 
-    // In long runs, some datagrams are repeated so late that no node remembers the first copy.
-    let latest = short_or_long(seconds(4), seconds(35));
+    // Some datagrams are repeated so late that no node remembers the first copy.
+    let latest = seconds(35);
     let disturbance = network.disturb_gossip(latest, &mut rng).await?;
-    tokio::time::sleep(short_or_long(seconds(10), seconds(120))).await;
+    tokio::time::sleep(seconds(120)).await;
     customers.await_successes(&NODES, 20).await;
     let stats = network.restore_gossip(disturbance).await?;
 
@@ -284,35 +228,14 @@ async fn late_and_repeated_gossip_changes_nothing() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn node_without_database_stops_in_time_and_others_take_over() -> Result<()> {
-    let mut rng = seeded_rng("cluster_network, database");
-    let Some((network, mut cluster)) = on_a_network("network database").await? else {
-        return Ok(());
-    };
+#[ignore = "long form: it takes minutes, and needs network namespaces"]
+async fn cuts_in_random_order_lose_nothing() -> Result<()> {
+    let mut rng = seeded_rng("cluster_network, random cuts");
+    let (network, mut cluster) = on_a_network("network random cuts").await?;
     let customers = Customers::start(&cluster, &mut rng);
 
-    for round in 0..short_or_long(1, 4) {
+    for _ in 0..ROUNDS_OF_CUTS {
         customers.await_successes(&NODES, 20).await;
-        let instance = cluster.instances[round % cluster.instances.len()];
-        let owner = cluster.owner(instance).await;
-        let (cut, since) = (wall_micros(), Stopwatch::start());
-        network.cut(Cut::Database(owner)).await?;
-
-        let stopped = await_invalid_lease(&cluster, owner, since).await;
-        let frames = count(&cluster, owner, "zajil_transport_frames_total").await;
-        let next_owner = await_next_owner(&cluster, instance, &others(owner)).await;
-        let taken = since.elapsed();
-        allow_repeats_since(&mut cluster, cut);
-        customers.await_successes(&others(owner), 20).await;
-        let later = count(&cluster, owner, "zajil_transport_frames_total").await;
-        println!(
-            "node {owner} stopped after {stopped:?}, node {next_owner} took over after {taken:?}"
-        );
-        assert!(stopped < LEASE_DURATION, "it stopped after {stopped:?}");
-        assert!(taken > stopped, "it was taken over after {taken:?}");
-        assert_eq!(later, frames, "frames that left after the lease");
-        network.heal(Cut::Database(owner)).await?;
-
         cut_and_restore_all(&network, &mut cluster, &mut rng).await?;
         cluster.await_balanced(DETECTION_TIMEOUT).await;
     }
@@ -340,12 +263,12 @@ async fn cut_and_restore_all(
     cuts.shuffle(rng);
     for cut in &cuts {
         network.cut(*cut).await?;
-        tokio::time::sleep(short_or_long(millis(800), seconds(2))).await;
+        tokio::time::sleep(seconds(2)).await;
     }
     cuts.shuffle(rng);
     for cut in &cuts {
         network.heal(*cut).await?;
-        tokio::time::sleep(short_or_long(millis(800), seconds(2))).await;
+        tokio::time::sleep(seconds(2)).await;
     }
     allow_repeats_since(cluster, from);
     Ok(())

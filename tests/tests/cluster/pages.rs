@@ -7,7 +7,6 @@ use zajil_tests::cloud_api::{CloudCluster, many};
 use zajil_tests::cluster::{Cluster, ClusterBuilder};
 use zajil_tests::metrics_page::MetricsPage;
 use zajil_tests::operator::Pace;
-use zajil_tests::test_run::skip_in_short_run;
 use zajil_tests::wait::seconds;
 
 use crate::many_numbers::Console;
@@ -50,13 +49,8 @@ async fn assert_cheap(cluster: &Cluster, path: &str, read: impl AsyncFn()) {
 }
 
 async fn check_pages(numbers: u32) -> Result<()> {
-    if skip_in_short_run("pages of many numbers", "creates up to 1,000 numbers") {
-        return Ok(());
-    }
     let paces = vec![Pace::new(2.0, 1); numbers as usize];
-    let Some(mut cloud) = CloudCluster::start(ClusterBuilder::new(), &paces, "pages").await? else {
-        return Ok(());
-    };
+    let mut cloud = CloudCluster::start(ClusterBuilder::new(), &paces, "pages").await?;
     let (cluster, rows) = (&mut cloud.cluster, numbers * 5);
     let (customer, console) = (cluster.customer_at(1), Console::open(cluster).await?);
     let batch = many::start_campaign(cluster, "autumn_offer", 0..rows, 2.0)
@@ -113,11 +107,13 @@ async fn check_pages(numbers: u32) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it creates 100 numbers"]
 async fn pages_of_a_hundred_numbers_cost_few_reads() -> Result<()> {
     Box::pin(check_pages(100)).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it creates 1,000 numbers"]
 async fn pages_of_a_thousand_numbers_cost_few_reads() -> Result<()> {
     Box::pin(check_pages(1_000)).await
 }

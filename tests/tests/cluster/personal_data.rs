@@ -7,7 +7,6 @@ use zajil_tests::cloud_api::CloudCluster;
 use zajil_tests::cluster::{Cluster, ClusterBuilder};
 use zajil_tests::erasure;
 use zajil_tests::operator::{Operator, Pace};
-use zajil_tests::test_run::is_long;
 
 async fn assert_sessions_end(cluster: &Cluster) {
     let (operator, account) = (cluster.node(1).operator(), cluster.account.id);
@@ -46,15 +45,12 @@ async fn assert_sessions_end(cluster: &Cluster) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn erased_people_and_removed_users_are_gone_on_every_node() -> Result<()> {
-    let Some(cloud) = CloudCluster::start(
+    let cloud = CloudCluster::start(
         ClusterBuilder::new(),
         &[Pace::new(80.0, 8)],
         "personal data",
     )
-    .await?
-    else {
-        return Ok(());
-    };
+    .await?;
     cloud.post_callbacks_to_all();
     let cluster = &cloud.cluster;
     let nodes = [1, 2, 3].map(|number| cluster.customer_at(number));
@@ -65,13 +61,9 @@ async fn erased_people_and_removed_users_are_gone_on_every_node() -> Result<()> 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it takes about a minute"]
 async fn erasure_after_the_owners_kill_has_true_counts() -> Result<()> {
-    if !is_long() {
-        return Ok(());
-    }
-    let Some(mut cluster) = ClusterBuilder::new().start("erasure and kill").await? else {
-        return Ok(());
-    };
+    let mut cluster = ClusterBuilder::new().start("erasure and kill").await?;
     let (account, instance) = (cluster.account.id, cluster.instances[0]);
     let in_an_hour = zajil_tests::clock::wall_micros() + 3_600_000_000;
     let message = json!({

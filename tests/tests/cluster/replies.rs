@@ -1,5 +1,4 @@
-//! Replies and opt-outs in a cluster: their cost in the database, a node that is killed, and an
-//! upgrade.
+//! Replies and opt-outs in a cluster: their cost in the database, and a node that is killed.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -8,15 +7,12 @@ use anyhow::Result;
 use futures_util::future::join_all;
 use http::Method;
 use serde_json::Value;
-use zajil_tests::cloud_api::{CloudCluster, People, appointment_template, many};
+use zajil_tests::cloud_api::{CloudCluster, People, many};
 use zajil_tests::cluster::{Cluster, ClusterBuilder};
-use zajil_tests::customer::TextMessage;
 use zajil_tests::load::phone_number;
 use zajil_tests::operator::Pace;
-use zajil_tests::program::Program;
-use zajil_tests::test_run::{short_or_long, skip_in_short_run};
-use zajil_tests::wait::seconds;
-use zajil_tests::{eventually, previous_version};
+use zajil_tests::test_run::short_or_long;
+use zajil_tests::wait::{eventually, seconds};
 
 /// Number of people in each step.
 const PEOPLE: u32 = 400;
@@ -82,9 +78,7 @@ async fn assert_each_stored_once(cluster: &Cluster, people: u32) {
 #[tokio::test(flavor = "multi_thread")]
 async fn replies_are_stored_once_and_opt_outs_reach_every_node() -> Result<()> {
     let builder = ClusterBuilder::new().nodes(short_or_long(3, 5));
-    let Some(mut cloud) = CloudCluster::start(builder, &[FAST], "replies").await? else {
-        return Ok(());
-    };
+    let mut cloud = CloudCluster::start(builder, &[FAST], "replies").await?;
     let batches = send_campaign(&cloud.cluster, 2 * PEOPLE).await;
     let (cluster, people) = (&mut cloud.cluster, cloud.cloud_api.people());
     let owner = cluster.owner(cluster.instances[0]).await;
@@ -132,14 +126,7 @@ async fn assert_cost(
 async fn check_costs(numbers: usize) -> Result<()> {
     /// People who write each text.
     const WRITERS: u32 = 100;
-    if skip_in_short_run("people of many numbers", "creates up to 1,000 numbers") {
-        return Ok(());
-    }
-    let Some(cloud) =
-        CloudCluster::start(ClusterBuilder::new(), &vec![PACE; numbers], "people").await?
-    else {
-        return Ok(());
-    };
+    let cloud = CloudCluster::start(ClusterBuilder::new(), &vec![PACE; numbers], "people").await?;
     let cluster = &cloud.cluster;
     let batches = send_campaign(cluster, 2_000).await;
     cloud.post_callbacks_to_all();
@@ -185,65 +172,13 @@ async fn check_costs(numbers: usize) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it creates 100 numbers"]
 async fn person_among_a_hundred_numbers_costs_few_requests() -> Result<()> {
     Box::pin(check_costs(100)).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it creates 1,000 numbers"]
 async fn person_among_a_thousand_numbers_costs_few_requests() -> Result<()> {
     Box::pin(check_costs(1_000)).await
-}
-
-/// Asserts that every node refuses a template to each of these people.
-async fn assert_refused_everywhere(cluster: &Cluster, people: Range<u32>) {
-    for number in cluster.running() {
-        let customer = cluster.customer_at(number);
-        for person in people.clone() {
-            let (path, template) = ("/messages/send-template", appointment_template());
-            let message = TextMessage::to(&phone_number(person), "refused");
-            let status = async || {
-                let sent = customer.send_via(path, cluster.instances[0], &message, &template);
-                sent.await.ok().map(|response| response.status)
-            };
-            eventually(seconds(5), Some(403), status).await;
-        }
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn upgrade_loses_no_opt_out_and_no_reply() -> Result<()> {
-    /// People who write STOP in each step: one to each number.
-    const STOPS: u32 = 6;
-    if !previous_version::provide("upgrade_loses_no_opt_out_and_no_reply").await? {
-        return Ok(());
-    }
-    let builder = ClusterBuilder::new().run_as(Program::Previous);
-    let paces = [PACE; STOPS as usize];
-    let Some(mut cloud) = CloudCluster::start(builder, &paces, "upgraded replies").await? else {
-        return Ok(());
-    };
-    cloud.post_callbacks_to_all();
-    let (cluster, people) = (&mut cloud.cluster, cloud.cloud_api.people());
-    let write_stops = async |step: u32| {
-        for place in 0..STOPS {
-            people.write(&[step * STOPS + place], "STOP", place).await;
-        }
-    };
-
-    write_stops(0).await;
-    // In the last step, a node drains while all others are new.
-    for (step, node) in (1..).zip([1, 2, 3, 1]) {
-        let (stopped, ()) = tokio::join!(cluster.stop_within(node, seconds(55)), write_stops(step));
-        assert!(stopped?.success());
-        cluster.run_next(node, Program::UnderTest);
-        cluster.start(node).await?;
-        cluster.await_balanced(seconds(60)).await;
-        // Meta repeats callbacks, also to another version.
-        write_stops(step - 1).await;
-        assert_refused_everywhere(cluster, 0..(step + 1) * STOPS).await;
-    }
-
-    assert_opted_out_everywhere(cluster, 5 * STOPS).await;
-    assert_each_stored_once(cluster, 5 * STOPS).await;
-    Ok(())
 }

@@ -10,7 +10,7 @@ use zajil_tests::cluster::ClusterBuilder;
 use zajil_tests::cql::{CqlServer, Plan as Servers};
 use zajil_tests::load::Load;
 use zajil_tests::network::ServerNetwork;
-use zajil_tests::test_run::{seeded_rng, skip_in_short_run};
+use zajil_tests::test_run::seeded_rng;
 use zajil_tests::wait::seconds;
 
 /// Number of requests that must succeed while a server is disconnected.
@@ -21,22 +21,13 @@ const REQUESTS: u64 = 100;
 const CUT_FOR: Duration = seconds(20);
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it starts three database servers"]
 async fn one_of_three_database_servers_may_be_cut_off() -> Result<()> {
-    if skip_in_short_run(
-        "one_of_three_database_servers_may_be_cut_off",
-        "it starts three database servers",
-    ) {
-        return Ok(());
-    }
     let mut rng = seeded_rng("cluster_server_cut");
     let test = "cluster server cut";
-    let Some(network) = ServerNetwork::start(test).await? else {
-        return Ok(());
-    };
+    let network = ServerNetwork::start().await?;
     let (servers, machines) = (Servers::three_nodes(), network.machines());
-    let Some(server) = CqlServer::start_on(test, servers, &machines).await else {
-        return Ok(());
-    };
+    let server = CqlServer::start_on(test, servers, &machines).await;
     let mut cluster = ClusterBuilder::new()
         .start_on(server.cql().clone(), test)
         .await?;

@@ -7,24 +7,17 @@ use zajil_tests::clock::wall_micros;
 use zajil_tests::cluster::ClusterBuilder;
 use zajil_tests::cql::{CqlServer, Plan as Servers};
 use zajil_tests::load::Load;
-use zajil_tests::test_run::{seeded_rng, skip_in_short_run};
+use zajil_tests::test_run::seeded_rng;
 use zajil_tests::wait::seconds;
 
 /// Number of requests that must succeed while a server is frozen or down.
 const REQUESTS: u64 = 100;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it starts three database servers"]
 async fn one_of_three_database_servers_may_freeze_or_die() -> Result<()> {
-    if skip_in_short_run(
-        "one_of_three_database_servers_may_freeze_or_die",
-        "it starts three database servers",
-    ) {
-        return Ok(());
-    }
     let mut rng = seeded_rng("cluster_server_lost");
-    let Some(server) = CqlServer::start("cluster server lost", Servers::three_nodes()).await else {
-        return Ok(());
-    };
+    let server = CqlServer::start("cluster server lost", Servers::three_nodes()).await;
     let mut cluster = ClusterBuilder::new()
         .start_on(server.cql().clone(), "cluster server lost")
         .await?;

@@ -3,7 +3,8 @@
 //! The nodes of a cluster are upgraded one by one under load. Repeated requests with an old
 //! `Idempotency-Key` get their stored response. While one old and two new nodes run, each of them
 //! creates, pauses and resumes batches. A node that is still old can be started again.
-//! Messages of both versions stay findable by their recipient while the index of people fills.
+//! Messages of both versions stay findable by their recipient. The long form of the journey upgrades
+//! a cluster that uses the Cloud API.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -218,15 +219,12 @@ fn assert_each_got_one(frames: &[Frame], recipients: &BTreeSet<String>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it has to build the previous version"]
 async fn cluster_of_the_previous_version_is_upgraded_under_load() -> Result<()> {
-    if !previous_version::provide("cluster_of_the_previous_version_is_upgraded_under_load").await? {
-        return Ok(());
-    }
+    previous_version::provide().await?;
     let mut rng = seeded_rng("cluster_upgrade");
     let builder = ClusterBuilder::new().run_as(Program::Previous);
-    let Some(mut cluster) = builder.start("cluster upgrade").await? else {
-        return Ok(());
-    };
+    let mut cluster = builder.start("cluster upgrade").await?;
     let mut messages: Vec<_> = (0..20)
         .map(|n| TextMessage::to(&phone_number(900 + n), format!("before-{n}")))
         .collect();
@@ -241,8 +239,7 @@ async fn cluster_of_the_previous_version_is_upgraded_under_load() -> Result<()> 
     load.await_successes(30, seconds(60)).await;
 
     let mut recipients = BTreeSet::new();
-    // An old node may start again only while another old one runs: format 4 begins without them.
-    // A new node also drains beside an old one.
+    // An old node starts again beside a new one, and a new node drains beside an old one.
     let (old, new) = (Program::Previous, Program::UnderTest);
     let restarts = [(1, new), (3, old), (2, new), (1, new), (3, new)];
     for (step, (node, program)) in restarts.into_iter().enumerate() {
@@ -272,30 +269,6 @@ async fn cluster_of_the_previous_version_is_upgraded_under_load() -> Result<()> 
             recipients = pause_and_finish_batches(&mut cluster, &load).await;
         }
     }
-    let has_noticed = |node| {
-        cluster
-            .node(node)
-            .log()
-            .contains("all nodes read stored format 4")
-    };
-    zajil_tests::eventually(seconds(60), [true; 3], async || [1, 2, 3].map(has_noticed)).await;
-    let is_filled = async || {
-        let mut backlogs = Vec::new();
-        for node in cluster.running() {
-            backlogs.push(
-                cluster
-                    .node(node)
-                    .metric("zajil_cql_person_index_backlog_seconds")
-                    .await,
-            );
-        }
-        assert_findable(&cluster, &messages, &sent).await;
-        backlogs
-            .iter()
-            .all(|backlog| *backlog == Some(0.0))
-            .then_some(())
-    };
-    zajil_tests::until("the index of people is filled", seconds(300), is_filled).await;
     load.stop().await;
 
     let evidence = with_batch_messages(cluster.evidence().await, &recipients, cluster.instances[0]);
@@ -305,12 +278,9 @@ async fn cluster_of_the_previous_version_is_upgraded_under_load() -> Result<()> 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it has to build the previous version"]
 async fn killed_node_of_the_previous_version_continues_with_this_one() -> Result<()> {
-    if !previous_version::provide("killed_node_of_the_previous_version_continues_with_this_one")
-        .await?
-    {
-        return Ok(());
-    }
+    previous_version::provide().await?;
     let mut rng = seeded_rng("upgrade after a kill");
     let options = NodeOptions::new().run_as(Program::Previous);
     let mut scenario = ScenarioBuilder::new().node_options(options).start().await?;

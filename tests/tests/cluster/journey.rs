@@ -1,0 +1,102 @@
+//! The cluster journey: three nodes send through the Cloud API while one fault follows another.
+//!
+//! Starting a cluster takes longer than most faults, so all faults share one cluster. Each phase
+//! starts the same [traffic], causes its fault, ends it, and waits until the cluster is whole again.
+//! Then the [checks] compare the [ledger] with what Meta, the webhook and the API show. So a failure
+//! names the phase that caused it.
+//!
+//! - To add a fault, add a file to `journey/phases`, a variant to [`Phase`], and list it in
+//!   [`FAULTS`].
+//! - To add a guarantee, add a function to [`checks`]. It then runs after every phase.
+
+mod campaigns;
+mod checks;
+mod ending;
+mod ledger;
+mod phases;
+mod setup;
+mod snapshot;
+mod traffic;
+mod work;
+
+use std::panic::AssertUnwindSafe;
+
+use anyhow::Result;
+use futures_util::FutureExt as _;
+use rand::rngs::StdRng;
+use rand::seq::SliceRandom;
+use zajil_tests::clock::Stopwatch;
+use zajil_tests::previous_version;
+use zajil_tests::program::Program;
+use zajil_tests::test_run::seeded_rng;
+
+use ending::Ending;
+use phases::Phase;
+use setup::Journey;
+use traffic::Traffic;
+
+/// The faults, in the order of the short form.
+const FAULTS: [Phase; 5] = [
+    Phase::Kill,
+    Phase::Freeze,
+    Phase::Drain,
+    Phase::Cut,
+    Phase::Hang,
+];
+
+/// How often the long form goes through all faults. With three rounds, most faults hit every node.
+const LONG_ROUNDS: usize = 3;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_keeps_its_guarantees_through_every_fault() -> Result<()> {
+    let phases = [&[Phase::Calm][..], &FAULTS].concat();
+    let rng = seeded_rng("journey");
+    travel(Program::UnderTest, &phases, Ending::Purge, rng).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: it builds the previous version, and repeats every fault"]
+async fn upgraded_cluster_keeps_its_guarantees_through_shuffled_faults() -> Result<()> {
+    previous_version::provide().await?;
+    let mut rng = seeded_rng("long journey");
+    let mut faults = FAULTS.repeat(LONG_ROUNDS);
+    faults.shuffle(&mut rng);
+    let phases = [&[Phase::Calm, Phase::Upgrade][..], &faults].concat();
+    travel(Program::Previous, &phases, Ending::Wait, rng).await
+}
+
+/// Starts a cluster with a program, and takes it through the phases.
+async fn travel(program: Program, phases: &[Phase], ending: Ending, rng: StdRng) -> Result<()> {
+    let took = Stopwatch::start();
+    let mut journey = Box::pin(Journey::start(program, phases.len(), rng)).await?;
+    println!("the cluster has started after {:.1?}", took.elapsed());
+    for (number, phase) in (1..).zip(phases) {
+        let name = format!("phase {number} ({phase:?})");
+        named(&name, Box::pin(run_phase(&mut journey, *phase))).await;
+    }
+    named("the ending", Box::pin(ending.run(&mut journey))).await;
+    Ok(())
+}
+
+async fn run_phase(journey: &mut Journey, phase: Phase) -> Result<()> {
+    let traffic = Traffic::start(journey, phase.has_stops()).await;
+    phase.run(journey).await?;
+    journey.await_whole().await;
+    traffic.stop(&mut journey.ledger).await;
+    checks::run(journey).await.map(drop)
+}
+
+/// Runs a part of the journey. If it fails or panics, panics with its name and the cause.
+async fn named(name: &str, part: impl Future<Output = Result<()>>) {
+    println!("{name} begins");
+    let took = Stopwatch::start();
+    let cause = match AssertUnwindSafe(part).catch_unwind().await {
+        Ok(Ok(())) => return println!("{name} has passed after {:.1?}", took.elapsed()),
+        Ok(Err(error)) => format!("{error:#}"),
+        Err(panic) => match panic.downcast::<String>() {
+            Ok(message) => *message,
+            Err(_) => "see the panic above".to_owned(),
+        },
+    };
+    panic!("{name} failed: {cause}");
+}

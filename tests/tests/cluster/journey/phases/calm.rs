@@ -1,0 +1,25 @@
+//! No fault: nodes with the keys of `zajil cluster init` work as one cluster, and refuse nothing.
+
+use anyhow::{Result, ensure};
+use zajil_tests::customer::TextMessage;
+use zajil_tests::load::phone_number;
+
+use crate::journey::setup::{Journey, NODES};
+
+pub(super) async fn run(journey: &Journey) -> Result<()> {
+    let cluster = journey.cluster();
+    // Each instance has one owner, so two of these three requests cross the encrypted link.
+    for instance in &cluster.instances {
+        for node in NODES {
+            let text = format!("to {instance} through node {node}");
+            let message = TextMessage::to(&phone_number(node.into()), text);
+            cluster
+                .customer_at(node)
+                .must_send(*instance, &message)
+                .await;
+        }
+    }
+    let refused = cluster.customer.request_log().refused;
+    ensure!(refused.is_empty(), "requests were refused: {refused:?}");
+    Ok(())
+}

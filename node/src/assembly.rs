@@ -74,6 +74,7 @@ async fn open_embedded(
     let on_fatal = Arc::clone(&process.on_store_failed);
     let config = EmbeddedConfig {
         min_free: config.min_free,
+        zero_fill: config.zero_fill,
         ..EmbeddedConfig::new(&config.data_dir, Arc::clone(clock), on_fatal)
     };
     let config = (process.adjust_store)(config);

@@ -74,6 +74,8 @@ pub struct Config {
     /// Minimum free disk space in bytes. With less, the node refuses new messages. `None` for the
     /// default of the store.
     pub min_free: Option<u64>,
+    /// Whether new segments of the log are filled with zeros, instead of only being reserved.
+    pub zero_fill: bool,
     /// Store and cluster that several nodes share. `None` for a single node.
     pub shared: Option<ClusterStoreConfig>,
     /// File with the keys that encrypt secrets, if configured.
@@ -126,6 +128,7 @@ impl Config {
             retention: time(layers, "storage.retention"),
             retention_pause: time(layers, "storage.retention_pause"),
             min_free: units::parse_size(text("storage.min_free")),
+            zero_fill: text("storage.zero_fill") == "true",
             shared: ClusterStoreConfig::from_layers(layers),
             secret_keys: layers.optional("secrets.keys").map(PathBuf::from),
             cloud: CloudConfig {
@@ -163,7 +166,8 @@ impl Config {
         })
     }
 
-    /// Default configuration for tests: free ports on loopback and the given data folder.
+    /// Default configuration for tests: free ports on loopback, the given data folder, and a log
+    /// that is not filled with zeros.
     pub fn in_folder(data_dir: &Path) -> Self {
         let mut layers = Layers::defaults();
         let free = SocketAddr::from(([127, 0, 0, 1], 0));
@@ -172,6 +176,7 @@ impl Config {
             data_dir: data_dir.to_owned(),
             api_listen: free,
             operations_listen: free,
+            zero_fill: false,
             ..config
         }
     }
@@ -248,6 +253,7 @@ mod tests {
         assert_eq!(config.retention, Duration::from_secs(90 * 86_400));
         assert_eq!(config.operator_token, None);
         assert_eq!(config.min_free, None);
+        assert!(config.zero_fill);
         let concurrency = zajil_model::webhook::DEFAULT_MAX_IN_FLIGHT;
         assert_eq!(config.webhook_concurrency, concurrency);
     }

@@ -72,6 +72,10 @@ pub struct EmbeddedConfig {
     /// Size of a log segment in bytes. Cannot change after the store was created. Tests use small
     /// ones.
     pub segment_bytes: u64,
+    /// Whether a new segment is filled with zeros. Otherwise, the file system is only asked to
+    /// reserve its space. The files have the same content either way, so this can change at any
+    /// start.
+    pub zero_fill: bool,
     /// Whether to bypass the page cache for log writes, if the file system supports it.
     pub direct: bool,
     /// Maximum number of writes in a step of a periodic flush. Tests use a small number.
@@ -97,6 +101,7 @@ impl EmbeddedConfig {
             clock,
             on_fatal,
             segment_bytes: SEGMENT_BYTES,
+            zero_fill: true,
             direct: true,
             flush_step_writes: redo_file::STEP_WRITES,
             min_lsn: 0,

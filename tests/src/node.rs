@@ -70,9 +70,16 @@ pub struct NodeOptions {
 }
 
 impl NodeOptions {
-    /// Default settings, but with free ports.
+    /// Default settings, but with free ports. The program under test also leaves out the zeros of
+    /// its log, unless the test asks for [them](Self::with_zero_fill).
     pub fn new() -> Self {
         Self::default()
+    }
+
+    /// Lets the node fill its log with zeros as in production, which writes 192 MiB.
+    #[must_use]
+    pub fn with_zero_fill(self) -> Self {
+        self.with("storage.zero_fill", "true")
     }
 
     #[must_use]
@@ -106,6 +113,10 @@ impl NodeOptions {
     /// Returns the words of a command, followed by the settings.
     fn after(&self, words: &[&str]) -> Vec<String> {
         let mut arguments: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
+        // The settings of the test follow, so that they override this one.
+        if self.instrumented.is_none() && is_under_test(self.program) {
+            arguments.extend(["--set", "storage.zero_fill=false"].map(str::to_owned));
+        }
         for (key, value) in &self.settings {
             arguments.extend(["--set".to_owned(), format!("{key}={value}")]);
         }
@@ -124,6 +135,16 @@ impl NodeOptions {
             instrumented: Some(node),
             ..self
         }
+    }
+}
+
+/// Returns false for the benchmark, which measures the settings of production, and for the previous
+/// version, which may not know a setting of this one.
+const fn is_under_test(program: Program) -> bool {
+    match program {
+        Program::UnderTest => true,
+        Program::Shifted { of, .. } => is_under_test(*of),
+        _ => false,
     }
 }
 

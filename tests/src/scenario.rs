@@ -89,7 +89,8 @@ impl ScenarioBuilder {
         Self { options, ..self }
     }
 
-    /// Stores the data of the node in this folder, instead of a temporary one.
+    /// Stores the data of the node in this folder, instead of a temporary one. This is for tests
+    /// of a particular disk, so the node fills its log with zeros as in production.
     #[must_use]
     pub fn data(self, folder: PathBuf) -> Self {
         Self {
@@ -105,7 +106,10 @@ impl ScenarioBuilder {
     pub async fn start(self) -> Result<Scenario> {
         let folder = temp_folder()?;
         let whatsapp = WhatsApp::start(folder.path(), &self.script).await?;
-        let options = self.options.with("node.first_run", "never");
+        let mut options = self.options.with("node.first_run", "never");
+        if self.data.is_some() {
+            options = options.with_zero_fill();
+        }
         let data = self.data.unwrap_or_else(|| folder.path().join("data"));
         let node = Node::start(&data, options).await?;
         let operator = node.operator();

@@ -12,6 +12,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex, RwLock};
+use rustix::fs::{FallocateFlags, fallocate};
+use rustix::io::{Errno, retry_on_intr};
 
 use super::log::{Disk, LogIo};
 use crate::metrics;
@@ -289,6 +291,8 @@ impl SpaceMonitor {
 pub(super) struct MonitoredDisk {
     pub(super) monitor: Arc<SpaceMonitor>,
     pub(super) segment_bytes: u64,
+    /// See [`EmbeddedConfig::zero_fill`](super::EmbeddedConfig::zero_fill).
+    pub(super) zero_fill: bool,
 }
 
 impl LogIo for MonitoredDisk {
@@ -305,7 +309,16 @@ impl LogIo for MonitoredDisk {
             let reason = "the remaining space is reserved for work in progress";
             return Err(io::Error::new(io::ErrorKind::StorageFull, reason));
         }
-        Disk.fill(file, zeros, at)
+        if self.zero_fill {
+            return Disk.fill(file, zeros, at);
+        }
+        // Reserved space reads as zeros, and a full disk refuses it as it refuses a write.
+        let reserve = || fallocate(file, FallocateFlags::empty(), at, zeros.len() as u64);
+        match retry_on_intr(reserve) {
+            // Some file systems, such as NFS 3, cannot reserve space.
+            Err(Errno::OPNOTSUPP) => Disk.fill(file, zeros, at),
+            reserved => Ok(reserved?),
+        }
     }
 }
 

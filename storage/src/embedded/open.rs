@@ -132,6 +132,7 @@ fn replay(
         io: Arc::new(MonitoredDisk {
             monitor: Arc::clone(space_monitor),
             segment_bytes: config.segment_bytes,
+            zero_fill: config.zero_fill,
         }),
         failpoints: config.failpoints.clone(),
         on_fatal: Arc::new(move |error| on_fatal(&error.to_string())),

@@ -35,7 +35,10 @@ fn usual(dir: &Path) -> (EmbeddedConfig, Arc<AtomicU32>) {
     let on_fatal = move |_: &str| {
         count.fetch_add(1, Ordering::SeqCst);
     };
-    let usual = EmbeddedConfig::new(dir, Arc::new(Still), Arc::new(on_fatal));
+    let usual = EmbeddedConfig {
+        zero_fill: false,
+        ..EmbeddedConfig::new(dir, Arc::new(Still), Arc::new(on_fatal))
+    };
     (usual, failures)
 }
 

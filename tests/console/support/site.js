@@ -112,6 +112,7 @@ export class Site {
     const all = [
       "api.listen=127.0.0.1:0",
       "operations.listen=127.0.0.1:0",
+      "storage.zero_fill=false",
       "webhooks.allow_networks=127.0.0.1",
       `api.public_url=${this.url}`,
       `cloud.base_url=${this.graphUrl}`,

@@ -22,7 +22,7 @@ const GROUPS_OF_A_START: std::ops::Range<u32> = 2..20;
 
 #[test]
 #[ignore = "runs the node for the other tests, which start it as a separate process"]
-fn run_node() -> Result<()> {
+fn subprocess_node() -> Result<()> {
     fault_injection::run_node()
 }
 
@@ -50,6 +50,25 @@ async fn first_start_keeps_its_secrets_in_a_private_file() -> Result<()> {
     let logged = async || node.log().contains("first-run.txt").then_some(());
     zajil_tests::until("the log says where it is", seconds(10), logged).await;
 
+    Ok(())
+}
+
+/// Starts a new node, and returns the number of MiB that it has written when it is ready.
+async fn written_by_first_start(options: NodeOptions) -> Result<u64> {
+    let home = tempfile::tempdir()?;
+    let node = Node::start(&home.path().join("zajil-data"), options).await?;
+    let pid = node.process().context("the node runs")?.pid();
+    let counters = fs::read_to_string(format!("/proc/{pid}/io"))?;
+    Ok(value_of(&counters, "wchar:").parse::<u64>()? >> 20)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn first_start_writes_little_without_zero_fill() -> Result<()> {
+    let filled = written_by_first_start(NodeOptions::new().with_zero_fill()).await?;
+    let reserved = written_by_first_start(NodeOptions::new()).await?;
+
+    assert!(filled >= 64, "{filled} MiB is less than one segment");
+    assert!(reserved < 4, "{reserved} MiB");
     Ok(())
 }
 
@@ -102,7 +121,7 @@ async fn node_logs_commands_until_it_has_an_account() -> Result<()> {
 /// it never aborts.
 fn aborts_after(groups: Option<u32>) -> NodeOptions {
     NodeOptions::new().run_instrumented(InstrumentedNode {
-        test: "newcomer::run_node".to_owned(),
+        test: "newcomer::subprocess_node".to_owned(),
         // Segments are small, so that the many starts are quick.
         segment_bytes: 1 << 20,
         direct: true,

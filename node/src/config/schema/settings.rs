@@ -149,6 +149,15 @@ pub const SETTINGS: &[Setting] = &[
          512MiB, or 5 % of the disk if that is less. Only for `embedded`.",
     ),
     setting(
+        "storage.zero_fill",
+        ValueKind::Choice(&["true", "false"]),
+        "true",
+        "Whether a node fills each new 64 MiB file of its log with zeros, which makes later writes \
+         faster on most disks. With `false`, the node only reserves the space, so that a new node \
+         writes 192 MiB less. This suits nodes that live for a short time, as in tests. Data is \
+         equally safe with both values. Only for `embedded`.",
+    ),
+    setting(
         "storage.kind",
         ValueKind::Choice(&["embedded", "cql"]),
         "embedded",

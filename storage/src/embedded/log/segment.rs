@@ -44,7 +44,7 @@ pub trait LogIo: fmt::Debug + Send + Sync {
     /// that never reached the disk as clean.
     fn sync(&self, file: &File) -> io::Result<()>;
 
-    /// Allocates space for a new segment by writing zeros.
+    /// Allocates space for a part of a new segment. Afterwards, that part reads as zeros.
     ///
     /// # Errors
     /// If the disk is full, the log retries later. Any other error makes the log fail permanently.

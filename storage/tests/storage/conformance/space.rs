@@ -4,6 +4,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, Write};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
@@ -159,6 +160,32 @@ fn low_disk_space_refuses_messages_until_enough_is_free() {
         assert_eq!(world.store.health(), Health::Ready);
         try_accept(&mut world, &mut naive, 10).await.unwrap();
         assert_matches_model(&world, &naive).await;
+    });
+}
+
+#[test]
+fn log_reserves_its_space_with_and_without_zero_fill() {
+    runtime().block_on(async {
+        let (mut world, mut naive) = (World::new(Kind::Memory(SMALL)), Naive::default());
+        let data = world.dir.path().join("data");
+        for zero_fill in [false, true, false] {
+            let fatal = Arc::new(|reason: &str| panic!("the store failed: {reason}"));
+            let config = EmbeddedConfig {
+                segment_bytes: MIB,
+                zero_fill,
+                ..EmbeddedConfig::new(&data, Arc::new(Still), fatal)
+            };
+            world.store = Arc::new(EmbeddedStore::open(config).unwrap());
+            try_accept(&mut world, &mut naive, 10).await.unwrap();
+            assert_matches_model(&world, &naive).await;
+
+            // The third segment is the reserve, to which nothing was written yet.
+            let reserve = data.join("log/000000000003.seg");
+            eventually("the reserve is ready", || reserve.exists());
+            let allocated = fs::metadata(reserve).unwrap().blocks() * 512;
+            assert!(allocated >= MIB, "{allocated}");
+            world.release();
+        }
     });
 }
 

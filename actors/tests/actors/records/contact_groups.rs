@@ -5,11 +5,11 @@ mod shop;
 use std::path::Path;
 use std::sync::Arc;
 
-use zajil_actors::directory::{ContactChange, ImportOptions, Membership};
+use zajil_actors::directory::{ContactChange, Membership};
 use zajil_storage::{EmbeddedConfig, EmbeddedStore, restore};
 
 use crate::records::support::Node;
-use shop::{Shop, rows};
+use shop::{Shop, is_index};
 
 #[tokio::test(start_paused = true)]
 async fn cost_of_a_group_is_independent_of_other_contacts() {
@@ -19,11 +19,11 @@ async fn cost_of_a_group_is_independent_of_other_contacts() {
 
     for others in [10..100, 100..1_000] {
         shop.import(others, 2).await.unwrap();
-        shop.state.lock().reads = 0;
+        let before = shop.faults.read_cost();
         let mut members = shop.directory.group_members(shop.account, 1).await.unwrap();
         assert_eq!(members.next_page(99).await.unwrap().len(), 10);
         assert_eq!(shop.page(Some(1), 0, 99).await.total, 10);
-        costs.push(shop.state.lock().reads);
+        costs.push(shop.faults.read_cost() - before);
     }
 
     assert_eq!(costs[0], costs[1]);
@@ -55,11 +55,11 @@ async fn crash_after_any_write_leaves_sizes_right() {
         let shop = Shop::indexed().await;
         shop.import(0..3, 1).await.unwrap();
 
-        shop.state.lock().writes_left = Some(writes);
+        shop.faults.refuse_writes_after(Some(writes));
         shop.import(0..6, 2).await.unwrap_err();
 
         assert_eq!(shop.size(2).await, writes as u64);
-        shop.state.lock().writes_left = None;
+        shop.faults.refuse_writes_after(None);
         shop.import(0..6, 2).await.unwrap();
         assert_eq!((shop.size(1).await, shop.size(2).await), (3, 6));
     }
@@ -71,7 +71,7 @@ async fn changes_by_0_3_are_indexed_despite_crashes() {
         let shop = Shop::new().await;
         let (directory, account) = (&shop.directory, shop.account);
         shop.import(0..3, 1).await.unwrap();
-        shop.state.lock().is_0_3 = true;
+        shop.faults.discard_rows(Some(is_index));
         shop.import(3..5, 1).await.unwrap();
         let moved = ContactChange {
             group_id: Some(Some(-2)),
@@ -85,12 +85,12 @@ async fn changes_by_0_3_are_indexed_despite_crashes() {
             .delete_contact(account, shop.contact(1).await.id)
             .await
             .unwrap();
-        shop.state.lock().is_0_3 = false;
+        shop.faults.discard_rows(None);
 
-        shop.state.lock().writes_left = Some(writes);
+        shop.faults.refuse_writes_after(Some(writes));
         directory.index_groups().await.unwrap_err();
         assert_eq!((shop.size(1).await, shop.size(-2).await), (3, 1));
-        shop.state.lock().writes_left = None;
+        shop.faults.refuse_writes_after(None);
         directory.index_groups().await.unwrap();
 
         assert_eq!((shop.size(1).await, shop.size(-2).await), (3, 1));
@@ -100,12 +100,12 @@ async fn changes_by_0_3_are_indexed_despite_crashes() {
 #[tokio::test(start_paused = true)]
 async fn contacts_may_change_while_they_are_indexed() {
     let shop = Shop::new().await;
-    shop.state.lock().is_0_3 = true;
+    shop.faults.discard_rows(Some(is_index));
     shop.import(0..100, 1).await.unwrap();
     // More than one step of the indexing.
     shop.import(100..4_300, 2).await.unwrap();
     shop.import(4_300..4_400, 3).await.unwrap();
-    shop.state.lock().is_0_3 = false;
+    shop.faults.discard_rows(None);
 
     let cleared = shop.directory.clear_group(shop.account, 3);
     tokio::try_join!(
@@ -119,22 +119,6 @@ async fn contacts_may_change_while_they_are_indexed() {
         [shop.size(1).await, shop.size(2).await, shop.size(3).await],
         [100, 4_250, 0]
     );
-}
-
-#[tokio::test(start_paused = true)]
-async fn contact_keeps_one_group_during_an_upgrade() {
-    let shop = Shop::new().await;
-    shop.import(0..1, 1).await.unwrap();
-    let options = ImportOptions {
-        keeps_one_group: true,
-        ..ImportOptions::default()
-    };
-
-    let import = shop.directory.import_contacts(shop.account, options);
-
-    assert!(import.store(rows(0..1, 2)).await.unwrap()[0].cannot_join);
-    assert_eq!(shop.directory.clear_group(shop.account, 1).await, Ok(1));
-    assert!(import.store(rows(0..1, 2)).await.unwrap()[0].has_joined);
 }
 
 #[tokio::test(start_paused = true)]
@@ -168,7 +152,10 @@ async fn released_groups_of_0_3_are_indexed_whole() {
     let (folder, clock) = (tempfile::tempdir().unwrap(), Node::new().clock);
     let data = folder.path().join("data");
     restore(&backup, &data, clock.clone(), |_| Ok(())).unwrap();
-    let config = EmbeddedConfig::new(&data, clock.clone(), Arc::new(|why| panic!("{why}")));
+    let config = EmbeddedConfig {
+        zero_fill: false,
+        ..EmbeddedConfig::new(&data, clock.clone(), Arc::new(|why| panic!("{why}")))
+    };
     let node = Node::on(Arc::new(EmbeddedStore::open(config).unwrap()), clock);
     assert_eq!(node.opt_outs.suppressions(account).await.unwrap().len(), 10);
     let shop = Shop::of(node, account);

@@ -1,7 +1,8 @@
-//! A store in memory with injected faults: slow, corrupt, refused or panicking reads, and refused
-//! or delayed appends.
+//! A store with injected faults: slow, corrupt, refused or panicking reads, and refused or delayed
+//! writes. By default, its data is in memory.
 
 use std::collections::BTreeSet;
+use std::ops::Deref;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
@@ -26,6 +27,27 @@ impl std::fmt::Debug for Waiting {
     }
 }
 
+/// The store that has the data.
+#[derive(Debug)]
+struct Inner(Arc<dyn Store>);
+
+impl Default for Inner {
+    fn default() -> Self {
+        Self(Arc::new(MemoryStore::new()))
+    }
+}
+
+impl Deref for Inner {
+    type Target = dyn Store;
+
+    fn deref(&self) -> &Self::Target {
+        &*self.0
+    }
+}
+
+/// Chooses rows by their keys.
+pub(crate) type RowFilter = fn(&RowKey) -> bool;
+
 /// What happens to a read of a list of messages.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum ListFault {
@@ -35,7 +57,7 @@ pub(crate) enum ListFault {
 
 #[derive(Debug, Default)]
 pub(crate) struct FaultyStore {
-    inner: MemoryStore,
+    inner: Inner,
     pub(crate) list_fault: Mutex<Option<ListFault>>,
     pub(crate) room: Mutex<zajil_storage::Room>,
     /// Delay of reads of queues and of the schedule, after the data was read. So the result is
@@ -73,6 +95,11 @@ pub(crate) struct FaultyStore {
     webhook_read_ms: AtomicU64,
     /// Delay of the results of writes of rows.
     write_ms: AtomicU64,
+    /// Delay of writes of rows, before they take effect.
+    write_start_ms: AtomicU64,
+    /// Number of writes of rows that still succeed; `None` is no limit.
+    writes_left: Mutex<Option<usize>>,
+    discarded_rows: Mutex<Option<RowFilter>>,
     /// Attempts that were appended, in order: 1 for the first attempt of a message, 2 for its
     /// second. Includes refused appends.
     attempts: Mutex<Vec<u8>>,
@@ -111,6 +138,13 @@ pub(crate) struct FaultyStore {
 }
 
 impl FaultyStore {
+    pub(crate) fn over(store: Arc<dyn Store>) -> Self {
+        Self {
+            inner: Inner(store),
+            ..Self::default()
+        }
+    }
+
     pub(crate) fn pause_appends(&self) {
         self.waiting.lock().get_or_insert_default();
     }
@@ -240,6 +274,22 @@ impl FaultyStore {
     pub(crate) fn delay_writes(&self, time: Duration) {
         self.write_ms
             .store(time.as_millis() as u64, Ordering::Relaxed);
+    }
+
+    /// Delays writes of rows before they take effect, so that other requests can overtake them.
+    pub(crate) fn delay_write_starts(&self, time: Duration) {
+        self.write_start_ms
+            .store(time.as_millis() as u64, Ordering::Relaxed);
+    }
+
+    /// Refuses all writes of rows after the next `count`. `None` allows them again.
+    pub(crate) fn refuse_writes_after(&self, count: Option<usize>) {
+        *self.writes_left.lock() = count;
+    }
+
+    /// Makes writes leave out some of their rows. `None` writes all rows again.
+    pub(crate) fn discard_rows(&self, filter: Option<RowFilter>) {
+        *self.discarded_rows.lock() = filter;
     }
 
     /// Returns the attempts that were appended, in order: 1 for the first attempt of a message, 2

@@ -4,34 +4,21 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
-use parking_lot::Mutex;
 use zajil_actors::directory::{
     Contact, ContactFilter, Directory, DirectoryError, ImportOptions, ImportOutcome, NewContact,
     Page, PageRequest,
 };
 use zajil_model::id::AccountId;
-use zajil_storage::{Row, RowKey, RowStore, RowWrite, StoreError, Table, WriteResult};
+use zajil_storage::RowKey;
 
 use crate::records::support::{Node, channels, phone};
+use crate::support::faulty_store::FaultyStore;
 
 pub(super) struct Shop {
     pub(super) directory: Directory,
     pub(super) account: AccountId,
-    pub(super) state: Arc<Mutex<State>>,
+    pub(super) faults: Arc<FaultyStore>,
 }
-
-#[derive(Debug, Default)]
-pub(super) struct State {
-    /// Requests, plus the rows that scans have returned.
-    pub(super) reads: usize,
-    pub(super) writes_left: Option<usize>,
-    /// Version 0.3 writes the same rows, without the index.
-    pub(super) is_0_3: bool,
-}
-
-#[derive(Debug)]
-struct WatchedStore(Arc<dyn RowStore>, Arc<Mutex<State>>);
 
 impl Shop {
     pub(super) async fn new() -> Self {
@@ -41,13 +28,14 @@ impl Shop {
     }
 
     pub(super) fn of(node: Node, account: AccountId) -> Self {
-        let (state, clock) = (Arc::default(), node.as_clock());
-        let store = Arc::new(WatchedStore(node.store.clone(), Arc::clone(&state)));
+        let faults = Arc::new(FaultyStore::over(node.store.clone()));
+        faults.delay_write_starts(Duration::from_millis(1));
+        let (store, clock) = (faults.clone(), node.as_clock());
         let directory = Directory::new(store, clock, node.ids, node.tracker, channels(), None);
         Self {
             directory,
             account,
-            state,
+            faults,
         }
     }
 
@@ -109,7 +97,12 @@ impl Shop {
     }
 }
 
-pub(super) fn rows(people: Range<u64>, group: i64) -> Vec<NewContact> {
+/// Version 0.3 wrote the same rows as this version, except for these.
+pub(super) fn is_index(key: &RowKey) -> bool {
+    key.partition.starts_with(b"members") || key.partition.starts_with(b"sizes")
+}
+
+fn rows(people: Range<u64>, group: i64) -> Vec<NewContact> {
     let row = |person| NewContact {
         phone: phone(person),
         name: None,
@@ -117,37 +110,4 @@ pub(super) fn rows(people: Range<u64>, group: i64) -> Vec<NewContact> {
         group_id: Some(group),
     };
     people.map(row).collect()
-}
-
-#[async_trait]
-impl RowStore for WatchedStore {
-    async fn write(&self, mut rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
-        tokio::time::sleep(Duration::from_millis(1)).await;
-        if let Some(left) = &mut self.1.lock().writes_left {
-            *left = left.checked_sub(1).ok_or(StoreError::Overloaded)?;
-        }
-        if self.1.lock().is_0_3 {
-            let is_index = |key: &[u8]| key.starts_with(b"members") || key.starts_with(b"sizes");
-            rows.retain(|row| !is_index(&row.key.partition));
-        }
-        self.0.write(rows).await
-    }
-
-    async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError> {
-        self.1.lock().reads += 1;
-        self.0.row(key).await
-    }
-
-    async fn rows(
-        &self,
-        table: Table,
-        partition: &[u8],
-        after: Option<&[u8]>,
-        limit: usize,
-        reverse: bool,
-    ) -> Result<Vec<Row>, StoreError> {
-        let rows = self.0.rows(table, partition, after, limit, reverse).await?;
-        self.1.lock().reads += 1 + rows.len();
-        Ok(rows)
-    }
 }

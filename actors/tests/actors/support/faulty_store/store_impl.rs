@@ -34,7 +34,17 @@ impl RowStore for FaultyStore {
         *self.room.lock()
     }
 
-    async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
+    async fn write(&self, mut rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
+        let time = self.write_start_ms.load(Ordering::Relaxed);
+        if time > 0 {
+            tokio::time::sleep(Duration::from_millis(time)).await;
+        }
+        if let Some(left) = &mut *self.writes_left.lock() {
+            *left = left.checked_sub(1).ok_or(StoreError::Overloaded)?;
+        }
+        if let Some(is_discarded) = *self.discarded_rows.lock() {
+            rows.retain(|row| !is_discarded(&row.key));
+        }
         let reserves = rows.iter().any(|row| row.key.table == Table::DayCaps);
         if reserves && self.delays_reservation.swap(false, Ordering::Relaxed) {
             self.reservation_resumes.notified().await;

@@ -170,6 +170,21 @@ async fn refused_events_block_nothing_and_survive_a_restart() {
     }
 }
 
+#[tokio::test(start_paused = true)]
+async fn unanswered_event_is_sent_again_under_its_id() {
+    let setup = Setup::with_backlog(1, DEFAULT_MAX_IN_FLIGHT, 1).await;
+    setup.receiver.ignore_once("-read");
+
+    let arrivals = setup.receiver.wait("message", 300).await;
+
+    // The other events do not wait for it. It follows after the timeout and the first retry.
+    let (id, first_at) = setup.receiver.unanswered.lock().take().unwrap();
+    let (last, again_at) = &arrivals[299];
+    assert_eq!(*last, id);
+    let waited = *again_at - first_at;
+    assert!((20 * SECOND..30 * SECOND).contains(&waited), "{waited:?}");
+}
+
 #[tokio::test]
 async fn endpoint_that_slept_for_eight_days_is_told_of_its_gap() {
     let clock = Arc::new(WrongClock::new());

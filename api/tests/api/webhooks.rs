@@ -352,20 +352,6 @@ async fn reserved_headers_are_refused_by_name() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn private_url_is_refused_with_the_setting_that_allows_it() {
-    let server = TestServer::new().await;
-    server.start_posting();
-    // The server may post only to 127.0.0.1, not to this address.
-    let listener = TcpListener::bind("127.0.0.2:0").await.unwrap();
-    let url = format!("http://{}/hook", listener.local_addr().unwrap());
-
-    let refused = server.post("/webhooks", json!({"url": url})).await;
-
-    assert!(message(&refused).contains("webhooks.allow_networks"));
-    assert_eq!(refused.invalid_fields(), ["url"]);
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn refused_address_is_reported_with_the_other_errors() {
     let (server, receiver) = start().await;
     let webhook = receiver.register(&server, json!({})).await;
@@ -385,6 +371,8 @@ async fn refused_address_is_reported_with_the_other_errors() {
             "{}",
             refused.text
         );
+        let advice = refused.json()["errors"]["url"].to_string();
+        assert!(advice.contains("webhooks.allow_networks"), "{advice}");
     }
 }
 

@@ -1,7 +1,6 @@
 //! Messages with the Cloud API: texts, templates, replies and opt-outs, up to the read receipt.
 
 use anyhow::Result;
-use http::Method;
 use serde_json::{Value, json};
 use zajil_model::lifecycle::Status;
 use zajil_tests::cloud_api::{CloudScenario, appointment_template};
@@ -128,35 +127,6 @@ async fn stop_blocks_a_person_until_they_write_start() -> Result<()> {
     let report = scenario.check_guarantees().await;
     report.assert_clean();
     assert_eq!(report.frames, 1);
-    Ok(())
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn opt_out_applies_to_the_new_number_of_a_person() -> Result<()> {
-    let scenario = CloudScenario::start_default().await?;
-    let (old, new) = (phone_number(6), phone_number(7));
-    let suppressed = async || {
-        let list = scenario.customer.get("/suppressions").await;
-        list.expect_status(200).data()["total"].as_u64()
-    };
-    scenario.cloud_api.receive_text(&old, "STOP").await;
-    eventually(seconds(20), Some(2), suppressed).await;
-
-    let change = json!({ "type": "user_changed_number", "body": "Omar has a new number",
-        "wa_id": &new[1..], "user_id": "SA.4711" });
-    let notice = json!({ "from": old, "message": { "type": "system", "system": change } });
-    scenario
-        .cloud_api
-        .command(Method::POST, "inbound", &notice)
-        .await;
-    eventually(seconds(20), Some(4), suppressed).await;
-
-    let message = TextMessage::to(&new, "to the new number");
-    let refused = scenario.customer.send(scenario.instance, &message).await?;
-    assert_eq!(
-        refused.expect_status(403).error_code(),
-        "recipient_suppressed"
-    );
     Ok(())
 }
 

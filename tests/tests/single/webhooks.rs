@@ -1,6 +1,6 @@
 //! Webhook delivery: every event arrives, even if the receiver fails or the node is killed.
 //!
-//! The receiver is down, refuses events, does not respond, or closes the connection.
+//! The receiver is down, or closes the connection. The tests of the engine have its other faults.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -123,20 +123,6 @@ async fn receiver_that_was_down_gets_every_event() -> Result<()> {
     Ok(())
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn refused_events_are_sent_again() -> Result<()> {
-    let (mut scenario, receiver) = start().await?;
-    receiver.set_reaction(Reaction::Respond(500));
-    send(&scenario, "refused").await;
-    await_outage(&scenario).await;
-
-    scenario.kill_and_start_again().await?;
-    receiver.set_reaction(Reaction::Respond(200));
-
-    receiver.await_all_events(&scenario.customer).await;
-    Ok(())
-}
-
 /// Returns the bodies of all requests with the same `webhook-id` as the first request.
 fn repeated(receiver: &WebhookReceiver) -> Vec<Value> {
     let requests = receiver.requests();
@@ -148,24 +134,22 @@ fn repeated(receiver: &WebhookReceiver) -> Vec<Value> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn event_without_a_response_is_sent_again_under_its_id() -> Result<()> {
-    for reaction in [Reaction::Hang, Reaction::Disconnect] {
-        let (scenario, receiver) = start().await?;
-        receiver.set_reaction(reaction);
-        send(&scenario, "no response").await;
-        until("a request arrives", seconds(60), async || {
-            (!receiver.requests().is_empty()).then_some(())
-        })
-        .await;
-        receiver.set_reaction(Reaction::Respond(200));
+    let (scenario, receiver) = start().await?;
+    receiver.set_reaction(Reaction::Disconnect);
+    send(&scenario, "no response").await;
+    until("a request arrives", seconds(60), async || {
+        (!receiver.requests().is_empty()).then_some(())
+    })
+    .await;
+    receiver.set_reaction(Reaction::Respond(200));
 
-        receiver.await_all_events(&scenario.customer).await;
+    receiver.await_all_events(&scenario.customer).await;
 
-        let repeated = repeated(&receiver);
-        assert!(repeated.len() > 1, "{reaction:?}");
-        for body in &repeated {
-            assert_eq!(body["type"], repeated[0]["type"]);
-            assert_eq!(body["timestamp"], repeated[0]["timestamp"]);
-        }
+    let repeated = repeated(&receiver);
+    assert!(repeated.len() > 1, "{repeated:?}");
+    for body in &repeated {
+        assert_eq!(body["type"], repeated[0]["type"]);
+        assert_eq!(body["timestamp"], repeated[0]["timestamp"]);
     }
     Ok(())
 }

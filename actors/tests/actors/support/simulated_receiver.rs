@@ -23,6 +23,10 @@ const RESPONSE_TIME: Duration = Duration::from_millis(100);
 pub(crate) struct SimulatedReceiver {
     /// Events are refused if their id ends with this.
     refused: Mutex<Option<&'static str>>,
+    /// The next event whose id ends with this gets no response.
+    ignored: Mutex<Option<&'static str>>,
+    /// Id of the event that got no response, with the time of its arrival.
+    pub(crate) unanswered: Mutex<Option<(String, Instant)>>,
     /// Ids of the accepted events, with the time of their arrival.
     accepted: Mutex<Vec<(String, Instant)>>,
     pub(crate) bodies: Mutex<Vec<Bytes>>,
@@ -67,6 +71,10 @@ impl SimulatedReceiver {
         *self.refused.lock() = Some(end_of_id);
     }
 
+    pub(crate) fn ignore_once(&self, end_of_id: &'static str) {
+        *self.ignored.lock() = Some(end_of_id);
+    }
+
     pub(crate) fn posts(&self) -> usize {
         self.bodies.lock().len()
     }
@@ -107,12 +115,18 @@ impl EndpointClient for SimulatedReceiver {
         _url: &Target,
         headers: HeaderMap,
         body: Bytes,
-        _limits: Limits,
+        limits: Limits,
     ) -> Result<PostResponse, EgressError> {
         self.bodies.lock().push(body.clone());
         let mut ids = headers["webhook-id"].to_str().unwrap();
         if ids.starts_with("events-") {
             ids = str::from_utf8(&body).unwrap();
+        }
+        let ignored = self.ignored.lock().take_if(|end| ids.ends_with(*end));
+        if ignored.is_some() {
+            *self.unanswered.lock() = Some((ids.to_owned(), Instant::now()));
+            sleep(limits.timeout).await;
+            return Err(EgressError::TimedOut);
         }
         let refused = *self.refused.lock();
         let status = if refused.is_some_and(|end| ids.lines().any(|id| id.ends_with(end))) {

@@ -102,6 +102,8 @@ async fn retry_keeps_the_order_of_a_recipient() {
         ["1", "1", "2", "2"],
         "each is refused once, and then acked"
     );
+    let texts = world.whatsapp.texts();
+    assert_eq!(texts[..2], ["1", "other"], "only Anna waits for the retry");
     assert_eq!(
         world.state(accepted.first.plus(2)).await.status,
         Status::Sent

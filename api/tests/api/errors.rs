@@ -169,6 +169,32 @@ async fn missing_permission_is_named_and_uses_quota() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn refused_request_and_bulk_cost_one_request_each() {
+    let server = TestServer::new().await;
+    let permissions = [Permission::SendMessage, Permission::ReadMessages];
+    let key = server.new_key(server.account, &permissions).await;
+    let message = json!({"recipient": "+966501234567", "content": "Hello"});
+    let bulk = json!({"instance": "my-instance", "messages": vec![message; 50]});
+    let send = async |body| {
+        let path = "/messages/send-bulk";
+        server.call_with("POST", path, &key, body).await
+    };
+
+    let accepted = send(bulk).await;
+    let refused = send(json!({})).await;
+    let unknown = server.get_as(&key, "/messages/1").await;
+
+    for (answer, status, left) in [
+        (accepted, 200, "999999"),
+        (refused, 422, "999998"),
+        (unknown, 404, "999997"),
+    ] {
+        assert_eq!(answer.status, status, "{}", answer.text);
+        assert_eq!(answer.headers["x-ratelimit-remaining"], left);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn exhausted_quota_gives_429_with_retry_after() {
     let server = TestServer::new().await;
     let body = json!({"name": "small", "permissions": ["read_messages"], "rate_limit": 1});

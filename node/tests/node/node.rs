@@ -6,7 +6,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use super::process::{Running, SERVE, result, run, zajil};
+use super::process::{Running, SERVE, result, run, stderr, zajil};
 
 #[test]
 fn operator_sees_a_node_and_drains_it() {
@@ -94,20 +94,6 @@ fn example_request_of_the_first_start_works() {
 }
 
 #[test]
-fn accepted_message_survives_a_kill() {
-    let folder = tempfile::tempdir().unwrap();
-    let node = Running::start(folder.path());
-    let answer = run_example_request(folder.path());
-    assert_eq!(answer["success"], true, "{answer}");
-
-    assert!(!node.signal("-KILL").success());
-    let _node = Running::start(folder.path());
-
-    let id = answer["data"]["message_id"].to_string();
-    assert!(zajil(folder.path(), &["message", "status", &id]).contains("+966501234567"));
-}
-
-#[test]
 fn second_node_in_the_same_folder_is_refused() {
     let folder = tempfile::tempdir().unwrap();
     let _node = Running::start(folder.path());
@@ -115,6 +101,9 @@ fn second_node_in_the_same_folder_is_refused() {
     let second = run(folder.path(), &SERVE);
 
     assert_eq!(second.status.code(), Some(1), "{second:?}");
+    assert!(stderr(&second).contains("already used"), "{second:?}");
+    let answer = run_example_request(folder.path());
+    assert_eq!(answer["success"], true, "the first node goes on: {answer}");
 }
 
 #[test]

@@ -6,13 +6,15 @@ use std::process::{Child, Command, ExitStatus, Output, Stdio};
 
 use serde_json::Value;
 
-/// Arguments that run a node on free ports.
-pub(crate) const SERVE: [&str; 5] = [
+/// Arguments that run a node on free ports, without writing the zeros of its log.
+pub(crate) const SERVE: [&str; 7] = [
     "serve",
     "--listen",
     "127.0.0.1:0",
     "--operations-listen",
     "127.0.0.1:0",
+    "--set",
+    "storage.zero_fill=false",
 ];
 
 /// Starts a command. Its input and output are pipes.
@@ -121,17 +123,13 @@ impl Running {
 
     /// Stops the node gracefully.
     pub(crate) fn stop(self) {
-        assert!(self.signal("-TERM").success());
-    }
-
-    pub(crate) fn signal(self, name: &str) -> ExitStatus {
         let pid = self.0.id().to_string();
         // The shell has its own `kill`. Small systems lack the program.
         let kill = Command::new("sh")
-            .args(["-c", &format!("kill {name} {pid}")])
+            .args(["-c", &format!("kill -TERM {pid}")])
             .status();
         assert!(kill.expect("kill runs").success());
-        self.ended()
+        assert!(self.ended().success());
     }
 }
 

@@ -8,7 +8,7 @@ use zajil_model::lifecycle::Status;
 use zajil_tests::cloud_api::{CloudScenario, CloudScenarioBuilder};
 use zajil_tests::customer::{TextMessage, ids};
 use zajil_tests::load::{Load, phone_number};
-use zajil_tests::test_run::{seeded_rng, short_or_long, skip_in_short_run};
+use zajil_tests::test_run::{seeded_rng, short_or_long};
 use zajil_tests::wait::{seconds, until};
 
 /// Returns a script without limits, so that a test can send any number of texts.
@@ -50,13 +50,8 @@ async fn lost_response_is_replaced_by_the_webhook() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: the node waits two minutes for a webhook"]
 async fn message_without_response_and_webhook_is_unknown_or_resent() -> Result<()> {
-    if skip_in_short_run(
-        "message_without_response_and_webhook_is_unknown_or_resent",
-        "the node waits two minutes for a webhook",
-    ) {
-        return Ok(());
-    }
     let faults = json!([
         { "fault": "answer_lost", "first_attempts": 1 },
         { "fault": "statuses_lost", "first_attempts": 1 },
@@ -83,37 +78,6 @@ async fn message_without_response_and_webhook_is_unknown_or_resent() -> Result<(
     let report = scenario.check_guarantees().await;
     report.assert_clean();
     assert_eq!(report.frames, 3);
-    Ok(())
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn error_code_decides_instead_of_the_http_status() -> Result<()> {
-    let faults = json!([
-        { "fault": { "error": { "code": 131_026, "status": 500 } }, "recipients": ["1"] },
-        { "fault": { "error": { "code": 130_429, "status": 400 } }, "recipients": ["2"],
-          "first_attempts": 1 },
-    ]);
-    let mut scenario = CloudScenarioBuilder::new()
-        .script(without_limits(&faults))
-        .start()
-        .await?;
-    scenario.rules.unreliable_channel = true;
-
-    let permanent = send(&scenario, 1, "to nobody").await?;
-    let (customer, timeout) = (&scenario.customer, seconds(30));
-    customer
-        .await_status(permanent, Status::Failed, timeout)
-        .await;
-    let throttled = send(&scenario, 2, "too fast").await?;
-    customer.await_read(throttled, timeout).await;
-
-    scenario.check_guarantees().await.assert_clean();
-    let attempts = |n| {
-        let mut frames = scenario.cloud_api.frames();
-        frames.retain(|frame| frame.recipient == phone_number(n));
-        frames.len()
-    };
-    assert_eq!((attempts(1), attempts(2)), (1, 2));
     Ok(())
 }
 

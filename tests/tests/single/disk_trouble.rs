@@ -1,7 +1,7 @@
-//! Disk failures: a damaged log, and a data folder that two nodes use.
+//! Disk failures: a damaged log.
 //!
 //! An incomplete end of the log is removed at the next start, because no request got a response for
-//! it. Any other damage prevents the start. A second node cannot use the same folder.
+//! it. Any other damage prevents the start.
 
 use std::fs::{self, OpenOptions};
 use std::os::unix::fs::FileExt;
@@ -9,9 +9,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 use rand::rngs::StdRng;
-use zajil_tests::customer::TextMessage;
-use zajil_tests::load::{Load, phone_number};
-use zajil_tests::node::{Node, NodeOptions};
+use zajil_tests::load::Load;
 use zajil_tests::scenario::{Scenario, ScenarioBuilder};
 use zajil_tests::test_run::seeded_rng;
 use zajil_tests::wait::seconds;
@@ -135,26 +133,4 @@ async fn damage_before_the_end_of_the_log_prevents_the_start() -> Result<()> {
         return Ok(());
     }
     bail!("the node started over damage, five times")
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn two_nodes_never_share_a_folder() -> Result<()> {
-    let scenario = Scenario::start_default().await?;
-    let options = NodeOptions::new().with("node.first_run", "never");
-
-    // The ports are free, so only the folder can be the reason.
-    let second = Node::start(scenario.node.folder(), options).await;
-
-    let refusal = second
-        .err()
-        .map(|error| format!("{error:#}"))
-        .unwrap_or_default();
-    assert!(refusal.contains("already used"), "{refusal}");
-    let message = TextMessage::to(&phone_number(1), "first");
-    let id = scenario
-        .customer
-        .must_send(scenario.instance(), &message)
-        .await;
-    scenario.customer.await_read(id, seconds(20)).await;
-    Ok(())
 }

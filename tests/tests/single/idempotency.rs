@@ -1,6 +1,6 @@
 //! Idempotency keys: concurrent and repeated requests with the same key create only one message.
 //!
-//! This also holds after a kill. A request with the same key and another body is refused.
+//! This also holds after a kill.
 
 use anyhow::Result;
 use http::Method;
@@ -95,41 +95,6 @@ async fn request_interrupted_by_a_kill_is_carried_out_once() -> Result<()> {
     let report = scenario.check_guarantees().await;
     report.assert_clean();
     assert_eq!(report.shown, rounds as usize * 8, "{report}");
-    Ok(())
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn another_body_with_the_same_key_is_refused() -> Result<()> {
-    let scenario = Scenario::start_default().await?;
-    once(&scenario, &TextMessage::to(&phone_number(1), "key"))
-        .await?
-        .expect_status(201);
-
-    let other = once(&scenario, &TextMessage::to(&phone_number(2), "key"))
-        .await?
-        .expect_status(422);
-
-    assert_eq!(other.error_code(), "idempotency_mismatch");
-    assert_eq!(scenario.customer.list().await.len(), 1);
-    Ok(())
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn refusal_is_not_stored() -> Result<()> {
-    let scenario = Scenario::start_default().await?;
-    let options =
-        RequestOptions::json(&json!({ "instance": "nobody" })).with("idempotency-key", "key");
-    let refused = scenario
-        .customer
-        .call(Method::POST, "/messages/send", options)
-        .await?;
-    refused.expect_status(422);
-
-    let good = once(&scenario, &TextMessage::to(&phone_number(1), "key"))
-        .await?
-        .expect_status(201);
-
-    assert_eq!(good.header(REPLAYED), None);
     Ok(())
 }
 

@@ -82,29 +82,6 @@ async fn exactly_the_quota_passes_and_the_headers_count_it() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn refused_request_and_bulk_cost_one_request_each() -> Result<()> {
-    let scenario = Scenario::start_default().await?;
-    let key = scenario.operator.create_key(scenario.account.id, 100).await;
-    let customer = scenario.operator.customer(&key);
-    let messages = zajil_tests::customer::TextMessage::many("message", 50, 1);
-
-    let bulk = customer
-        .send_bulk(scenario.instance(), &messages)
-        .await?
-        .expect_status(200);
-    let refused = customer
-        .post("/messages/send", &serde_json::json!({}))
-        .await
-        .expect_status(422);
-    let unknown = customer.get("/messages/1").await.expect_status(404);
-
-    let left = [&bulk, &refused, &unknown]
-        .map(|response| response.numeric_header("x-ratelimit-remaining"));
-    assert_eq!(left, [Some(99), Some(98), Some(97)]);
-    Ok(())
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn kill_lets_no_more_than_the_quota_through() -> Result<()> {
     let mut scenario = Scenario::start_default().await?;
     let limit = 400;

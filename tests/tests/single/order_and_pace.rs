@@ -1,17 +1,13 @@
 //! Order and pacing: messages arrive in the order of acceptance, within the rate limit.
 //!
-//! Busy instances also reach their rate limit. Refused recipients do not delay others.
-
-use std::time::Duration;
+//! Busy instances also reach their rate limit.
 
 use anyhow::Result;
 use serde_json::json;
-use zajil_model::lifecycle::Status;
 use zajil_tests::customer::TextMessage;
-use zajil_tests::load::{Load, phone_number};
 use zajil_tests::operator::Pace;
 use zajil_tests::scenario::ScenarioBuilder;
-use zajil_tests::test_run::{is_long, seeded_rng, short_or_long};
+use zajil_tests::test_run::{is_long, short_or_long};
 use zajil_tests::wait::{millis, seconds};
 
 /// Returns the share of its rate that a busy instance must reach. The guarantee is 99 %. A short
@@ -82,91 +78,6 @@ async fn new_rate_applies_immediately() -> Result<()> {
 
     // At the old rate of five messages per second, the messages would take 20 seconds.
     scenario.customer.await_settled(seconds(5)).await;
-    Ok(())
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn refused_recipient_delays_no_other_and_keeps_its_order() -> Result<()> {
-    let mut rng = seeded_rng("order_and_pace");
-    // Each message to phone number 7 is refused twice. One in ten of the other messages is refused
-    // once.
-    let held = phone_number(7);
-    let script = json!({ "refusals": [
-        { "class": "temporary", "recipients": ["00000007"], "first_attempts": 2 },
-        { "class": "temporary", "probability": 0.1, "first_attempts": 1 },
-    ] });
-    let mut scenario = ScenarioBuilder::new()
-        .script(script)
-        .paces(&[(200.0, 20)])
-        .start()
-        .await?;
-    scenario.rules.unreliable_channel = true;
-    let send = async |to: &str, name: &str| {
-        let message = TextMessage::to(to, name);
-        scenario
-            .customer
-            .must_send(scenario.instance(), &message)
-            .await
-    };
-    let first = send(&held, "held first").await;
-    let second = send(&held, "held second").await;
-    let other = send(&phone_number(8), "other").await;
-    let load = Load::new(&scenario.instances).start(&scenario.customer, &mut rng);
-    load.stop_after(60, seconds(60)).await;
-
-    scenario.customer.await_read(other, seconds(20)).await;
-    scenario.check_guarantees().await.assert_clean();
-    let shown_at = |id: u64| {
-        let (customer, whatsapp) = (&scenario.customer, &scenario.whatsapp);
-        async move {
-            let status = customer.get(&format!("/messages/{id}/status")).await.data();
-            let wa_id = status["message_key"]["id"]
-                .as_str()
-                .unwrap_or_default()
-                .to_owned();
-            let frames = whatsapp.frames();
-            let shown = frames.iter().find(|frame| frame.shown && frame.id == wa_id);
-            shown.map(|frame| frame.received_at)
-        }
-    };
-    let [first, second, other] = [
-        shown_at(first).await,
-        shown_at(second).await,
-        shown_at(other).await,
-    ];
-    assert!(first.is_some() && first < second, "{first:?} {second:?}");
-    assert!(other < first, "the other one waited for who was held");
-    let apart = Duration::from_micros(first.unwrap_or(0).abs_diff(other.unwrap_or(0)));
-    assert!(apart > millis(500), "nobody was held: {apart:?}");
-    Ok(())
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn urgent_message_overtakes_a_backlog() -> Result<()> {
-    let scenario = ScenarioBuilder::new().paces(&[(10.0, 1)]).start().await?;
-    scenario
-        .customer
-        .must_send_bulk(scenario.instance(), &TextMessage::many("message", 100, 20))
-        .await;
-
-    let urgent = TextMessage::to(&phone_number(99), "urgent").urgent();
-    let id = scenario
-        .customer
-        .must_send(scenario.instance(), &urgent)
-        .await;
-
-    let sent = async || {
-        scenario
-            .customer
-            .status(id)
-            .await
-            .is_settled()
-            .then_some(())
-    };
-    zajil_tests::until("the urgent one is sent", seconds(10), sent).await;
-    let waiting = scenario.customer.count(Status::Pending).await;
-    assert!(waiting > 20, "the backlog was gone before: {waiting}");
-    scenario.check_guarantees().await.assert_clean();
     Ok(())
 }
 

@@ -5,17 +5,19 @@
 //!
 //! To add a version, name it in [`VERSIONS`] and in [`previous_version`](crate::previous_version).
 //! List its new command lines and settings. Copy the scripts of its predecessor, and add to them.
-//! Then run the ignored tests `write_…` of the scenarios `released_…`.
+//! Then run the ignored tests `manual_write_…` of the scenarios `released_…`, with the program of
+//! that version in `ZAJIL_TEST_PREVIOUS`. Check that `responses.ndjson` shows the new values.
 
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
 pub mod data;
+pub mod meta_format;
 mod responses;
 mod script;
 
-pub const VERSIONS: [&str; 3] = ["0.1", "0.2", "0.3"];
+pub const VERSIONS: [&str; 4] = ["0.1", "0.2", "0.3", "0.4"];
 
 /// Returns the folder with the interfaces of a version.
 pub fn interface_folder(version: &str) -> PathBuf {

@@ -219,6 +219,7 @@ impl StoredData {
         let mut runner = ScriptRunner {
             node: &node,
             cloud_api: &mut cloud_api,
+            receiver: &receiver,
             whatsapp: self.whatsapp.as_deref(),
             names,
         };

@@ -5,16 +5,18 @@
 //! | line | meaning |
 //! |---|---|
 //! | `json DOCUMENT` | the body; it may go on in further lines that are indented deeper |
-//! | `csv "TEXT"`, `file "TEXT"` | the body, as a JSON string |
+//! | `csv "TEXT"`, `file "TEXT"`, `form "TEXT"` | the body, as a JSON string |
 //! | `header NAME VALUE` | a header |
 //! | `await POINTER JSON` | repeat the request until the response has this value |
 //! | `keep NAME POINTER` | from now on, `$NAME` stands for this value of the response |
 //! | `varies POINTER` | this part of the response depends on timing, so it is not compared |
+//! | `shows "TEXT"` | the response is a page with this text; the rest of the page is not compared |
 //!
 //! The clients are `customer` (Integration API with `$key`), `operator` (Dashboard API for
 //! `$account`), `operations`, `anyone` (the API without credentials), `meta` (control routes of the
 //! Graph API simulator) and `whatsapp` (the test server for linked phones). The line
-//! `meta is unreachable` disconnects the Graph API simulator.
+//! `meta is unreachable` disconnects the Graph API simulator. The line `receiver gets EVENT_ID`
+//! waits until a webhook has posted this event, and the body of the post counts as the response.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -29,13 +31,16 @@ use crate::clock::Stopwatch;
 use crate::cloud_api::CloudApi;
 use crate::http::{Http, RequestOptions, Response};
 use crate::node::Node;
-use crate::wait::{millis, seconds};
+use crate::wait::{millis, seconds, until};
+use crate::webhook_receiver::WebhookReceiver;
 
 /// Time limit for an awaited value. The slowest ones take five seconds on an idle machine.
 const AWAIT_TIMEOUT: Duration = seconds(60);
 
 /// Delay before a request is repeated. It is long enough to spare the quota of the API key.
 const REPEAT_DELAY: Duration = millis(100);
+
+const FORM_TYPE: &str = "application/x-www-form-urlencoded";
 
 /// Values that scripts refer to as `$NAME`.
 pub(super) type Names = BTreeMap<String, String>;
@@ -44,6 +49,7 @@ pub(super) type Names = BTreeMap<String, String>;
 pub(super) struct ScriptRunner<'a> {
     pub(super) node: &'a Node,
     pub(super) cloud_api: &'a mut CloudApi,
+    pub(super) receiver: &'a WebhookReceiver,
     pub(super) whatsapp: Option<&'a str>,
     pub(super) names: Names,
 }
@@ -58,6 +64,7 @@ struct Step<'a> {
     awaited: Vec<(&'a str, Value)>,
     kept: Vec<(&'a str, &'a str)>,
     varying: Vec<&'a str>,
+    shown: Vec<String>,
 }
 
 impl ScriptRunner<'_> {
@@ -92,6 +99,9 @@ impl ScriptRunner<'_> {
         let block = names.fold(block.to_owned(), |text, (name, value)| {
             text.replace(&format!("${name}"), value)
         });
+        if let Some(event) = block.strip_prefix("receiver gets ") {
+            return Ok((200, self.await_post(event).await));
+        }
         let step = Step::parse(&block)?;
         let response = self.await_response(&step).await?;
         let document = response.json();
@@ -101,7 +111,22 @@ impl ScriptRunner<'_> {
             let text = value.as_str().map_or(value.to_string(), str::to_owned);
             self.names.insert(name.to_owned(), text);
         }
-        Ok((response.status, content(&response, &step.varying)))
+        if step.shown.is_empty() {
+            return Ok((response.status, content(&response, &step.varying)));
+        }
+        let page = response.text();
+        for text in &step.shown {
+            ensure!(page.contains(text), "no {text:?} in {page}");
+        }
+        Ok((response.status, json!(step.shown)))
+    }
+
+    async fn await_post(&self, event: &str) -> Value {
+        until(event, AWAIT_TIMEOUT, async || {
+            let mut posts = self.receiver.requests().into_iter();
+            posts.find(|post| post.id == event).map(|post| post.body)
+        })
+        .await
     }
 
     async fn await_response(&self, step: &Step<'_>) -> Result<Response> {
@@ -168,6 +193,7 @@ impl<'a> Step<'a> {
             awaited: Vec::new(),
             kept: Vec::new(),
             varying: Vec::new(),
+            shown: Vec::new(),
         };
         for line in lines {
             step.add(line.trim()).context(line.to_owned())?;
@@ -182,6 +208,7 @@ impl<'a> Step<'a> {
             "json" => self.options.body = Some(("application/json", rest.to_owned().into())),
             "csv" => self.options.body = Some(("text/csv", text()?.into())),
             "file" => self.options.body = Some(("application/octet-stream", text()?.into())),
+            "form" => self.options.body = Some((FORM_TYPE, text()?.into())),
             "header" => {
                 let (name, value) = first_word(rest)?;
                 self.options.headers.push((name.into(), value.into()));
@@ -192,6 +219,7 @@ impl<'a> Step<'a> {
             }
             "keep" => self.kept.push(first_word(rest)?),
             "varies" => self.varying.push(rest),
+            "shows" => self.shown.push(text()?),
             other => bail!("a line cannot begin with {other}"),
         }
         Ok(())

@@ -2,7 +2,7 @@
 //!
 //! `tables.cql` has the tables of a keyspace into which a version imported its own export.
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use zajil_tests::cluster::ClusterConfig;
 use zajil_tests::cql::Cql;
 use zajil_tests::node::NodeOptions;
@@ -14,9 +14,7 @@ use zajil_tests::released::{data_folder, read_text};
 mod tables;
 
 async fn check_tables(version: &str) -> Result<()> {
-    let Some(cql) = Cql::shared(&format!("tables of {version}")).await else {
-        return Ok(());
-    };
+    let cql = Cql::shared(&format!("tables of {version}")).await;
     let config = ClusterConfig::new(cql, "released tables");
     let statements = read_text(&data_folder(version).join("tables.cql"))?;
     tables::load(&config, &statements).await?;
@@ -36,10 +34,15 @@ async fn tables_of_0_3_are_read() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn tables_of_0_4_are_read() -> Result<()> {
+    check_tables("0.4").await
+}
+
+#[tokio::test(flavor = "multi_thread")]
 #[ignore = "writes tests/data with the previous version"]
-async fn write_released_data() -> Result<()> {
-    let cql = Cql::shared("write_released_data").await;
-    let config = ClusterConfig::new(cql.context("no database")?, "released tables");
+async fn manual_write_released_data() -> Result<()> {
+    let cql = Cql::shared("released tables").await;
+    let config = ClusterConfig::new(cql, "released tables");
     let data = |options| StoredData::of(VERSION, &Program::Previous, options);
     let written = StoredData::empty(VERSION, &Program::Previous, NodeOptions::new())?;
     written.fill().await?;

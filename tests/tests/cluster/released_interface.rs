@@ -1,6 +1,6 @@
 //! Compatibility with released versions: the metrics of a node with a database.
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use zajil_tests::cluster::ClusterBuilder;
 use zajil_tests::interface::Interface;
 use zajil_tests::previous_version::VERSION;
@@ -9,24 +9,19 @@ use zajil_tests::released::{VERSIONS, interface_folder, read_text};
 
 const FILE: &str = "cluster_metrics.txt";
 
-/// Returns the metrics that exist from the start, not those that an error creates. `None` if this
-/// machine cannot run a database server.
-async fn metrics(program: Program) -> Result<Option<Interface>> {
+/// Returns the metrics that exist from the start, not those that an error creates.
+async fn metrics(program: Program) -> Result<Interface> {
     let builder = ClusterBuilder::new().nodes(1).run_as(program);
-    let Some(cluster) = builder.start("released metrics").await? else {
-        return Ok(None);
-    };
+    let cluster = builder.start("released metrics").await?;
     let page = cluster.node(1).get("/metrics").await.expect_status(200);
     let mut metrics = Interface::default();
     metrics.add_metrics(&page.text());
-    Ok(Some(metrics))
+    Ok(metrics)
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_metrics_of_released_versions_remain() -> Result<()> {
-    let Some(today) = metrics(Program::UnderTest).await? else {
-        return Ok(());
-    };
+    let today = metrics(Program::UnderTest).await?;
 
     for version in VERSIONS {
         let released = Interface::parse(&read_text(&interface_folder(version).join(FILE))?);
@@ -36,9 +31,9 @@ async fn cluster_metrics_of_released_versions_remain() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "writes tests/released with the previous version, after `write_released_interfaces`"]
-async fn write_released_cluster_metrics() -> Result<()> {
-    let all = metrics(Program::Previous).await?.context("no database")?;
+#[ignore = "writes tests/released with the previous version, after the writer for a single node"]
+async fn manual_write_released_cluster_metrics() -> Result<()> {
+    let all = metrics(Program::Previous).await?;
     let folder = interface_folder(VERSION);
     let (all, single) = (all.to_string(), read_text(&folder.join("metrics.txt"))?);
     let is_new = |line: &&str| !single.lines().any(|known| known == *line);

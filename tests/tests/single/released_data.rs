@@ -127,3 +127,15 @@ async fn export_of_0_3_is_imported_completely() -> Result<()> {
     let data = StoredData::of("0.3", &Program::UnderTest, NodeOptions::new())?;
     data.import().await?.check().await
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn backup_of_0_4_is_restored_completely() -> Result<()> {
+    let data = StoredData::of("0.4", &Program::UnderTest, NodeOptions::new())?;
+    data.restore().await?.check().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn export_of_0_4_is_imported_completely() -> Result<()> {
+    let data = StoredData::of("0.4", &Program::UnderTest, NodeOptions::new())?;
+    data.import().await?.check().await
+}

@@ -19,8 +19,12 @@ use zajil_tests::node::{Node, NodeOptions};
 use zajil_tests::operator::Pace;
 use zajil_tests::previous_version::VERSION;
 use zajil_tests::program::Program;
-use zajil_tests::released::{VERSIONS, interface_folder, read_text};
+use zajil_tests::released::{VERSIONS, interface_folder, meta_format, read_text};
 use zajil_tests::test_run::temp_folder;
+
+/// The versions for which the two lists below excuse differences. Later versions have all of these
+/// changes already, so no difference from them is excused.
+const EXCUSED_VERSIONS: [&str; 3] = ["0.1", "0.2", "0.3"];
 
 /// Differences from 0.1 that break no client. The change feed has new types of entries, which can
 /// lack these fields. But it returns these types only on request.
@@ -57,7 +61,7 @@ const NEW_WORDS: &[&str] = &[
     "login_refused",
     "edit",
     "delete",
-    // Only messages in Meta's format, which no released program sends.
+    // Only messages in Meta's format, which no program for 0.3 or earlier sends.
     "raw",
 ];
 
@@ -68,14 +72,20 @@ const DOCUMENTS: [(&str, &str); 3] = [
     ("dashboard_", "/openapi/dashboard.json"),
 ];
 
+const META_FORMAT_FILE: &str = "meta_format_responses.txt";
+
 /// Returns the interfaces of a running node, each with the name of its file.
 async fn interfaces(program: Program) -> Result<Vec<(String, Interface)>> {
     let folder = temp_folder()?;
     let options = NodeOptions::new().run_as(program);
-    let options = options.with("node.first_run", "never");
+    let options = options
+        .with("node.first_run", "never")
+        .with("webhooks.allow_networks", "127.0.0.1");
     let node = Node::start(&folder.path().join("data"), options).await?;
     let address = node.addresses().api().context("the node runs")?;
     let mut all = vec![("metrics.txt".to_owned(), metrics(&node).await?)];
+    let meta_format = meta_format::responses(&node).await?;
+    all.push((META_FORMAT_FILE.to_owned(), meta_format));
     // The last request to the operations API stops the node, so its document comes last.
     for (prefix, path) in DOCUMENTS.into_iter().rev() {
         let (http, url) = (Http::new(), format!("http://{address}{path}"));
@@ -140,7 +150,7 @@ async fn add_operations(node: &Node, responses: &mut Interface) -> Result<()> {
     Ok(())
 }
 
-fn operator_requests(account_id: &Value, backup: &Path) -> [(Method, &'static str, Value); 14] {
+fn operator_requests(account_id: &Value, backup: &Path) -> [(Method, &'static str, Value); 16] {
     let account = json!({ "name": "cafe", "on_ambiguous": "resend", "country": "SA" });
     let change = json!({
         "account_id": "cafe", "on_ambiguous": "unknown", "country": "AE", "stop_words": ["Basta"],
@@ -154,6 +164,7 @@ fn operator_requests(account_id: &Value, backup: &Path) -> [(Method, &'static st
     let suspension = json!({ "account_id": "cafe", "suspended": true });
     let carried_over = json!({ "account_id": account_id, "requests": [] });
     let source = json!({ "name": "folder", "complete": true });
+    let outcomes = json!({ "instance_id": 1, "states": [] });
     [
         (Method::POST, "/accounts", account),
         (Method::PATCH, "/accounts", change),
@@ -165,6 +176,8 @@ fn operator_requests(account_id: &Value, backup: &Path) -> [(Method, &'static st
         (Method::PUT, "/log-level", json!({ "level": "warn" })),
         (Method::POST, "/backup", json!({ "file": backup })),
         (Method::POST, "/restore/carry-over", carried_over),
+        (Method::POST, "/restore/waiting", json!({})),
+        (Method::POST, "/restore/outcomes", outcomes),
         (Method::POST, "/restore/source", source),
         (Method::POST, "/restore/preview", json!({})),
         (Method::POST, "/restore/release", json!({ "resend": false })),
@@ -184,11 +197,18 @@ fn adds_only_new_words(change: &str) -> bool {
     })
 }
 
+/// Version 0.1 has no documents for clients, and Meta's format came with 0.4.
+fn has_file(version: &str, file: &str) -> bool {
+    match version {
+        "0.1" => !file.contains('_'),
+        "0.2" | "0.3" => file != META_FORMAT_FILE,
+        _ => true,
+    }
+}
+
 /// Returns the changes in `today` that break clients of a version.
 fn breaking_changes(version: &str, file: &str, today: &Interface) -> Result<Vec<String>> {
-    // Version 0.1 has no documents for clients.
-    let has_prefix = file.contains('_');
-    if version == "0.1" && has_prefix {
+    if !has_file(version, file) {
         return Ok(Vec::new());
     }
     let released = Interface::parse(&read_text(&interface_folder(version).join(file))?);
@@ -197,9 +217,11 @@ fn breaking_changes(version: &str, file: &str, today: &Interface) -> Result<Vec<
     } else {
         released.requests_broken_by(today)
     };
-    changes.retain(|change| !INTENDED_CHANGES.contains(&change.as_str()));
-    changes.retain(|change| !adds_only_new_words(change));
-    // The quick build has no linked phones, so only `./test parts` checks their metrics.
+    if EXCUSED_VERSIONS.contains(&version) {
+        changes.retain(|change| !INTENDED_CHANGES.contains(&change.as_str()));
+        changes.retain(|change| !adds_only_new_words(change));
+    }
+    // The quick build has no linked phones, so only the full build checks their metrics.
     changes.retain(|change| cfg!(feature = "full") || !change.starts_with("zajil_web_"));
     let named = |change: &String| format!("{version}/{file}: {change}");
     Ok(changes.iter().map(named).collect())
@@ -286,7 +308,7 @@ fn environment_variables_of_released_versions_are_read() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "writes tests/released with the previous version"]
-async fn write_released_interfaces() -> Result<()> {
+async fn manual_write_released_interfaces() -> Result<()> {
     for (file, interface) in interfaces(Program::Previous).await? {
         fs::write(interface_folder(VERSION).join(file), interface.to_string())?;
     }

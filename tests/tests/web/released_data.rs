@@ -33,7 +33,7 @@ async fn backup_and_export_of_0_3_keep_messages_and_votes() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "writes tests/data with ZAJIL_TEST_PREVIOUS, built with the feature web-test-server"]
-async fn write_released_linked_phone() -> Result<()> {
+async fn manual_write_released_linked_phone() -> Result<()> {
     let server = TestServer::start().await?;
     let written = StoredData::empty(VERSION, &Program::Previous, options_for(&server))?;
     let written = written.with_linked_phone(&server.http_url());

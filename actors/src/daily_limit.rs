@@ -81,12 +81,9 @@ impl DailyLimits {
         }
     }
 
-    /// Returns the count of an instance's business. `None` if it has no known limit, its numbers
-    /// still have shares, or its owner does not say in time.
+    /// Returns the count of an instance's business. `None` if it has no known limit, or its owner
+    /// does not say in time.
     pub async fn usage(&self, instance: &Instance) -> Option<FirstContactUsage> {
-        if !self.node.is_upgraded() {
-            return None;
-        }
         let counted = self.send(CountPeople {
             business: Business::of(&self.directory, instance),
             stated: None,

@@ -24,16 +24,16 @@ use features::Features;
 
 mod contact_groups;
 pub mod dispatch;
-pub(crate) mod earlier;
+mod earlier;
 mod features;
 mod retention;
 mod server;
 pub(crate) mod shards;
 mod start;
-mod upgrade;
+pub(crate) mod upgrade;
 
-pub use earlier::JoinError;
 pub use server::OwnerRequestServer;
+pub use upgrade::JoinError;
 
 #[derive(Debug)]
 pub struct EnginePorts {
@@ -180,7 +180,6 @@ impl Engine {
 
     pub fn on_joined(&self, cluster: Cluster) {
         self.0.node.cluster.get_or_init(|| cluster);
-        self.watch_upgrade();
     }
 
     /// `None` on a single node, and until this node has joined its cluster.

@@ -35,7 +35,6 @@ const MAX_RUNNING_REQUESTS: usize = 16_384;
 /// request is still running.
 const MAX_WAITING_DUPLICATES: usize = 4_096;
 
-mod earlier;
 mod owner;
 pub(crate) mod read;
 pub(crate) mod replace;

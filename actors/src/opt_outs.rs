@@ -25,7 +25,7 @@ use announcer::{Announcement, Announcer};
 mod announcer;
 pub(crate) mod apply;
 mod by_recipient;
-pub(crate) mod earlier;
+mod earlier;
 mod early;
 mod follow;
 mod list;

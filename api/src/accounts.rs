@@ -68,12 +68,6 @@ async fn update_account(
         price.check(&mut report);
     }
     let mut warnings = report.into_warnings()?;
-    if body.list_language.flatten().is_some() {
-        api.require_upgraded("Languages of lists")?;
-    }
-    if body.possible_opt_outs_stop_marketing == Some(false) {
-        api.require_upgraded("Possible opt-outs")?;
-    }
     if let Some(cap) = body.marketing_cap.0 {
         warnings.extend(set_marketing_cap(&api, caller.account, cap.map(Into::into)).await?);
         caller.changed(caller.account, Some("marketing_cap".to_owned()));
@@ -122,7 +116,6 @@ async fn set_marketing_cap(
     account: AccountId,
     cap: Option<MarketingCap>,
 ) -> Result<Vec<String>, ApiError> {
-    api.require_upgraded("The marketing cap")?;
     let (caps, mut warnings) = (api.engine.marketing_caps(), Vec::new());
     match (caps.of(account), cap) {
         (None, Some(_)) => {

@@ -73,18 +73,6 @@ impl ApiState {
         self.engine.clock().now()
     }
 
-    /// Refuses a feature that a node of version 0.3 would not obey, while one is live.
-    pub(crate) fn require_upgraded(&self, feature: &str) -> Result<(), ApiError> {
-        if self.engine.is_upgraded() {
-            return Ok(());
-        }
-        let advice = format!(
-            "{feature} cannot be used until all nodes run version 0.4. Finish the upgrade: \
-             `zajil cluster status` shows the versions."
-        );
-        Err(ApiError::WrongState(advice.into()))
-    }
-
     /// Waits for a permit to read a workbook or a preview. Keep it until the file is read.
     pub(crate) async fn acquire_read_permit(&self) -> Result<OwnedSemaphorePermit, ApiError> {
         let permit = Arc::clone(&self.whole_files).acquire_owned().await;

@@ -8,7 +8,6 @@ use zajil_contract::route::Nothing;
 use zajil_contract::time::{ApiTime, optional_time};
 use zajil_contract::webhooks::{DeleteWebhook, GetWebhook, HIDDEN, ListWebhooks, ShownEndpoint};
 use zajil_model::id::EndpointId;
-use zajil_model::webhook::EventKind;
 
 use crate::auth::Authorized;
 use crate::envelope::{self, HandlerResult};
@@ -76,22 +75,6 @@ fn show_webhook(view: &EndpointView) -> ShownEndpoint {
 
 fn endpoint_id(text: &str) -> Result<EndpointId, ApiError> {
     text.parse().map_err(|_| ApiError::NotFound)
-}
-
-/// Nodes of version 0.3 could not read a webhook that selects a newer event, and would ignore a
-/// newer filter.
-fn check_events<'e>(
-    api: &ApiState,
-    events: impl IntoIterator<Item = &'e EventKind>,
-    skip_batch_statuses: Option<bool>,
-) -> Result<(), ApiError> {
-    if skip_batch_statuses == Some(true) {
-        api.require_upgraded("The field skip_batch_statuses")?;
-    }
-    if let Some(kind) = events.into_iter().find(|kind| !kind.is_in_format_3()) {
-        api.require_upgraded(&format!("Events of the type {}", kind.label()))?;
-    }
-    Ok(())
 }
 
 async fn list_webhooks(

@@ -57,18 +57,6 @@ pub struct Rejection {
 pub struct RecentWarnings(Vec<ChannelWarning>);
 
 impl WarningKind {
-    /// Returns the nearest kind that nodes of version 0.3 can decode.
-    #[must_use]
-    pub const fn in_format_3(self) -> Self {
-        match self {
-            Self::BanScheduled
-            | Self::PolicyViolation
-            | Self::NumberQuality
-            | Self::TemplateQuality => self,
-            _ => Self::AccountAlert,
-        }
-    }
-
     pub const fn remedy(self) -> &'static str {
         match self {
             Self::BanScheduled => "Pause your batches, and ask Meta's support for a review now.",
@@ -140,14 +128,6 @@ mod tests {
     fn hours_ago(hours: u64) -> ChannelWarning {
         let at = NOW - Duration::from_secs(hours * 3_600);
         ChannelWarning::new(WarningKind::PolicyViolation, "Spam", at)
-    }
-
-    #[test]
-    fn earlier_nodes_get_only_their_five_kinds() {
-        let earlier = WarningKind::ALL.map(WarningKind::in_format_3);
-
-        assert_eq!(earlier[..5], WarningKind::ALL[..5]);
-        assert_eq!(earlier[5..], [WarningKind::AccountAlert; 5]);
     }
 
     #[test]

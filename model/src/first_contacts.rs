@@ -4,8 +4,8 @@
 //! The channel counts different people to whom it delivers a message. So a person counts from their
 //! first attempt on, and no longer if that message ends without a delivery.
 //!
-//! Meta sets one limit for all numbers of a [`business`]. While a node of version 0.3 is live, each
-//! counts by itself in a fixed share of it, as a linked phone does in its budget.
+//! Meta sets one limit for all numbers of a [`business`]. A linked phone counts by itself, in its
+//! own budget.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -20,16 +20,6 @@ pub mod business;
 
 /// Period over which the channel counts people.
 pub const COUNTED_FOR: Duration = Duration::from_secs(24 * 3_600);
-
-/// Returns the share of each instance if `instances` instances divide `limit` evenly: at least 1.
-pub const fn share(limit: u32, instances: u32) -> u32 {
-    let instances = if instances == 0 { 1 } else { instances };
-    if limit < instances {
-        1
-    } else {
-        limit / instances
-    }
-}
 
 /// The limit of a channel that has none.
 pub const UNLIMITED: u32 = u32::MAX;
@@ -276,10 +266,5 @@ mod tests {
 
         assert!(!contacts.count(2, id(2), NOW) && !contacts.contains(1));
         assert_eq!(contacts.usage(NOW), None);
-    }
-
-    #[test]
-    fn numbers_divide_the_limit_evenly() {
-        assert_eq!([share(250, 2), share(250, 0), share(2, 3)], [125, 250, 1]);
     }
 }

@@ -37,8 +37,8 @@ pub struct StopWords {
     ambiguous: OptOutScope,
     /// What an undeclared button stops at most. A declaration may name less than its label.
     widest_button: OptOutScope,
-    /// Nodes of version 0.3 cannot read possible opt-outs.
-    pub finds_possible: bool,
+    /// Whether a doubtful reply means nothing, instead of a possible opt-out.
+    ignores_doubtful: bool,
     /// What taps on declared buttons mean, by the channel's ids of these replies.
     pub declared_taps: BTreeMap<Box<str>, Wish>,
 }
@@ -49,7 +49,7 @@ impl StopWords {
         added: Phrases(Vec::new()),
         ambiguous: OptOutScope::Marketing,
         widest_button: OptOutScope::Marketing,
-        finds_possible: false,
+        ignores_doubtful: true,
         declared_taps: BTreeMap::new(),
     };
 
@@ -73,7 +73,7 @@ impl StopWords {
                 return None;
             }
             InboundMessage::UNDECRYPTABLE => {
-                return self.finds_possible.then_some(Wish::PossibleStop(None));
+                return self.read_doubtful();
             }
             _ => {}
         }
@@ -120,10 +120,12 @@ impl StopWords {
     fn read_sentence(&self, text: &str) -> Option<Wish> {
         match sentence::read(text)? {
             Verdict::Plain(scope) if demands::is_demand(text) => Some(Wish::Stop(scope)),
-            Verdict::Plain(_) | Verdict::Possible => {
-                self.finds_possible.then_some(Wish::PossibleStop(None))
-            }
+            Verdict::Plain(_) | Verdict::Possible => self.read_doubtful(),
         }
+    }
+
+    fn read_doubtful(&self) -> Option<Wish> {
+        (!self.ignores_doubtful).then_some(Wish::PossibleStop(None))
     }
 
     /// Interprets the label of a template button that is not declared.

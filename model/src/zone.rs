@@ -17,9 +17,6 @@ use serde::{Deserialize, Serialize};
 use crate::phone::{Country, Phone};
 use crate::time::Timestamp;
 
-/// Number of lines that the table has in version 0.3.
-const RELEASED_LINES: u16 = 631;
-
 /// Mobile numbers of Russia, Australia and Indonesia, which are the same in zones hours apart.
 const WITHOUT_AREA: [u64; 3] = [79, 614, 628];
 
@@ -62,16 +59,6 @@ impl Zone {
     pub fn main(self) -> Self {
         let main = TABLE.main.get(&self);
         main.and_then(|name| Self::named(name)).unwrap_or(self)
-    }
-
-    /// Returns a zone that nodes of version 0.3 know. For others, they would use the fallback.
-    #[must_use]
-    pub fn released(self) -> Self {
-        if self.0 < RELEASED_LINES {
-            self
-        } else {
-            self.main()
-        }
     }
 
     /// Returns whether a clock of this zone shows the same time as one of `other`.
@@ -192,7 +179,6 @@ mod tests {
                 name.split(',').any(|own| own == zone.main().name()),
                 "{name}"
             );
-            assert!(zone.released().0 < RELEASED_LINES, "{name}");
         }
     }
 

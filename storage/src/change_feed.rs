@@ -39,17 +39,6 @@ pub trait ChangeFeed: Send + Sync + fmt::Debug {
     fn shards_with_feed(&self, _: AccountId) -> Vec<Shard> {
         Vec::new()
     }
-
-    /// Returns a page of the statuses in all shards that this node serves.
-    async fn changes(
-        &self,
-        account: AccountId,
-        from: Option<Cursor>,
-        limit: usize,
-    ) -> Result<ChangePage, StoreError> {
-        let query = FeedQuery::new(FeedStream::Statuses.of(account), from, limit);
-        Ok(self.feed(&query).await?.into_statuses())
-    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -151,7 +140,6 @@ impl ChangePage<FeedItem> {
             next: self.next,
             upto: self.upto,
             end: self.end,
-            clock: self.clock,
         }
     }
 }

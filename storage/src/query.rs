@@ -69,7 +69,7 @@ pub struct ListFilter {
     /// The account of the instances. With it, a database finds a recipient in its index of people.
     #[serde(default)]
     pub account: Option<AccountId>,
-    /// Without `batch`, it selects no rows of batches. Searches and version 0.3 ignore it.
+    /// Without `batch`, it selects no rows of batches. Searches ignore it.
     #[serde(default)]
     pub of_day: Option<Box<DayFilter>>,
     /// Set by the store: for some shards, all ids that can match.
@@ -135,7 +135,7 @@ pub struct TotalsFilter {
     pub from: Option<Day>,
     /// Last UTC day of creation (exclusive).
     pub to: Option<Day>,
-    /// Counts statuses by the day of sending instead, and fills [`Totals::days`]. Version 0.3 ignores it.
+    /// Counts statuses by the day of sending instead, and fills [`Totals::days`].
     #[serde(default)]
     pub by_sending: bool,
 }
@@ -283,10 +283,6 @@ pub struct ChangePage<T = StatusChange> {
     /// All present changes, also those that are not on this page, have lower cursors.
     #[serde(default)]
     pub end: Cursor,
-    /// Wall clock of the node that returned the page, or the earliest clock if pages of several
-    /// nodes were merged. The store leaves this `None`, and the node sets it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub clock: Option<Timestamp>,
 }
 
 impl<T> ChangePage<T> {
@@ -297,7 +293,6 @@ impl<T> ChangePage<T> {
             changes,
             upto,
             end,
-            clock: None,
         }
     }
 

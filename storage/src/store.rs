@@ -25,8 +25,8 @@ pub trait Store: RowStore + MessageLog + MessageQueries + ChangeFeed {
     /// Returns the partitions of a table that have the rows of one day, in no order.
     async fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>, StoreError>;
 
-    /// Makes sure that [`Self::dated_partitions`] includes those of versions before 0.4. Call it when
-    /// no such node is left. A database then reads all its partition keys, once.
+    /// Makes sure that [`Self::dated_partitions`] includes those of versions before 0.4. For that, a
+    /// database reads all its partition keys, once.
     async fn find_earlier_partitions(&self) -> Result<(), StoreError> {
         Ok(())
     }

@@ -1,7 +1,6 @@
 //! Validation and creation of batches.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use rustc_hash::FxHashSet;
 use zajil_model::batch::{Batch, DEFAULT_ROW_TTL_SECONDS, MAX_INSTANCES, START_TOLERANCE};
@@ -116,7 +115,7 @@ impl NewBatch {
             recipient_column: self.recipient_column,
             life: Batch::draft(now),
             has_zones: self.rules.needs_zones(),
-            is_spread: false,
+            is_spread: true,
             rules: self.rules,
             pause_cause: None,
             retry_of: None,
@@ -134,8 +133,7 @@ impl Batches {
     pub async fn create(&self, account: AccountId, new: NewBatch) -> Result<BatchView, BatchError> {
         let now = self.0.ports.clock.now();
         check(&new, now)?;
-        let mut record = new.into_record(self.0.ports.ids.allocate().await?, account, now);
-        record.is_spread = self.0.ports.upgraded.load(Ordering::Acquire);
+        let record = new.into_record(self.0.ports.ids.allocate().await?, account, now);
         let id = record.id;
         match self.store().write(store::new_rows(&record)).await? {
             WriteResult::Applied => {}

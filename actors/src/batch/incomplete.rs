@@ -15,7 +15,7 @@ use super::job::BatchJob;
 use super::{BatchError, BatchRecord, BatchUpdate, BatchView, Batches, Duplicates, notify};
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
-/// Asks the owner of a batch to set or remove the mark. Nodes of version 0.3 do not know this request.
+/// Asks the owner of a batch to set or remove the mark.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct MarkCopy {
     account: AccountId,

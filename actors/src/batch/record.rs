@@ -157,8 +157,8 @@ pub struct BatchRecord {
     /// Whether rows are queued by the zones of their recipients. It cannot change once there are rows.
     #[serde(default)]
     pub has_zones: bool,
-    /// Whether it uses partitions that version 0.3 does not read: for refused rows, and in the list
-    /// of unfinished batches.
+    /// Whether its refused rows, and its entry in the list of unfinished batches, are spread over
+    /// partitions. False for batches of version 0.3 or earlier.
     #[serde(default)]
     pub is_spread: bool,
     /// Why the batch has paused by itself, until it is resumed.

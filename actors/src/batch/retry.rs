@@ -4,7 +4,6 @@
 //! is copied at a time. If that is interrupted, the next request continues it.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use serde::{Deserialize, Serialize};
 use zajil_model::batch::audience::Audience;
@@ -72,10 +71,7 @@ impl Batches {
             // The upload of the first batch has decided about duplicates and exclusions.
             duplicates: Duplicates::Keep,
             exclude: Audience::default(),
-            copying: ports
-                .upgraded
-                .load(Ordering::Acquire)
-                .then(Audience::default),
+            copying: Some(Audience::default()),
             life: Batch::draft(now),
             pause_cause: None,
             retry_of: Some(retry_of),

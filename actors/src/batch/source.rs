@@ -36,7 +36,7 @@ pub struct RowSource {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cells: Vec<(String, String)>,
     /// Whether a column says that the person wants no messages. The row then counts as suppressed.
-    /// It also has an error, so that an owner of version 0.3 refuses it.
+    /// It also has an error, which says why it is left out.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_left_out: bool,
     /// In a row of an audience or of a kept list: when its original was stored.

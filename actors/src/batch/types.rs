@@ -4,7 +4,6 @@ use std::borrow::Cow;
 
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 use zajil_model::refusal::{ChannelError, Failure};
 use zajil_model::wait::WaitStatus;
 
@@ -237,8 +236,6 @@ pub struct BatchPorts {
     pub instances: Arc<dyn BatchInstances>,
     pub shard_router: ShardRouter,
     pub tracker: TaskTracker,
-    /// Set when no node of version 0.3 is live any more.
-    pub upgraded: Arc<AtomicBool>,
     pub accepted: AcceptedMetrics,
 }
 

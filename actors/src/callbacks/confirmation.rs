@@ -117,22 +117,21 @@ impl Callbacks {
 
     pub(super) async fn confirm(&self, instance: &Instance, due: Vec<(NewOptOut, Message)>) {
         let (opt_outs, mut messages): (Vec<_>, Vec<_>) = due.into_iter().unzip();
-        if !messages.is_empty() && self.node.is_upgraded() {
-            let claim = ClaimConfirmations {
-                account: instance.account,
-                instance: instance.id,
-                opt_outs,
-            };
-            let claimed = self
-                .node
-                .shard_router
-                .execute(instance.account.shard(), claim, self)
-                .await;
-            let mut claimed = claimed.inspect_err(|error| {
-tracing::warn!(instance = %instance.id, %error, "cannot send confirmations of opt-outs");
-}).into_iter().flatten();
-            messages.retain(|_| claimed.next() == Some(true));
+        if messages.is_empty() {
+            return;
         }
+        let claim = ClaimConfirmations {
+            account: instance.account,
+            instance: instance.id,
+            opt_outs,
+        };
+        let router = &self.node.shard_router;
+        let claimed = router.execute(instance.account.shard(), claim, self).await;
+        if let Err(error) = &claimed {
+            tracing::warn!(instance = %instance.id, %error, "cannot send confirmations of opt-outs");
+        }
+        let mut claimed = claimed.into_iter().flatten();
+        messages.retain(|_| claimed.next() == Some(true));
         if messages.is_empty() {
             return;
         }

@@ -36,17 +36,16 @@ impl Callbacks {
         &self,
         instance: &Instance,
         erased: &[Reply],
-        mut words: StopWords,
+        words: &StopWords,
     ) -> Result<Vec<OptOutRequest>, StoreError> {
-        words.finds_possible = self.node.is_upgraded();
         let (list, mut requests) = (self.opt_outs.list(), Vec::new());
         for reply in erased {
             if let Reply::Message(message) = reply
                 && list
-                    .is_changed_by_reply(instance.account, message, &words)
+                    .is_changed_by_reply(instance.account, message, words)
                     .await?
             {
-                requests.extend(reply.requests(&words));
+                requests.extend(reply.requests(words));
             }
         }
         tracing::info!(

@@ -50,8 +50,7 @@ impl Callbacks {
         let links: Vec<_> = links.into_iter().collect();
         let Arrivals { new, erased } = self.without_repetitions(instance, replies).await?;
         if !erased.is_empty() {
-            let requests =
-                Box::pin(self.requests_of_erased(instance, &erased, words.clone())).await?;
+            let requests = Box::pin(self.requests_of_erased(instance, &erased, &words)).await?;
             self.append_requests(instance, epoch, requests).await?;
         }
         if !new.is_empty() {

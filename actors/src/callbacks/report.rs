@@ -119,20 +119,7 @@ impl Callbacks {
     ///
     /// # Errors
     /// Those of [`Self::store`], or the owner does not respond.
-    pub async fn send_to_owner(&self, mut request: ReportEvents) -> Result<(), EngineError> {
-        if !self.node.is_upgraded() {
-            for event in &mut request.events {
-                if let TransportEvent::Warned(warning) = event {
-                    warning.kind = warning.kind.in_format_3();
-                }
-            }
-            request.events.retain(|event| {
-                !matches!(
-                    event,
-                    TransportEvent::Identified { .. } | TransportEvent::SamePerson(_)
-                )
-            });
-        }
+    pub async fn send_to_owner(&self, request: ReportEvents) -> Result<(), EngineError> {
         let (router, shard) = (&self.node.shard_router, request.instance.id.shard());
         let standby = self.stand_by(&request.instance, &request.events);
         router

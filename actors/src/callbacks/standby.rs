@@ -85,7 +85,7 @@ impl Callbacks {
     }
 
     async fn enter_early(&self, instance: &Instance, replies: &[Reply]) -> Result<(), StoreError> {
-        let (words, confirmation) = self.directory.opt_out_rules(instance.account).await?;
+        let (words, _) = self.directory.opt_out_rules(instance.account).await?;
         let words = self.words_for(instance, replies, words).await?;
         let requests = replies
             .iter()
@@ -96,8 +96,7 @@ impl Callbacks {
             .opt_outs
             .hold_early(instance.account, requests, &links)
             .await?;
-        // An owner of version 0.3 would take the row for an earlier STOP, and not confirm this one.
-        if !held.is_empty() && (self.node.is_upgraded() || confirmation.is_none()) {
+        if !held.is_empty() {
             self.opt_outs.store_early(instance.account, held).await?;
         }
         Ok(())

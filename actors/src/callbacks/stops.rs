@@ -23,7 +23,6 @@ impl Callbacks {
         replies: &[Reply],
         mut words: StopWords,
     ) -> Result<StopWords, StoreError> {
-        words.finds_possible = self.node.is_upgraded();
         let mut taps: BTreeMap<&str, Vec<&InboundMessage>> = BTreeMap::new();
         for reply in replies {
             if let Reply::Message(message) = reply

@@ -32,8 +32,6 @@ impl ChannelTemplates {
                     .find(|own| (&own.name, &own.language) == key);
                 template.details.rejection_explanation =
                     own.and_then(|own| own.explanation.clone());
-            } else if template.status == TemplateStatus::Archived && !self.node.is_upgraded() {
-                template.status = TemplateStatus::Disabled;
             }
         }
         Ok(templates)
@@ -45,9 +43,6 @@ impl ChannelTemplates {
         news: Vec<TemplateNews>,
     ) -> Result<(), EngineError> {
         let (node, shard) = (&self.node, instance.id.shard());
-        if !node.is_upgraded() {
-            return Ok(());
-        }
         let all = Vec::from_iter(news.into_iter().map(|news| AccountEvent::Instance {
             instance: instance.id,
             event: InstanceEvent::Template(Box::new(news)),

@@ -1,4 +1,7 @@
 //! Begins the count of a business with the people whom its numbers have counted in their shares.
+//!
+//! Before format 4, each number counted by itself in an equal share of the limit. A node of version
+//! 0.4 continues to do so until it notices that format 4 has begun.
 
 use serde::{Deserialize, Serialize};
 use zajil_cluster::link::{Method, TrafficClass};
@@ -14,7 +17,7 @@ use crate::rows::read_all;
 use crate::runtime::EngineError;
 use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
 
-/// Whether a node knows of the upgrade. From then on, it submits nothing within a share.
+/// Asks whether a node has stopped counting in shares. Only a node of version 0.4 can say no.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct HaveSharesEnded {}
 
@@ -28,8 +31,8 @@ impl OwnerRequest for HaveSharesEnded {
     type Response = bool;
     type Owner = DailyLimits;
 
-    async fn execute(self, limits: &DailyLimits) -> bool {
-        limits.node.is_upgraded()
+    async fn execute(self, _limits: &DailyLimits) -> bool {
+        true
     }
 }
 
@@ -57,7 +60,7 @@ impl DailyLimits {
         business: Business,
         changed: &mut Changed,
     ) -> Result<BusinessCount, EngineError> {
-        let (router, mut have_ended) = (&self.node.shard_router, self.node.is_upgraded());
+        let (router, mut have_ended) = (&self.node.shard_router, true);
         for other in self.node.other_live_nodes().await? {
             have_ended &= router
                 .call_node(other, &HaveSharesEnded {}, READ_TIMEOUT)

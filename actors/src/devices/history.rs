@@ -17,8 +17,7 @@ impl Devices {
         instance: &Instance,
         history: Vec<InboundMessage>,
     ) -> Result<Vec<TransportEvent>, StoreError> {
-        let (mut words, _) = self.directory.opt_out_rules(instance.account).await?;
-        words.finds_possible = self.node.is_upgraded();
+        let (words, _) = self.directory.opt_out_rules(instance.account).await?;
         let mut missed = Vec::new();
         for message in history {
             if self

@@ -127,26 +127,6 @@ impl Directory {
         self.inner.apps.instances.get(key, read).await
     }
 
-    /// Counts the connected numbers of an instance's business account, including its own. Those of
-    /// other accounts do not count: anybody can enter the id of a business account.
-    pub(crate) async fn numbers_of_business(&self, instance: &Instance) -> Result<u32, StoreError> {
-        let Some(own) = self.inner.channels.route_of(instance) else {
-            return Ok(1);
-        };
-        let key = AppKey {
-            kind: instance.transport,
-            id: own.app,
-        };
-        let app = self.app(&key, Lifetime::SETTINGS).await?;
-        let routes = app.iter().flat_map(|app| &app.routes);
-        let others = routes.filter(|route| {
-            route.account == instance.account
-                && route.business == own.account
-                && route.number != own.number
-        });
-        Ok(u32::try_from(others.count() + 1).unwrap_or(u32::MAX))
-    }
-
     async fn read_app(self, key: AppKey) -> Result<Option<Arc<App>>, StoreError> {
         let (read_at, unknown) = (self.inner.clock.mono(), &self.inner.apps.unknown);
         let version = unknown.version();

@@ -142,20 +142,16 @@ impl Directory {
     }
 
     /// Spreads the further contacts of an account over many partitions, if it has many.
-    /// `is_upgraded`: no node of version 0.3 is live, which reads only the first generation.
-    pub async fn spread_contacts(
-        &self,
-        account: AccountId,
-        is_upgraded: bool,
-    ) -> Result<(), StoreError> {
+    pub async fn spread_contacts(&self, account: AccountId) -> Result<(), StoreError> {
         let (store, mark) = (self.store(), SPREAD.row(account, ()));
         let count = self.contact_count(account).await?;
-        if count >= SPREAD_FROM && mark.get(store).await?.is_none() {
+        if count < SPREAD_FROM {
+            return Ok(());
+        }
+        if mark.get(store).await?.is_none() {
             mark.set(store, &()).await?;
         }
-        if count >= SPREAD_FROM && is_upgraded {
-            self.add_generation(account, count).await?;
-        }
+        self.add_generation(account, count).await?;
         Ok(())
     }
 

@@ -1,4 +1,4 @@
-//! Decides when, and on which node, the contacts of earlier versions get their index of groups.
+//! Decides on which node the contacts of earlier versions get their index of groups.
 
 use zajil_model::id::Shard;
 
@@ -14,7 +14,7 @@ impl Engine {
         if self.directory().are_all_groups_indexed().await? {
             return Ok(true);
         }
-        if !self.is_upgraded() || !self.ownership().owns(INDEXER) {
+        if !self.ownership().owns(INDEXER) {
             return Ok(false);
         }
         self.directory().index_groups().await?;

@@ -3,7 +3,8 @@
 //! Each request is a type with a number, a retry policy and the code that executes it. To add a
 //! request, write the type in a file of its own and add its path here. Requests with numbers below
 //! 100 go to the owner of a shard, the others to a given node. New fields need `#[serde(default)]`.
-//! A request that changes its meaning needs a new number.
+//! A request that changes its meaning needs a new number. Earlier versions have used numbers that
+//! are missing here, such as 100 to 102, 110 and 140: never use one again.
 
 use bytes::Bytes;
 use zajil_cluster::link::{Method, Reply};
@@ -46,9 +47,8 @@ requests! {
     channel_management::proof::CollectObservations,
     channel_management::support::SupportsChannel,
     channel_templates::read::ReadTemplates,
-    engine::earlier::GetStoredFormat,
     engine::shards::accept_shard::AcceptShard,
-    feed::earlier::ReadChanges,
+    engine::upgrade::GetStoredFormat,
     feed::events::AppendEvents,
     feed::new_shard::AddFeedShard,
     feed::new_shard::AdvanceLog,
@@ -83,11 +83,7 @@ requests! {
     marketing_cap::setting::ApplyMarketingCap,
     media::upload_ahead::UploadAhead,
     opt_outs::apply::ApplyConsents,
-    opt_outs::earlier::ApplySuppression,
     runtime::ids::generator::IssueId,
-    runtime::shard_router::routed_store::earlier::ReadList,
-    runtime::shard_router::routed_store::earlier::ReadMessages,
-    runtime::shard_router::routed_store::earlier::ReadTotals,
     runtime::shard_router::routed_store::message::ReadMessage,
     runtime::shard_router::routed_store::queries::ReadOwnedIds,
     runtime::shard_router::routed_store::queries::ReadOwnedMessages,

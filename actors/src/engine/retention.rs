@@ -129,7 +129,7 @@ impl Sweep<'_> {
         let lines = engine.audit_log().delete_expired(id, now);
         self.note("delete audit entries", lines.await);
         // Imports check this themselves. Contacts that are created one by one grow slowly enough.
-        let contacts = engine.directory().spread_contacts(id, engine.is_upgraded());
+        let contacts = engine.directory().spread_contacts(id);
         self.note("spread contacts", contacts.await);
     }
 
@@ -178,9 +178,7 @@ impl Sweep<'_> {
         }
         let store = &engine.0.node.store;
         self.every(SCRUB_INTERVAL, 0, "scrub", store.scrub()).await;
-        if engine.is_upgraded() {
-            self.note("find earlier rows", store.find_earlier_partitions().await);
-        }
+        self.note("find earlier rows", store.find_earlier_partitions().await);
     }
 
     async fn every<E: Display>(

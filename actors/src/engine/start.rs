@@ -15,7 +15,7 @@ use zajil_storage::transfer::wa_key_row_key;
 use zajil_storage::{Condition, MessageQueries, RowStore, RowWrite, StoreError, WriteResult};
 
 use super::features::Features;
-use super::{EnginePorts, StartError, upgrade};
+use super::{EnginePorts, StartError};
 use crate::accept::Acceptor;
 use crate::audit::AuditLog;
 use crate::batch::restore::mark_unconfirmed;
@@ -190,7 +190,6 @@ async fn create_context(ports: &EnginePorts, sending: Handle) -> Result<NodeCont
         OpenMode::ByOwner => Arc::new(RoutedStore::new(store.clone(), shard_router.clone())),
     };
     let main = Handle::current();
-    let is_upgraded = shard_router.ownership().is_alone() || upgrade::is_marked(&*store).await?;
     let hold = restore_hold::read(store.as_ref()).await?;
     if let Some(hold) = hold {
         mark_unconfirmed(store.as_ref(), hold).await?;
@@ -202,7 +201,6 @@ async fn create_context(ports: &EnginePorts, sending: Handle) -> Result<NodeCont
         sending_held: AtomicBool::new(hold.is_some()),
         ownership: shard_router.ownership().clone(),
         cluster: OnceLock::new(),
-        upgraded: Arc::new(AtomicBool::new(is_upgraded)),
         changes: Arc::new(Semaphore::new(MAX_CHANGES)),
         stop: CancellationToken::new(),
         metrics: Metrics::new(),
@@ -253,7 +251,6 @@ async fn start_batches(
         shard_router: node.shard_router.clone(),
         tracker: node.tasks.clone(),
         identity: Identity::new(node.store.clone(), node.clock.clone()),
-        upgraded: Arc::clone(&node.upgraded),
         accepted: node.metrics.accepted.clone(),
     };
     Batches::start(ports).await

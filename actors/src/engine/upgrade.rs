@@ -1,63 +1,122 @@
-//! Notices when the last node of version 0.3 has left. Format 4 begins then.
+//! Checks the versions of the other nodes before this node joins, and begins the stored format.
+//!
+//! This version and version 0.4 both read format 4, which older versions do not. A node joins only
+//! if no older node is running, so the engine can use format 4 from its first write.
 
-use std::sync::atomic::Ordering;
-use std::time::Duration;
-
-use zajil_storage::{RowStore, StoreError, Table};
+use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
+use zajil_cluster::OwnershipStoreError;
+use zajil_cluster::link::{HandshakeError, LinkError, Method};
+use zajil_model::lease::NodeId;
+use zajil_storage::{StoreError, Table};
 
 use super::Engine;
-use super::earlier::{GetStoredFormat, NEWEST_FORMAT};
 use crate::rows::TypedTable;
-use crate::runtime::EngineError;
-use crate::runtime::shard_router::READ_TIMEOUT;
+use crate::runtime::context::NodeContext;
+use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy, StoredOwnership};
 
-/// Has a row of its own, because nodes of 0.3 may overwrite the mark of format 3.
-const UPGRADED: TypedTable<(), (), ()> =
+/// Number of the newest stored format that this version reads.
+const NEWEST_FORMAT: u32 = 4;
+
+/// Says that all nodes before version 0.4 have left. A node of 0.4 waits for this mark before it
+/// writes format 4.
+const FORMAT_4: TypedTable<(), (), ()> =
     TypedTable::plain(Table::Meta, "mark of format 4").prefixed("format_4");
 
-/// Interval between checks during an upgrade, as short as that of renewals. Each reads all leases.
-const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+/// Holds the number 3. A node of 0.4 reads it when it joins, as this version reads [`FORMAT_4`].
+const FORMAT_3: TypedTable<(), (), u32> =
+    TypedTable::plain(Table::Meta, "stored format").prefixed("written_format");
 
-pub(super) async fn is_marked(store: &dyn RowStore) -> Result<bool, StoreError> {
-    Ok(UPGRADED.row((), ()).get(store).await?.is_some())
+/// Why a node must not join its cluster.
+#[derive(Debug, thiserror::Error)]
+pub enum JoinError {
+    #[error(
+        "node {} runs version 0.3 or older: upgrade a running cluster one version at a time, to 0.4 \
+         before this one, or stop all older nodes first",
+        .0.0
+    )]
+    TooOld(NodeId),
+    #[error(
+        "node {} is running and may have version 0.3 or older, but it does not tell ({reason}): let \
+         this node reach its cluster.link, or stop it",
+        node.0
+    )]
+    UnknownVersion { node: NodeId, reason: LinkError },
+    #[error("cannot check the versions of the other nodes")]
+    Leases(#[from] OwnershipStoreError),
+    #[error("cannot check or raise the stored format")]
+    Store(#[from] StoreError),
+}
+
+/// Asks a node for the newest stored format that it reads.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct GetStoredFormat {}
+
+impl OwnerRequest for GetStoredFormat {
+    const METHOD: Method = Method(113);
+    const RETRY: RetryPolicy = RetryPolicy::Always;
+    type Response = u32;
+    type Owner = NodeContext;
+
+    async fn execute(self, _node: &NodeContext) -> Self::Response {
+        NEWEST_FORMAT
+    }
 }
 
 impl Engine {
-    /// Whether no node of version 0.3 is live any more.
-    pub fn is_upgraded(&self) -> bool {
-        self.0.node.is_upgraded()
-    }
-
-    pub(super) fn watch_upgrade(&self) {
-        let (engine, node) = (self.clone(), &self.0.node);
-        let watching = async move {
-            while !engine.is_upgraded() {
-                if let Err(error) = engine.check_upgrade().await {
-                    tracing::debug!(%error, "cannot check the versions of the other nodes yet");
-                }
-                tokio::time::sleep(CHECK_INTERVAL).await;
-            }
-        };
-        node.tasks
-            .spawn(node.stop.clone().run_until_cancelled_owned(watching));
-    }
-
-    async fn check_upgrade(&self) -> Result<(), EngineError> {
+    /// Checks that no node of version 0.3 or older is running, and then marks the store as format 4.
+    /// Call this before the node joins its cluster, serves requests or runs its maintenance.
+    ///
+    /// # Errors
+    /// Such a node runs, or a running node does not tell its version. Nothing was written then.
+    pub async fn prepare_to_join(&self) -> Result<(), JoinError> {
         let node = &self.0.node;
-        if !is_marked(self.rows()).await? {
-            for other in node.other_live_nodes().await? {
-                let format = node
-                    .shard_router
-                    .call_node(other, &GetStoredFormat {}, READ_TIMEOUT);
-                if format.await? < NEWEST_FORMAT {
-                    return Ok(());
-                }
+        let ownership = StoredOwnership::new(node.store.clone(), node.clock.clone());
+        let leases = ownership.leases().await?;
+        let asked = leases
+            .iter()
+            .map(|(member, _)| self.ask_version(member.node));
+        let mut silent = Vec::new();
+        for (lease, response) in leases.iter().zip(join_all(asked).await) {
+            match response {
+                Ok(()) => {}
+                Err(JoinError::UnknownVersion { .. }) => silent.push(*lease),
+                Err(error) => return Err(error),
             }
-            UPGRADED.row((), ()).set(self.rows(), &()).await?;
         }
-        node.upgraded.store(true, Ordering::Release);
-        tracing::info!("all nodes read stored format 4");
+        // With the mark, the old nodes have left: a silent node must not prevent every restart.
+        // Without it, only the leases tell a node that has crashed from one that is cut off.
+        while !self.has_format_mark().await?
+            && let Some(live) = ownership.find_live(&silent).await?
+        {
+            if !self.has_format_mark().await? {
+                self.ask_version(live.node).await?;
+            }
+            silent.retain(|(member, _)| member.node != live.node);
+        }
+        if !self.has_format_mark().await? {
+            FORMAT_3.row((), ()).set(self.rows(), &3).await?;
+            FORMAT_4.row((), ()).set(self.rows(), &()).await?;
+            tracing::info!("all nodes read stored format 4");
+        }
         Ok(())
+    }
+
+    /// The link compares the versions when it connects, so any response will do.
+    async fn ask_version(&self, node: NodeId) -> Result<(), JoinError> {
+        let router = &self.0.node.shard_router;
+        match router.send(node, &GetStoredFormat {}, READ_TIMEOUT).await {
+            Ok(_) => Ok(()),
+            Err(LinkError::HandshakeFailed {
+                error: HandshakeError::TooOld,
+                ..
+            }) => Err(JoinError::TooOld(node)),
+            Err(reason) => Err(JoinError::UnknownVersion { node, reason }),
+        }
+    }
+
+    async fn has_format_mark(&self) -> Result<bool, StoreError> {
+        Ok(FORMAT_4.row((), ()).get(self.rows()).await?.is_some())
     }
 }
 
@@ -68,6 +127,8 @@ mod tests {
 
     #[test]
     fn stored_keys_stay_the_same() {
-        assert_key(&UPGRADED.row((), ()).key, Table::Meta, &[b"format_4"], &[]);
+        let (third, fourth) = (FORMAT_3.row((), ()).key, FORMAT_4.row((), ()).key);
+        assert_key(&third, Table::Meta, &[b"written_format"], &[]);
+        assert_key(&fourth, Table::Meta, &[b"format_4"], &[]);
     }
 }

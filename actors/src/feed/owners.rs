@@ -39,7 +39,7 @@ pub struct ReadFeed {
     pub reach: Option<u64>,
     /// Node that wants to be notified of the next item, if there is none now.
     pub watcher: Option<NodeId>,
-    /// Whether the reader asks again for shards that are missing. Those of version 0.3 do not.
+    /// Always true. Without it, an owner of version 0.4 fails instead of skipping a lost shard.
     #[serde(default)]
     pub may_skip: bool,
 }
@@ -71,10 +71,7 @@ impl OwnerRequest for ReadFeed {
                 Err(error) => return Err(error),
             };
             let shards = self.query.shards.get_or_insert_default();
-            if !self.may_skip
-                || !shards.contains(&lost)
-                || !ownership.may_send(feed.0.node.clock.mono())
-            {
+            if !shards.contains(&lost) || !ownership.may_send(feed.0.node.clock.mono()) {
                 return Err(StoreError::NotOpen(lost));
             }
             let moved = shards.extract_if(.., |shard| *shard == lost || !ownership.owns(*shard));

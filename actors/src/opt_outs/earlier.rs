@@ -1,10 +1,7 @@
 //! Opt-outs in formats 1 and 2: one merged row for each address, and one partition for an account.
 //!
-//! They count as requests until they are converted. A node of version 0.3 tells of changes in the
-//! way of format 2, until it notices format 3.
+//! They count as requests until they are converted.
 
-use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::suppression::OptOutRequest;
@@ -13,7 +10,6 @@ use zajil_storage::{Room, RowStore, StoreError, Table};
 use super::load::Progress;
 use super::{OptOuts, Suppression, requests};
 use crate::rows::{SCAN_ROWS, TypedTable};
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 const OPT_OUTS: TypedTable<AccountId, Address, Suppression> =
     TypedTable::new(Table::Suppressions, "suppression");
@@ -21,31 +17,6 @@ const OPT_OUTS: TypedTable<AccountId, Address, Suppression> =
 /// Accounts whose rows are all stored as requests.
 const CONVERTED: TypedTable<AccountId, (), ()> =
     TypedTable::plain(Table::People, "mark of converted opt-outs").prefixed("converted");
-
-/// Tells that an address has a new request, which the called node has to read.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct ApplySuppression {
-    pub account: AccountId,
-    #[serde(rename = "phone")]
-    pub recipient: Address,
-}
-
-impl OwnerRequest for ApplySuppression {
-    const METHOD: Method = Method(110);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    /// Instances that have not confirmed the change yet.
-    type Response = Vec<String>;
-    type Owner = OptOuts;
-
-    async fn execute(self, opt_outs: &OptOuts) -> Self::Response {
-        let (account, recipient) = (self.account, &self.recipient);
-        if let Err(error) = opt_outs.list.read(account, recipient).await {
-            tracing::error!(%account, %error, "cannot apply an opt-out on this node");
-            return vec![format!("node {}", opt_outs.node.ownership.node().0)];
-        }
-        opt_outs.senders.confirm(account).await
-    }
-}
 
 impl OptOuts {
     /// Stores the rows of an account as requests, unless that is done. It can be repeated.

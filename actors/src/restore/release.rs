@@ -63,8 +63,7 @@ impl Restore {
     /// # Errors
     /// The hold stays, and the call can be repeated.
     pub async fn release(&self, resend: bool) -> Result<ReleasePlan, RestoreError> {
-        // A node of version 0.3 would send unconfirmed batches.
-        if self.node.is_sending_held() && !(resend && self.node.is_upgraded()) {
+        if self.node.is_sending_held() && !resend {
             self.require_alone()?;
         }
         let restore = self.clone();

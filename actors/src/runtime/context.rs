@@ -59,7 +59,6 @@ pub struct NodeContext {
     pub stop: CancellationToken,
     /// Whether sending is on hold after a restore or import.
     pub sending_held: AtomicBool,
-    pub(crate) upgraded: Arc<AtomicBool>,
     pub metrics: Metrics,
     /// Seed of the next random choice.
     pub(crate) seed: AtomicU64,
@@ -104,11 +103,6 @@ impl NodeContext {
         let (ownership, now) = (&self.ownership, self.clock.mono());
         let is_owner = |epoch| ownership.may_answer_for(shard, epoch, now);
         ownership.is_alone() || self.clocks.epoch(shard).is_some_and(is_owner)
-    }
-
-    /// Whether no node of version 0.3 is live any more, so that format 4 may be stored and sent.
-    pub fn is_upgraded(&self) -> bool {
-        self.upgraded.load(Ordering::Acquire)
     }
 
     pub fn is_sending_held(&self) -> bool {

@@ -20,7 +20,7 @@ use crate::support::test_cluster::TestCluster;
 /// The node that joins.
 const NEW: NodeId = NodeId(9);
 
-/// A link on which one node turns out to have version 0.2.
+/// A link on which one node turns out to have version 0.3 or older.
 #[derive(Debug)]
 struct WithOldNode(Box<dyn Link>, Option<NodeId>);
 
@@ -51,32 +51,32 @@ async fn prepare_to_join(cluster: &TestCluster, old: Option<u64>) -> Result<(), 
     cluster.start_engine(access).await.prepare_to_join().await
 }
 
-/// Whether the store has each of the rows from which a node of 0.3 writes like this version.
+/// Whether the store has each of the rows from which a node of 0.4 knows that older nodes have left.
 async fn marks(cluster: &TestCluster) -> [bool; 2] {
     let has = async |name: &str| {
         let key = RowKey::new(Table::Meta, name, []);
         cluster.store.row(&key).await.unwrap().is_some()
     };
-    [
-        has("written_format").await,
-        has("owners decide about keys").await,
-    ]
+    [has("written_format").await, has("format_4").await]
 }
 
 #[tokio::test(start_paused = true)]
-async fn running_node_of_version_0_2_prevents_the_join() {
+async fn running_node_of_version_0_3_prevents_the_join() {
     let cluster = TestCluster::new(2).await;
 
     let refused = prepare_to_join(&cluster, Some(2)).await.unwrap_err();
 
     let text = refused.to_string();
-    assert!(text.starts_with("node 2 runs version 0.1 or 0.2"), "{text}");
-    assert!(text.contains("one version at a time"), "{text}");
+    assert!(
+        text.starts_with("node 2 runs version 0.3 or older"),
+        "{text}"
+    );
+    assert!(text.contains("one version at a time, to 0.4"), "{text}");
     assert_eq!(marks(&cluster).await, [false; 2]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn nodes_of_version_0_3_are_told_the_format_at_once() {
+async fn nodes_of_version_0_4_are_told_the_format_at_once() {
     let cluster = TestCluster::new(2).await;
     let begun = Instant::now();
 
@@ -98,19 +98,22 @@ async fn leases_of_crashed_old_nodes_only_delay_the_join() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn unreachable_node_prevents_the_join_before_format_3() {
+async fn unreachable_node_prevents_the_join_before_format_4() {
     let cluster = TestCluster::new(2).await;
+    let key = RowKey::new(Table::Meta, "written_format", []);
+    let format_3 = RowWrite::put(key, 3_u32.to_be_bytes().to_vec());
+    cluster.store.write(vec![format_3]).await.unwrap();
     cluster.network.crash(NodeId(2));
 
     let refused = prepare_to_join(&cluster, None).await.unwrap_err();
 
     let text = refused.to_string();
     assert!(text.starts_with("node 2 is running and may have"), "{text}");
-    assert_eq!(marks(&cluster).await, [false; 2]);
+    assert_eq!(marks(&cluster).await, [true, false]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn in_format_3_only_an_old_node_prevents_the_join() {
+async fn in_format_4_only_an_old_node_prevents_the_join() {
     let cluster = TestCluster::new(2).await;
     prepare_to_join(&cluster, None).await.unwrap();
     cluster.network.crash(NodeId(2));
@@ -122,10 +125,10 @@ async fn in_format_3_only_an_old_node_prevents_the_join() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn node_of_version_0_2_is_given_no_shards() {
+async fn node_of_version_0_3_is_given_no_shards() {
     let mut cluster = TestCluster::new(1).await;
     let old = Peer {
-        version: "0.1.0".to_owned(),
+        version: "0.3.0".to_owned(),
         ..peer(2, 1)
     };
 
@@ -133,24 +136,4 @@ async fn node_of_version_0_2_is_given_no_shards() {
     sleep(Duration::from_secs(120)).await;
 
     assert_eq!(cluster.engine(1).ownership().owned(), 1_024);
-}
-
-#[tokio::test(start_paused = true)]
-async fn format_4_waits_for_every_live_node() {
-    let mut cluster = TestCluster::new(1).await;
-    let mark = RowKey::new(Table::Meta, "format_4", []);
-    cluster
-        .store
-        .write(vec![RowWrite::delete(mark)])
-        .await
-        .unwrap();
-    cluster.network.crash(NodeId(1));
-    cluster.start(2).await;
-    sleep(Duration::from_secs(10)).await;
-    assert!(!cluster.engine(2).is_upgraded());
-
-    cluster.kill(1);
-    sleep(Duration::from_secs(30)).await;
-
-    assert!(cluster.engine(2).is_upgraded());
 }

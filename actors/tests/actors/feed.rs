@@ -11,9 +11,9 @@ use crate::support::faulty_store::store_with_faults;
 use crate::support::test_cluster::TestCluster;
 use crate::support::{World, WrongClock, per_second, phone, text};
 use zajil_actors::engine::Engine;
-use zajil_actors::engine::dispatch::{ReadChanges, ReportEvents};
+use zajil_actors::engine::dispatch::ReportEvents;
 use zajil_actors::feed::{FeedCursor, FeedPage, FeedRequest, FeedType};
-use zajil_model::id::{AccountId, Shard};
+use zajil_model::id::AccountId;
 use zajil_model::inbound::{InboundMessage, Sender};
 use zajil_model::instance::Instance;
 use zajil_model::lease::SEND_DURATION;
@@ -46,34 +46,6 @@ async fn node_with_an_expired_lease_returns_no_changes() {
     // another node may have acquired the shard and written newer changes.
     assert!(cluster.engine(owner).ownership().owns(instance.id.shard()));
     assert_eq!(count_changes().await, 0);
-}
-
-#[tokio::test(start_paused = true)]
-async fn node_returns_no_changes_of_shards_that_it_lost() {
-    let mut cluster = TestCluster::new(2).await;
-    let account = cluster.account().await;
-    let instance = cluster.instance(account, "shop", per_second(5.0)).await;
-    let hello = text("+966500000001", "hello");
-    let owner = cluster.owner(&instance);
-    cluster.send(owner, &instance, vec![hello]).await.unwrap();
-    tokio::time::sleep(Duration::from_secs(2)).await;
-
-    let count_changes = async |node| {
-        let request = ReadChanges {
-            account,
-            from: None,
-            limit: 10,
-        };
-        let owns = |shard: &Shard| cluster.engine(node).ownership().owns(*shard);
-        let shard = Shard::all().find(owns).unwrap();
-        let answer = send_request(cluster.engine(node), shard, request).await;
-        answer.unwrap().0.changes.len()
-    };
-
-    // The nodes of this test share a store. So the node that does not own the instance has its
-    // changes in the store, like a former owner. But it must not return them.
-    assert_eq!(count_changes(cluster.other(&instance)).await, 0);
-    assert!(count_changes(owner).await > 0);
 }
 
 const fn request(account: AccountId, after: FeedCursor, types: &[FeedType]) -> FeedRequest<'_> {

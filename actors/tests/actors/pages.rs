@@ -1,10 +1,10 @@
-//! Lists and totals of several owners that are slow, absent, leaving, or of version 0.3.
+//! Lists and totals of several owners that are slow, absent or leaving.
 
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 use zajil_actors::engine::Engine;
-use zajil_actors::engine::dispatch::{ReadList, ReadOwnedIds, ReadOwnedMessages, ReadOwnedTotals};
+use zajil_actors::engine::dispatch::ReadOwnedTotals;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_storage::{ListFilter, ListRequest, MessageRecord, StoreError, TotalsFilter};
 
@@ -102,23 +102,4 @@ async fn pages_stay_complete_while_owners_leave_or_die() {
         "before the takeover"
     );
     reader.assert_complete().await;
-}
-
-#[tokio::test(start_paused = true)]
-async fn earlier_version_gets_the_requests_that_it_knows() {
-    let (cluster, reader) = Reader::start().await;
-    cluster.set_fault::<ReadOwnedIds>(2, CallFault::Unsupported);
-    cluster.set_fault::<ReadOwnedTotals>(2, CallFault::Unsupported);
-    cluster.set_fault::<ReadOwnedMessages>(2, CallFault::Unsupported);
-    let begun = Instant::now();
-
-    reader.assert_complete().await;
-
-    assert_eq!(cluster.take_calls::<ReadList>(), [2]);
-    assert_eq!(
-        cluster.take_calls::<ReadOwnedMessages>().len(),
-        2,
-        "one for each node"
-    );
-    assert_eq!(begun.elapsed().as_secs(), 0, "no owner counts as absent");
 }

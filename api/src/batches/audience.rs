@@ -138,29 +138,25 @@ async fn copy(
     if next.is_none() && audience.batches.is_empty() {
         return Err(ApiError::field("group_id", EMPTY_GROUP));
     }
-    let (batches, is_marked) = (api.engine.batches(), api.engine.is_upgraded());
+    let batches = api.engine.batches();
     let taken = upload.progress().progress.accepted;
-    if is_marked {
-        batches
-            .begin_copy(record, &audience)
-            .await
-            .map_err(|error| caller.doubting(error))?;
-    }
+    batches
+        .begin_copy(record, &audience)
+        .await
+        .map_err(|error| caller.doubting(error))?;
     while let Some(block) = next {
         let (read, stored) = join(rows.next_block(), upload.append_rows(block)).await;
         let is_refused = matches!(stored, Err(BatchError::Field { .. }));
         let is_as_before = upload.progress().progress.accepted == taken && record.copying.is_none();
         // An audience that does not fit the text leaves the batch open for another.
-        if is_marked && is_refused && is_as_before {
+        if is_refused && is_as_before {
             batches.end_copy(record, &audience).await?;
         }
         stored.map_err(|error| caller.doubting(rows.explained(error)))?;
         super::upload::report_rows(caller, record.id, before, &upload);
         next = read?;
     }
-    if is_marked {
-        batches.end_copy(record, &audience).await?;
-    }
+    batches.end_copy(record, &audience).await?;
     warnings.extend(rows.warnings());
     let uploaded = upload.progress();
     let message = upload_message(&uploaded);

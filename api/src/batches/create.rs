@@ -124,7 +124,6 @@ pub(super) async fn complete_batch(
     }
     let mut exclude = Audience::default();
     if let Some(named) = body.exclude.0.flatten() {
-        api.require_upgraded("Exclusions")?;
         let lookup = SourceLookup {
             api,
             caller,
@@ -146,9 +145,6 @@ pub(super) async fn complete_batch(
     }
     text.variables = body.template_variables.unwrap_or_default().0;
     text.purpose = body.purpose;
-    if body.list_language.is_some() {
-        api.require_upgraded("Languages of lists")?;
-    }
     text.list_language = body
         .list_language
         .map(|language| language.to_string())

@@ -78,7 +78,6 @@ async fn plan(
             body
         })?;
         if let Some(named) = body.instances {
-            api.require_upgraded("Retries with other instances")?;
             wanted.instances = find_senders(api, caller, &named.0, &mut report).await?;
         }
         report.into_warnings()?;

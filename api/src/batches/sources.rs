@@ -70,7 +70,6 @@ impl SourceLookup<'_> {
         index: usize,
         named: &[u64],
     ) -> Result<EarlierRows, ApiError> {
-        self.api.require_upgraded("Audiences from batches")?;
         let wrong = |field, error: &str| self.wrong(&format!("batches.{index}.{field}"), error);
         let record = match find_record(self.api, self.caller, &rows.batch_id.to_string()).await {
             Err(ApiError::NotFound) => {

@@ -64,7 +64,6 @@ pub(super) fn of_forecast(
                 "Raise their limits, add instances that have other limits, or use several batches",
             )
         };
-        // An owner of version 0.3 does not count them.
         let rows = match expiring {
             0 => String::new(),
             rows => format!(" Rows that would expire: about {rows}."),

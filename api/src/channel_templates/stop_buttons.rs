@@ -93,7 +93,7 @@ pub(super) async fn declare_stop_button(
         label: body.label,
         scope: body.scope,
     };
-    let button = find_button(&api, &languages, &choice, "label")?;
+    let button = find_button(&languages, &choice, "label")?;
     let button = declare(&api, &caller, &button).await?;
     envelope::data(show_declared(button)).answer()
 }
@@ -126,14 +126,13 @@ pub(super) async fn remove_stop_button(
 
 /// Checks the stop buttons that are submitted with a template.
 pub(super) fn of_draft(
-    api: &ApiState,
     draft: &TemplateDraft,
     choices: Option<Vec<StopButtonChoice>>,
 ) -> Result<Vec<ChosenButton>, ApiError> {
     let template = draft.submitted();
     let find = |(index, choice)| {
         let field = format!("stop_buttons.{index}.label");
-        find_button(api, from_ref(&template), &choice, &field)
+        find_button(from_ref(&template), &choice, &field)
     };
     choices
         .into_iter()
@@ -166,12 +165,10 @@ pub(super) async fn declare(
 
 /// `field` names the label in an error.
 fn find_button(
-    api: &ApiState,
     languages: &[ChannelTemplate],
     choice: &StopButtonChoice,
     field: &str,
 ) -> Result<ChosenButton, ApiError> {
-    api.require_upgraded("Stop buttons")?;
     let Some(template) = languages.first() else {
         return Err(ApiError::field("name", UNKNOWN_TEMPLATE));
     };

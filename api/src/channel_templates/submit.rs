@@ -43,7 +43,7 @@ pub(super) async fn create_channel_template(
         let mut draft = TemplateDraft::new(&body.name, &body.language, category, components);
         draft.options = options;
         let files = prepare(&api, &caller, &instance, &mut draft, body.examples).await?;
-        let buttons = stop_buttons::of_draft(&api, &draft, body.stop_buttons.0)?;
+        let buttons = stop_buttons::of_draft(&draft, body.stop_buttons.0)?;
         let others = api
             .engine
             .channel_templates()
@@ -91,7 +91,7 @@ pub(super) async fn edit_channel_template(
                 .insert("message_send_ttl_seconds".to_owned(), seconds.into());
         }
         let files = prepare(&api, &caller, &instance, &mut draft, body.examples).await?;
-        let buttons = stop_buttons::of_draft(&api, &draft, body.stop_buttons.0)?;
+        let buttons = stop_buttons::of_draft(&draft, body.stop_buttons.0)?;
         let edited = apply(
             &api,
             &caller,

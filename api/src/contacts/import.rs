@@ -57,7 +57,6 @@ async fn run(
         let group = form.optional("group_id", field::whole(i64::MIN, i64::MAX));
         let options = ImportOptions {
             updates_names: form.optional("update_names", field::boolean) == Some(true),
-            keeps_one_group: !api.engine.is_upgraded(),
         };
         (
             group,

@@ -25,7 +25,6 @@ pub(super) async fn add_to_contact_group(
     PathParam(id): PathParam,
     request: Request,
 ) -> HandlerResult<MembersChanged> {
-    api.require_upgraded("Several groups for a contact")?;
     change(&api, &caller, &id, request, Membership::Join).await
 }
 

@@ -64,9 +64,7 @@ fn next_step(verdict: Option<Verdict>) -> String {
              follows after {}.",
             to_second(at)
         ),
-        None => {
-            "The hold was not verified: its node does not respond, or an upgrade is unfinished."
-        }
+        None => "The hold was not verified, because its node does not respond.",
     };
     format!("{step} Read the notices and the quality of the number in WhatsApp Manager.")
 }

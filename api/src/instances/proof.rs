@@ -29,7 +29,6 @@ pub(super) async fn record_answers(
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
     let (body, report) = request.parse::<RecordingRequest>()?;
     let (warnings, management) = (report.into_warnings()?, api.engine.channel_management());
-    api.require_upgraded("Proofs")?;
     let run = ProofRun {
         phone: body.recipient.map(|to| phone(&to.0)).transpose()?,
         uses_marketing_api: body.marketing_api == Some(true),

@@ -74,9 +74,6 @@ pub(super) async fn change_account(
     let warnings = report.into_warnings()?;
     let named = body.account_id.as_ref().map(|named| named.0.as_str());
     let named = find_account(&ops.api, named, "account_id").await?;
-    if body.possible_opt_outs_stop_marketing.is_some() {
-        ops.api.require_upgraded("Possible opt-outs")?;
-    }
     let caller = operator.acting_for(&ops.api, named.id).await?;
     let account = record::change(&ops.api, named.id, &body).await?;
     let (before, after) = (json!(show_account(&named)), json!(show_account(&account)));

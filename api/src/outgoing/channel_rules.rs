@@ -17,8 +17,7 @@ pub(crate) struct ChannelRules<'a> {
     instance: &'a Instance,
     channel: &'a dyn TransportFactory,
     capabilities: Capabilities,
-    /// Whether the transport looks up an id that the channel has not reported yet. Those of version
-    /// 0.3 cannot.
+    /// Whether the transport looks up an id that the channel has not reported yet.
     pub(crate) defers_ids: bool,
 }
 
@@ -80,7 +79,7 @@ impl<'a> ChannelRules<'a> {
             .channel_management()
             .channel_id(self.instance, named)
             .await?;
-        if channel_id.is_none() && self.defers_ids && self.api.engine.is_upgraded() {
+        if channel_id.is_none() && self.defers_ids {
             return Ok(named.into());
         }
         channel_id.ok_or_else(|| {

@@ -109,12 +109,11 @@ pub(super) async fn list_sent_messages(
         query,
         totals,
     };
-    let (mut messages, next_cursor) =
-        if listing.query.client_ref.is_none() && api.engine.is_upgraded() {
-            listing.by_day().await?
-        } else {
-            listing.by_id(filter.instances).await?
-        };
+    let (mut messages, next_cursor) = if listing.query.client_ref.is_none() {
+        listing.by_day().await?
+    } else {
+        listing.by_id(filter.instances).await?
+    };
     messages.sort_by_key(|record| Reverse(time_of(record)));
     let (directory, mut instances) = (api.engine.directory(), Vec::new());
     let ids = BTreeSet::from_iter(messages.iter().map(|record| record.chunk.instance));
@@ -228,7 +227,7 @@ impl Listing<'_> {
             .await?)
     }
 
-    /// Filters a page of the order of ids. Neither the search nor version 0.3 knows another.
+    /// Filters a page in the order of ids, which is the only order that a search has.
     async fn by_id(&self, instances: Vec<InstanceId>) -> Result<Found, ApiError> {
         let (query, statuses) = (&self.query, &self.wanted.statuses);
         let filter = ListFilter {

@@ -119,9 +119,6 @@ impl Content {
                 Payload::Raw(Box::new(RawMessage { content, known }))
             }
         };
-        if payload.raw().is_some() {
-            api.require_upgraded("Content in Meta's format")?;
-        }
         Ok(Self {
             payload,
             file: None,

@@ -4,9 +4,8 @@ use axum::extract::{Request, State};
 use http::StatusCode;
 use zajil_actors::webhooks::{EndpointView, NewEndpoint};
 use zajil_contract::webhooks::{CreateWebhook, NewWebhook, ShownEndpoint};
-use zajil_model::webhook::{Selection, WebhookFormat};
+use zajil_model::webhook::Selection;
 
-use super::check_events;
 use super::fields::{check_headers, check_url};
 use super::{secret, show_webhook};
 use crate::auth::Authorized;
@@ -32,14 +31,6 @@ pub(super) async fn create_webhook(
         check_url(url, &api, &mut report).await;
     }
     let warnings = report.into_warnings()?;
-    check_events(
-        &api,
-        body.events.iter().flat_map(|events| &events.0),
-        body.skip_batch_statuses,
-    )?;
-    if body.format == Some(WebhookFormat::Meta) {
-        api.require_upgraded("The format meta")?;
-    }
     let new = NewEndpoint {
         url: url.ok_or(ApiError::Internal)?.0,
         format: body.format.unwrap_or_default(),

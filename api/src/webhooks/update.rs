@@ -6,7 +6,6 @@ use zajil_contract::validate::short_list::ShortList;
 use zajil_contract::webhooks::{ShownEndpoint, UpdateWebhook, WebhookChange};
 use zajil_contract::words::AuditAction;
 
-use super::check_events;
 use super::fields::{check_headers, check_url};
 use super::{endpoint_id, show_webhook};
 use crate::auth::Authorized;
@@ -38,11 +37,6 @@ pub(super) async fn update_webhook(
         check_url(url, &api, &mut report).await;
     }
     let warnings = report.into_warnings()?;
-    check_events(
-        &api,
-        body.events.iter().flat_map(|events| &events.0),
-        body.skip_batch_statuses,
-    )?;
     // The rest of a URL may be secret.
     let host = body
         .url

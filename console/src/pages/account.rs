@@ -70,7 +70,7 @@ pub(crate) async fn change_consent(visit: &Visit) -> Outcome {
         .opt_out_confirmation(form.optional("opt_out_confirmation"));
     let cap = json!({ "messages": form.number("messages"), "days": form.number("days") });
     let cap = json!(form.has("has_cap").then_some(cap));
-    // Setting the cap asks all nodes, and is refused during an upgrade.
+    // Setting the cap asks all nodes, so it is sent only if it has changed.
     let before = visit.api().get(GetAccount::call()).await?.marketing_cap;
     if cap != json!(before) {
         change = change.marketing_cap(cap);

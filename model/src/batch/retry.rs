@@ -77,7 +77,7 @@ impl Ending {
 pub struct Selection {
     /// If empty: expired rows, and those whose failure can pass.
     pub endings: Vec<Ending>,
-    /// No copied row has ended later. Nodes of version 0.3 conclude from it which rows are taken.
+    /// No copied row has ended later. An interrupted copy continues with no row that ended since.
     pub ended_by: Timestamp,
     /// 1 for the retry of a batch that is no retry itself.
     pub generation: u8,

@@ -6,8 +6,10 @@ const ALL: Option<Wish> = Some(Wish::Stop(OptOutScope::All));
 
 const MARKETING: Option<Wish> = Some(Wish::Stop(OptOutScope::Marketing));
 
+/// Returns what a reply means for certain.
 fn read_text(text: &str, added: &[String]) -> Option<Wish> {
-    StopWords::new(added, OptOutScope::All).read_text(text)
+    let wish = StopWords::new(added, OptOutScope::All).read_text(text);
+    wish.filter(|wish| !matches!(wish, Wish::PossibleStop(_)))
 }
 
 #[test]

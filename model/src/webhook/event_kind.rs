@@ -60,14 +60,12 @@ impl EventKind {
 
     /// Whether clients of version 0.2 know the kind.
     pub const fn is_in_format_2(self) -> bool {
-        self.is_in_format_3() && !matches!(self, Self::InstanceWarned | Self::EndpointGap)
-    }
-
-    /// Whether nodes of version 0.3 know the kind.
-    pub const fn is_in_format_3(self) -> bool {
         !matches!(
             self,
-            Self::RecipientPossiblyOptedOut | Self::TemplateChanged
+            Self::InstanceWarned
+                | Self::EndpointGap
+                | Self::RecipientPossiblyOptedOut
+                | Self::TemplateChanged
         )
     }
 

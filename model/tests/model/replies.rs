@@ -6,8 +6,7 @@ use zajil_model::suppression::Wish;
 
 /// Returns the label, the meaning and the text of each reply.
 fn read(file: &str) -> impl Iterator<Item = (&str, Option<Wish>, &str)> {
-    let mut words = StopWords::default();
-    words.finds_possible = true;
+    let words = StopWords::default();
     file.lines().skip(1).map(move |line| {
         let cells = Vec::from_iter(line.split('\t'));
         let message = InboundMessage {

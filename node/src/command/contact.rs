@@ -21,11 +21,7 @@ const COLUMNS: &[Column<Contact>] = &[
     ("number", |contact| shown(&contact.phone_number)),
     ("name", |contact| shown(&contact.name)),
     ("label", |contact| shown(&contact.label)),
-    ("group", |contact| match contact.group_ids[..] {
-        // A node of version 0.3 names only one.
-        [] => shown(&contact.group_id),
-        _ => shown(&contact.group_ids),
-    }),
+    ("group", |contact| shown(&contact.group_ids)),
     ("created", |contact| shown_time(contact.created_at)),
 ];
 

@@ -1,7 +1,5 @@
 //! Finds out from the stored messages of related batches which rows a retry must leave alone.
 
-use std::sync::atomic::Ordering;
-
 use zajil_model::batch::BatchState;
 use zajil_model::batch::retry::{RowIdentity, is_unsent};
 use zajil_model::lifecycle::Status;
@@ -119,9 +117,7 @@ impl Batches {
         let must_wait = retry
             .retry_of
             .is_some_and(|of| of.not_before > ports.clock.now());
-        // A node of version 0.3 expects that only the last retry is a draft.
-        let lets_others_pass = must_wait && ports.upgraded.load(Ordering::Acquire);
-        if life.state == BatchState::Draft && life.sealed && !lets_others_pass {
+        if life.state == BatchState::Draft && life.sealed && !must_wait {
             return Err(BatchError::NotPossible(format!(
                 "Batch {} is a retry of this batch: start it or cancel it.",
                 retry.id

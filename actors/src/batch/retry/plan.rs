@@ -1,7 +1,5 @@
 //! Finds the rows of a retry, and the instances that send them.
 
-use std::sync::atomic::Ordering;
-
 use zajil_model::batch::pick_instance;
 use zajil_model::batch::retry::{AT_ONCE, Selection};
 use zajil_model::channel_template::TemplateSlots;
@@ -137,9 +135,7 @@ impl Batches {
         (plan.rows, plan.not_before) = due;
         plan.followed_up = followed_up;
         let (waiting, until) = waiting;
-        // A node of version 0.3 would regard the waiting rows as taken.
-        let takes_all = plan.rows.is_empty() || !ports.upgraded.load(Ordering::Acquire);
-        if takes_all && resumed.is_none() {
+        if plan.rows.is_empty() && resumed.is_none() {
             plan.rows.extend(waiting);
             plan.not_before = plan.not_before.max(until);
         } else if !waiting.is_empty() {

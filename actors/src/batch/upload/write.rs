@@ -1,7 +1,6 @@
 //! Stores one block of an upload.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use rustc_hash::FxHashMap;
 use tokio::sync::oneshot;
@@ -27,20 +26,12 @@ impl LocalUpload {
             progress,
             messages,
             refused,
-            mut zones,
+            zones,
             cells,
         } = converted;
-        if !self.ports.upgraded.load(Ordering::Acquire) {
-            zones.values_mut().for_each(|zone| *zone = zone.released());
-        }
         // The cache is invalid until the outcome of the write is known.
         let recipients = self.cache.recipients.take();
-        // Version 0.3 would neither export nor delete cells.
-        let cells = if self.ports.upgraded.load(Ordering::Acquire) {
-            cells.into_writes(self.record.id)
-        } else {
-            Vec::new()
-        };
+        let cells = cells.into_writes(self.record.id);
         let partition = self
             .record
             .refused_partition(progress.refused - refused.len() as u64);

@@ -1,8 +1,8 @@
 //! Completes the index of groups, which versions up to 0.3 do not write.
 //!
-//! This version always writes it. So once the last older node has left, two passes make it right,
-//! while contacts keep changing. The first adds an entry for each group of each contact. The second
-//! removes those that their contact does not confirm. Until then, readers do not use the index.
+//! This version always writes it. So two passes make it right, while contacts keep changing. The
+//! first adds an entry for each group of each contact. The second removes those that their contact
+//! does not confirm. Until then, readers do not use the index.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -51,7 +51,7 @@ impl Directory {
         Ok(ALL_INDEXED.row((), ()).get(self.store()).await?.is_some())
     }
 
-    /// Continues where the last call has ended. No node of version 0.3 may be live.
+    /// Continues where the last call has ended.
     ///
     /// # Errors
     /// An account has failed. The others are done all the same.

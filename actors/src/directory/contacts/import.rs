@@ -19,8 +19,6 @@ const CREATION_PAUSE: Duration = Duration::from_millis(100);
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ImportOptions {
     pub updates_names: bool,
-    /// Set while a node of version 0.3 is live, which would drop a second group.
-    pub keeps_one_group: bool,
 }
 
 /// What one row did. All but `is_new` concern a contact that existed.
@@ -60,10 +58,7 @@ impl ContactImport<'_> {
     /// Returns an outcome for each row, in any order. After an error, some rows may be stored.
     pub async fn store(&self, rows: Vec<NewContact>) -> Result<Vec<ImportOutcome>, DirectoryError> {
         self.directory.store().room().require_ample()?;
-        let is_upgraded = !self.options.keeps_one_group;
-        self.directory
-            .spread_contacts(self.account, is_upgraded)
-            .await?;
+        self.directory.spread_contacts(self.account).await?;
         let find = |phone| self.directory.contact_id(self.account, phone);
         let ids = read_all(phones(&rows).into_iter().map(find)).await?;
         // Rows that could conflict take turns: those of one bucket, and those of one new person.
@@ -160,8 +155,7 @@ impl ImportOptions {
             contact.name.clone_from(&row.name);
         }
         let wanted = row.group_id.filter(|group| !contact.is_in(*group));
-        let may_join = !self.keeps_one_group || contact.group_id.is_none();
-        let has_joined = may_join && wanted.is_some_and(|group| contact.join(group).is_ok());
+        let has_joined = wanted.is_some_and(|group| contact.join(group).is_ok());
         ImportOutcome {
             is_new: false,
             has_joined,

@@ -11,7 +11,6 @@ const MAX_GROUPS_OF_CONTACT: usize = 100;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Membership {
-    /// Only after an upgrade has ended: a node of version 0.3 would drop a second group.
     Join,
     Leave,
 }

@@ -2,7 +2,7 @@
 //! is not counted yet, and whose window is not open. On the Cloud API, these are templates. A linked
 //! phone has its own budget for all messages, and the window of a known person counts as open.
 //!
-//! Budgets and shares are counted here. In the count of a business, messages take
+//! Budgets are counted here. In the count of a business, messages take
 //! [places](super::places).
 
 use std::convert::Infallible;
@@ -170,29 +170,21 @@ impl InstanceState {
         self.daily_limit
             .limit()
             .map_or_else(has_business, |limit| limit != UNLIMITED)
-            && self.me.context.node.is_upgraded()
             && self.session.budget().is_none()
     }
 
     /// Follows the limit of the business, which may be [`UNLIMITED`].
     pub(super) fn on_limit_stated(&mut self, people: u32) {
         self.daily_limit.stated = Some(people);
-        let is_upgraded = self.me.context.node.is_upgraded();
-        if is_upgraded || people == UNLIMITED {
-            self.limit_first_contacts(people);
-        } else {
-            self.me.share_first_contacts(people);
-        }
-        if is_upgraded {
-            let (limit, send) = (self.limit_client(), self.me.sender());
-            self.me.context.node.tasks.spawn(async move {
-                match limit.send(Vec::new()).await {
-                    Ok(counted) => send(InstanceMsg::PeopleCounted(counted.usage)),
-                    // Each request for places states the limit, too.
-                    Err(error) => tracing::debug!(%error, "cannot store the daily limit yet"),
-                }
-            });
-        }
+        self.limit_first_contacts(people);
+        let (limit, send) = (self.limit_client(), self.me.sender());
+        self.me.context.node.tasks.spawn(async move {
+            match limit.send(Vec::new()).await {
+                Ok(counted) => send(InstanceMsg::PeopleCounted(counted.usage)),
+                // Each request for places states the limit, too.
+                Err(error) => tracing::debug!(%error, "cannot store the daily limit yet"),
+            }
+        });
     }
 
     /// Notes the count of the business, and lets messages try again if it has room early.
@@ -301,8 +293,8 @@ impl InstanceState {
         }
     }
 
-    /// Sets the limit, budget or share, which may be [`UNLIMITED`].
-    pub(super) fn limit_first_contacts(&mut self, people: u32) {
+    /// Sets the limit or budget, which may be [`UNLIMITED`].
+    fn limit_first_contacts(&mut self, people: u32) {
         if self.daily_limit.people.set_limit(people) {
             self.daily_limit.shared = None;
             self.lift_own_limit();

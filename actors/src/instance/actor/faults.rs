@@ -217,11 +217,7 @@ impl InstanceState {
         if !self.holds.saved().active(now).any(is_of_template) {
             watch.template.interrupt(now);
         }
-        // A node of version 0.3 could not decode why the messages wait.
-        watch.silence.need = match self.faults.need {
-            CallbackNeed::Required if !self.me.context.node.is_upgraded() => CallbackNeed::Expected,
-            need => need,
-        };
+        watch.silence.need = self.faults.need;
         let causes: Vec<_> = watch.faults(now).map(|fault| fault.cause).collect();
         let trial_at = watch.silence.trial_at(now);
         drop(watch);

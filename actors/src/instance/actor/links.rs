@@ -26,8 +26,7 @@ impl InstanceState {
             .wa_key
             .message_id(wa_id)
             .filter(|id| id.issuing_shard() == self.me.handle.shard());
-        // An erasure by a node of 0.3 would miss the links.
-        let Some(id) = id.filter(|_| context.node.is_upgraded()) else {
+        let Some(id) = id else {
             return;
         };
         // A message still waits here if its response was lost.

@@ -61,9 +61,6 @@ pub enum InstanceMsg {
     MovedToMarketing(MovedToMarketing),
     /// Result of opening a transport, and the generation (number) of the transport.
     Opened(u32, Result<Arc<dyn Transport>, OpenError>),
-    /// Maximum number of first contacts in 24 hours: people to whom the instance writes although
-    /// they have not written to it.
-    FirstContacts(u32),
     /// A trial has shown that the restriction of this scope has ended.
     TrialPassed(HoldScope),
     /// The used part of the daily limit of the business.

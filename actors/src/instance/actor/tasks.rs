@@ -1,10 +1,8 @@
 //! Background reads and writes of an instance actor. Their results arrive in its mailbox.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::oneshot::{self, Sender};
-use zajil_model::first_contacts::share;
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
@@ -98,19 +96,6 @@ impl ActorContext {
                     tokio::time::sleep(OPT_OUT_RETRY_DELAY).await;
                     send(InstanceMsg::Suppressions(None));
                 }
-            }
-        });
-    }
-
-    /// Determines the share of this instance in the daily limit, while a node of 0.3 is live.
-    pub(super) fn share_first_contacts(&self, people: u32) {
-        let (directory, send) = (self.context.directory.clone(), self.sender());
-        let instance = Arc::clone(&self.instance);
-        self.context.node.tasks.spawn(async move {
-            match directory.numbers_of_business(&instance).await {
-                Ok(numbers) => send(InstanceMsg::FirstContacts(share(people, numbers))),
-                // Keep the former share. The channel enforces the limit in any case.
-                Err(error) => tracing::warn!(%error, "cannot count the numbers of a business"),
             }
         });
     }

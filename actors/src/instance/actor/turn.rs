@@ -24,7 +24,6 @@ impl InstanceState {
             InstanceMsg::Opened(generation, result) => {
                 self.session.on_opened(&mut self.me, generation, result);
             }
-            InstanceMsg::FirstContacts(people) => self.limit_first_contacts(people),
             InstanceMsg::WindowsRead(windows) => self.on_windows_read(windows),
             InstanceMsg::PlacesAnswered(count, answers) => self.on_places_answered(count, answers),
             InstanceMsg::PeopleCounted(usage) => self.on_people_counted(usage),

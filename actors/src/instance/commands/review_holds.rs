@@ -28,11 +28,8 @@ impl OwnerRequest for ReviewHolds {
 
 impl Instances {
     /// Ends the restrictions that the channel has lifted. Returns `None` if none was verified: the
-    /// instance has none, its owner does not respond, or a node of version 0.3 is live.
+    /// instance has none, or its owner does not respond.
     pub async fn review_holds(&self, instance: &Arc<Instance>) -> Option<Verdict> {
-        if !self.node.is_upgraded() {
-            return None;
-        }
         let (shard, request) = (instance.id.shard(), ReviewHolds(Arc::clone(instance)));
         self.node
             .shard_router

@@ -18,7 +18,6 @@ use super::{Routed, ShardRouter};
 use message::ReadMessage;
 use recipients::ReadRecipients;
 
-pub(crate) mod earlier;
 pub(crate) mod message;
 pub(crate) mod queries;
 pub(crate) mod recipients;

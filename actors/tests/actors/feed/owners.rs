@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::sleep;
-use zajil_actors::engine::dispatch::{ReadChanges, ReadFeed};
+use zajil_actors::engine::dispatch::ReadFeed;
 use zajil_actors::feed::{FeedCursor, FeedPage, FeedType};
 use zajil_model::id::AccountId;
 use zajil_model::instance::Instance;
@@ -58,7 +58,6 @@ async fn read_calls_only_the_owners_that_the_account_uses() {
     let mut called = cluster.take_calls::<ReadFeed>();
     called.sort_unstable();
     assert_eq!((first.events.len(), called), (1, vec![2, 3]));
-    assert_eq!(cluster.take_calls::<ReadChanges>().len(), 0);
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,17 +1,13 @@
-//! Tests of opt-outs that version 0.2 stored, and of a node that still tells in its way.
+//! Tests of opt-outs that version 0.2 stored.
 
 use serde_json::json;
-use zajil_actors::engine::dispatch::ApplySuppression;
 use zajil_actors::opt_outs::{Lifted, Suppression};
 use zajil_model::address::Address;
-use zajil_model::id::{AccountId, Shard};
-use zajil_model::lease::NodeId;
+use zajil_model::id::AccountId;
 use zajil_storage::{RowKey, RowWrite, Store, Table};
 
 use super::ANNA;
-use crate::support::batches::send_request;
-use crate::support::people::{person, suppresses};
-use crate::support::test_cluster::TestCluster;
+use crate::support::people::person;
 use crate::support::{World, opt_out, per_second};
 
 const BADR: &str = "+966509876543";
@@ -70,24 +66,4 @@ async fn earlier_link_and_opt_in_still_count() {
 
     world.receive(&hidden, "STOP", 0).await;
     assert!(world.suppresses(ANNA).await);
-}
-
-#[tokio::test(start_paused = true)]
-async fn opt_out_that_a_node_of_0_3_tells_in_format_2_applies() {
-    let cluster = TestCluster::new(2).await;
-    let (account, told) = (cluster.account().await, cluster.engine(2));
-    assert!(!suppresses(told, account, ANNA).await);
-    cluster.network.cut(NodeId(1), NodeId(2));
-    let entry = opt_out(ANNA, cluster.clock.now());
-    let stored = cluster.engine(1).opt_outs().suppress(account, entry).await;
-    assert_eq!(stored.unwrap().missing, ["node 2"]);
-    assert!(!suppresses(told, account, ANNA).await);
-
-    let sent = json!({ "account": account, "phone": 966_501_234_567_u64, "is_mirrored": true });
-    let sent = rmp_serde::to_vec_named(&sent).unwrap();
-    let request: ApplySuppression = rmp_serde::from_slice(&sent).unwrap();
-    let shard = Shard::all().find(|shard| told.ownership().owns(*shard));
-    let missing = send_request(told, shard.unwrap(), request).await;
-
-    assert!(missing.is_empty() && suppresses(told, account, ANNA).await);
 }

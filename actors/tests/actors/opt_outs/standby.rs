@@ -115,9 +115,6 @@ async fn every_form_holds_without_its_owner_and_counts_once() {
     )
     .await
     .unwrap();
-    while !cluster.nodes.values().all(|node| node.engine.is_upgraded()) {
-        sleep(BOUND).await;
-    }
     let events = all_forms(cluster.clock.now());
     let post = || {
         engine.callbacks().send_to_owner(ReportEvents {

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
@@ -87,7 +86,6 @@ pub(crate) struct BatchFixture {
     pub(crate) instances: Vec<Arc<Instance>>,
     pub(crate) listeners: Arc<Listeners>,
     pub(crate) batches: Batches,
-    pub(crate) upgraded: Arc<AtomicBool>,
 }
 
 impl BatchFixture {
@@ -115,16 +113,13 @@ impl BatchFixture {
             events: Arc::new(WithoutFeed(node.store.clone())),
             opt_outs: node.opt_outs.clone(),
             identity: Identity::new(node.store.clone(), node.as_clock()),
-            upgraded: Arc::new(true.into()),
             instances: port,
             shard_router: ShardRouter::new(ClusterAccess::alone()),
             tracker: node.tracker.clone(),
             accepted: AcceptedMetrics::new(),
         };
-        let upgraded = Arc::clone(&ports.upgraded);
         let batches = Batches::start(ports).await;
         Self {
-            upgraded,
             node,
             account,
             instances,

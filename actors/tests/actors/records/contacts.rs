@@ -212,7 +212,7 @@ async fn contacts_of_a_large_account_are_spread_and_still_in_order() {
 }
 
 #[tokio::test]
-async fn millions_of_contacts_get_new_partitions_after_the_upgrade() {
+async fn millions_of_contacts_get_new_partitions() {
     let node = Node::new();
     let (account, directory) = (node.account("acme").await.id, &node.directory);
     let key =
@@ -221,15 +221,11 @@ async fn millions_of_contacts_get_new_partitions_after_the_upgrade() {
     let many = RowWrite::put(count, 8_000_000_u64.to_be_bytes().to_vec());
     node.store.write(vec![many]).await.unwrap();
 
-    // The second import announces a generation, and the third uses it.
-    for (first, keeps_one_group) in [(0, true), (10, false), (20, false)] {
-        let options = ImportOptions {
-            keeps_one_group,
-            ..ImportOptions::default()
-        };
-        let people = (first..first + 10).map(|n| contact(phone(n), "Sara", 1));
+    // The first import announces a generation, and the second uses it.
+    for numbers in [0..20, 20..30] {
+        let people = numbers.map(|n| contact(phone(n), "Sara", 1));
         directory
-            .import_contacts(account, options)
+            .import_contacts(account, ImportOptions::default())
             .store(people.collect())
             .await
             .unwrap();

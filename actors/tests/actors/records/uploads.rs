@@ -1,16 +1,15 @@
 //! Tests of row uploads to a batch: how uploads are resumed, and which rows are accepted, refused
 //! or duplicates.
 
-use std::sync::atomic::Ordering;
-
-use zajil_actors::batch::{BatchError, ChosenTemplate, Duplicates, NewBatch, NewRow};
+use zajil_actors::batch::{BatchError, BatchRecord, ChosenTemplate, Duplicates, NewBatch, NewRow};
 use zajil_actors::opt_outs::Suppression;
 use zajil_model::batch::BatchCommand;
 use zajil_model::channel_template::{ChannelTemplate, TemplateCategory, TemplateStatus};
+use zajil_model::id::BatchId;
 use zajil_model::lifecycle::Status;
 use zajil_model::suppression::OptOutScope;
 use zajil_model::time::Clock;
-use zajil_storage::Table;
+use zajil_storage::{RowKey, RowWrite, Table};
 
 use crate::records::batch_fixture::{BatchFixture, row, rows};
 use crate::records::support::phone;
@@ -240,13 +239,31 @@ async fn sealed_or_cancelled_batch_accepts_no_rows() {
     }
 }
 
+/// Stores a batch as version 0.3 did: in the one list that all accounts share.
+async fn move_to_shared_list(fixture: &BatchFixture, id: BatchId) {
+    let (store, account) = (&fixture.node.store, fixture.account.id.get().to_be_bytes());
+    let key = RowKey::new(Table::Batches, account, id.get().to_be_bytes());
+    let stored = store.row(&key).await.unwrap().unwrap();
+    let mut record: BatchRecord = rmp_serde::from_slice(&stored.value).unwrap();
+    record.is_spread = false;
+    let entry = |list: &[u8]| {
+        let partition = [b"active batches", list].concat();
+        RowKey::new(Table::Meta, partition, id.get().to_be_bytes())
+    };
+    let mut writes = vec![
+        RowWrite::put(key, rmp_serde::to_vec_named(&record).unwrap()),
+        RowWrite::put(entry(&[]), account.to_vec()),
+    ];
+    writes.extend((1..=16_u64).map(|list| RowWrite::delete(entry(&list.to_be_bytes()))));
+    store.write(writes).await.unwrap();
+}
+
 #[tokio::test]
-async fn only_batches_before_the_upgrade_share_one_list() {
-    let (fixture, mut ids) = (BatchFixture::new().await, Vec::new());
-    for is_upgraded in [false, true] {
-        fixture.upgraded.store(is_upgraded, Ordering::Release);
-        ids.push(fixture.draft().await);
-    }
+async fn only_batches_of_version_0_3_share_one_list() {
+    let fixture = BatchFixture::new().await;
+    let mut ids = vec![fixture.draft().await, fixture.draft().await];
+    move_to_shared_list(&fixture, ids[0]).await;
+    let fixture = fixture.restarted().await;
     let unfinished = async || {
         let found = fixture
             .batches

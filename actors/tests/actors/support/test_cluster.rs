@@ -56,8 +56,8 @@ type CallFaults = Arc<Mutex<BTreeMap<(u64, Method), CallFault>>>;
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum CallFault {
     Delay(Duration),
-    /// As in an earlier version.
-    Unsupported,
+    /// Responds with `false`, as only a node of an earlier version does to some questions.
+    Denial,
 }
 
 #[derive(Debug)]
@@ -70,7 +70,7 @@ impl CallHandler for NotingCalls {
         let fault = self.3.lock().get(&(self.0, call.method)).copied();
         match fault {
             Some(CallFault::Delay(time)) => tokio::time::sleep(time).await,
-            Some(CallFault::Unsupported) => return Reply::Unsupported,
+            Some(CallFault::Denial) => return Reply::Ok(rmp_serde::to_vec(&false).unwrap().into()),
             None => {}
         }
         self.2.serve(from, call).await

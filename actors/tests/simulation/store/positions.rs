@@ -3,7 +3,7 @@
 //! rise with time across all shards.
 
 use zajil_model::id::AccountId;
-use zajil_storage::{ChangeFeed as _, Cursor, MemoryStore};
+use zajil_storage::{ChangeFeed as _, Cursor, FeedQuery, FeedStream, MemoryStore};
 
 use super::owned_shard::now;
 
@@ -21,7 +21,8 @@ impl Positions {
     /// append is applied.
     pub(super) fn begin(&mut self, position: u64, projection: &MemoryStore) {
         let nobody = AccountId::new(1).expect("it is an id that can be");
-        let page = now(projection.changes(nobody, None, 0));
+        let query = FeedQuery::new(FeedStream::Statuses.of(nobody), None, 0);
+        let page = now(projection.feed(&query));
         let next = page.expect("a store in memory can be read").upto.record;
         self.0.push((next, position));
     }

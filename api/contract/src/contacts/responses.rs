@@ -79,8 +79,7 @@ impl ImportedContacts {
             warning(
                 self.not_joined,
                 "whose contact is not put into the group",
-                "A contact can be in 100 groups, and in only one until all nodes run version 0.4. \
-                 Remove it from a group or finish the upgrade, and import the list again.",
+                "A contact can be in 100 groups. Remove it from a group, and import the list again.",
             ),
             warning(
                 self.other_group,

@@ -43,8 +43,6 @@ pub(super) async fn upload_draft_list(
         form.optional("filename", field::text(1, MAX_FILE_NAME))
     })?;
     let id = find(&api, &caller, &id).await?.id;
-    // An owner of an earlier version would not leave out the people who are erased meanwhile.
-    api.require_upgraded("Lists of drafts")?;
     let ((parts, body), mut failure) = (request.into_parts(), None);
     let pieces = BodyReader::new(&parts.headers, body, MAX_UPLOAD, UPLOAD_RATE)?.into_pieces();
     let pieces = pieces.map_err(|error| {

@@ -115,28 +115,30 @@ async fn node_with_only_newer_protocols_learns_the_reason() {
 }
 
 #[tokio::test]
-async fn node_of_version_0_2_is_told_how_to_upgrade() {
+async fn nodes_before_version_0_4_are_told_how_to_upgrade() {
     let (_, there) = two_nodes().await;
     let of_version = |software: &str| Hello {
         software: software.to_owned(),
         ..Hello::of(&identity(NodeId(5)))
     };
 
-    let (_, to_previous) = connect(&there, of_version("0.3.0")).await;
-    let (stream, to_old) = connect(&there, of_version("0.1.0")).await;
-
+    let (_, to_previous) = connect(&there, of_version("0.4.0")).await;
     assert_eq!(to_previous.refused, None);
-    let logged = crate::link::handshake::sanitized(&to_old.refused.unwrap());
-    assert!(logged.ends_with("one version at a time"), "{logged}");
-    closed(stream).await;
+
+    for version in ["0.1.0", "0.3.0"] {
+        let (stream, to_old) = connect(&there, of_version(version)).await;
+        let logged = crate::link::handshake::sanitized(&to_old.refused.unwrap());
+        assert!(logged.ends_with("one version at a time"), "{logged}");
+        closed(stream).await;
+    }
     there.refused("version").await;
 }
 
 #[tokio::test]
-async fn caller_reports_a_server_of_version_0_2() {
+async fn caller_reports_a_server_of_version_0_3() {
     let (here, there) = two_nodes().await;
     let old = Identity {
-        software: "0.1.0".to_owned(),
+        software: "0.3.0".to_owned(),
         ..identity(THERE)
     };
     let _old = start(settings(old, &there.book), &there.book).await;

@@ -116,12 +116,10 @@ async fn fields(
     for name in groups {
         ids.extend(group::find(client, Some(name)).await?);
     }
-    let mut audience = match ids[..] {
-        [] => Audience::fields(),
-        // A node of version 0.3 knows only this form.
-        [id] => Audience::fields().group_id(id),
-        _ => Audience::fields().group_ids(ids),
-    };
+    let mut audience = Audience::fields();
+    if !ids.is_empty() {
+        audience = audience.group_ids(ids);
+    }
     if !batches.is_empty() {
         let rows = batches.iter().map(|rows| {
             EarlierRows::fields()

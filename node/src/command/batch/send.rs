@@ -295,7 +295,7 @@ async fn create(client: &NodeClient, args: &SendArgs, body: Fields<NewBatch>) ->
     let id = created.data.batch.id;
     if args.audience.excludes() {
         output::warnings(&created);
-        // Version 0.3 ignores the field.
+        // A command does not check the version of its node, and one before 0.4 ignores the field.
         ensure!(
             created.data.batch.exclude.is_some(),
             "this node cannot exclude people: upgrade it, and cancel the empty batch {id}"

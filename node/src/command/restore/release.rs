@@ -138,7 +138,6 @@ pub(super) async fn confirm(settings: &Settings, args: ConfirmArgs) -> Result<()
     )?)
 }
 
-/// A node of version 0.3 returns no plan.
 fn describe(plan: Option<&ReleasePlan>, is_held: bool) -> String {
     let tally = plan.map(|plan| plan.tally);
     let figures = output::aligned(&[

@@ -9,7 +9,9 @@ use zajil_storage::{
 };
 
 use crate::conformance::transfer::{Origin, file, imported};
-use crate::conformance::world::{Ending, Kind, SMALL, START, World, account, database, runtime};
+use crate::conformance::world::{
+    Ending, Kind, SMALL, START, World, account, database, runtime, status_page,
+};
 
 #[cfg(feature = "cql")]
 mod shared;
@@ -74,7 +76,7 @@ fn events_keep_their_order_and_cursors_after_a_crash() {
             assert_eq!(first, events(0..1_200), "{kind:?}");
             assert_eq!(read(&*world.store, cursor).await.0, events(1_200..1_210));
             assert_eq!(read(&*world.store, None).await.0, events(0..1_210));
-            let statuses = world.store.changes(account(), None, 1).await.unwrap();
+            let statuses = status_page(&*world.store, None, 1).await.unwrap();
             assert_eq!(statuses.changes, []);
         });
     }

@@ -5,7 +5,7 @@ use zajil_model::lifecycle::MessageEvent;
 use zajil_model::message::Queue;
 use zajil_storage::{Budgets, RowKey, RowWrite, Table};
 
-use crate::conformance::world::{Kind, World, account, message, runtime};
+use crate::conformance::world::{Kind, World, message, runtime, status_page};
 
 /// Returns the result of a read, and asserts that it needs no other thread: it must be ready when
 /// it is first polled. Repeats the read if it is not, because the store may lock its memory for a
@@ -43,7 +43,7 @@ fn recent_changes_are_returned_at_once() {
         let acked = vec![(chunk.first, MessageEvent::Acked)];
         world.record_events(1, acked).await;
 
-        let page = at_once(|| world.store.changes(account(), None, 10));
+        let page = at_once(|| status_page(&*world.store, None, 10));
 
         assert_eq!(page.unwrap().changes.len(), 1);
     });

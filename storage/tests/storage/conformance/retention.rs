@@ -13,7 +13,7 @@ use zajil_storage::{Cursor, Entry, FEED_RETENTION, RowKey, RowWrite, Table, Tota
 use crate::conformance::model::Naive;
 use crate::conformance::store_guarantees::on_every_kind;
 use crate::conformance::world::{
-    Ending, Kind, SMALL, World, account, instance, long_message, message, runtime,
+    Ending, Kind, SMALL, World, instance, long_message, message, runtime, status_page,
 };
 
 const DAY: Duration = Duration::from_secs(86_400);
@@ -183,7 +183,7 @@ fn retention_frees_the_log_but_keeps_unsettled_messages() {
 
 /// Returns the changes after a cursor, and the next cursor.
 async fn changes_after(world: &World, cursor: Option<Cursor>) -> (Vec<MessageId>, Option<Cursor>) {
-    let page = world.store.changes(account(), cursor, 100).await.unwrap();
+    let page = status_page(&*world.store, cursor, 100).await.unwrap();
     (
         page.changes.iter().map(|(_, change)| change.id).collect(),
         page.next,
@@ -309,9 +309,7 @@ fn clock_that_was_ahead_keeps_no_changes() {
         }
 
         assert!(
-            world
-                .store
-                .changes(account(), None, 9)
+            status_page(&*world.store, None, 9)
                 .await
                 .unwrap()
                 .changes

@@ -4,16 +4,10 @@ use std::sync::Arc;
 
 use zajil_cluster::link::Method;
 use zajil_model::id::MessageId;
-use zajil_model::lease::NodeId;
 use zajil_model::message::Chunk;
 use zajil_storage::{ListRequest, MessageQueries, MessageRecord, StoreError, Totals, TotalsFilter};
 
-use super::RoutedStore;
-use super::earlier::{ReadList, ReadMessages, ReadTotals};
-use super::split::{ReadError, ReadOwned, Shards, SplitQuery};
-
-/// Messages that fit into a response of version 0.3, where each has its chunk of up to 64 KiB.
-const EARLIER_PAGE: usize = 200;
+use super::split::{ReadOwned, Shards, SplitQuery};
 
 pub type ReadOwnedIds = ReadOwned<ListRequest>;
 pub type ReadOwnedTotals = ReadOwned<TotalsFilter>;
@@ -38,23 +32,6 @@ impl SplitQuery for ListRequest {
     async fn read(self, store: &dyn MessageQueries) -> Result<Self::Part, StoreError> {
         store.list_ids(self).await
     }
-
-    async fn read_earlier(
-        self,
-        store: &RoutedStore,
-        node: NodeId,
-    ) -> Result<Self::Part, ReadError> {
-        let (limit, mut request, mut ids) = (self.limit, ReadList(self), Vec::new());
-        loop {
-            request.0.limit = EARLIER_PAGE.min(limit - ids.len());
-            let page = store.ask(node, &request).await?;
-            ids.extend(page.messages.iter().map(MessageRecord::id));
-            if page.next.is_none() || ids.len() >= limit {
-                return Ok(ids);
-            }
-            request.0.before = page.next;
-        }
-    }
 }
 
 impl SplitQuery for TotalsFilter {
@@ -73,10 +50,6 @@ impl SplitQuery for TotalsFilter {
 
     async fn read(self, store: &dyn MessageQueries) -> Result<Totals, StoreError> {
         store.totals(self).await
-    }
-
-    async fn read_earlier(self, store: &RoutedStore, node: NodeId) -> Result<Totals, ReadError> {
-        store.ask(node, &ReadTotals(self)).await
     }
 }
 
@@ -97,21 +70,13 @@ impl SplitQuery for Vec<MessageId> {
         store.messages(&self).await
     }
 
-    async fn read_earlier(
-        self,
-        store: &RoutedStore,
-        node: NodeId,
-    ) -> Result<Self::Part, ReadError> {
-        store.ask(node, &ReadMessages(self)).await
-    }
-
     fn pack(messages: &mut Self::Part) {
         messages.iter_mut().flatten().for_each(detach);
     }
 }
 
 /// Gives a message a chunk of its own. Its real chunk has up to 64 KiB.
-pub(super) fn detach(record: &mut MessageRecord) {
+fn detach(record: &mut MessageRecord) {
     record.chunk = Arc::new(Chunk {
         first: record.id(),
         messages: vec![record.message().clone()],

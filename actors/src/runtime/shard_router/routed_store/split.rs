@@ -41,19 +41,12 @@ pub trait SplitQuery: Serialize + DeserializeOwned + Send + Sync {
         store: &dyn MessageQueries,
     ) -> impl Future<Output = Result<Self::Part, StoreError>> + Send;
 
-    /// Reads from a node of version 0.3.
-    fn read_earlier(
-        self,
-        store: &RoutedStore,
-        node: NodeId,
-    ) -> impl Future<Output = Result<Self::Part, ReadError>> + Send;
-
     /// Prepares a part for another node.
     fn pack(_part: &mut Self::Part) {}
 }
 
 #[derive(Debug)]
-pub enum ReadError {
+enum ReadError {
     Link(LinkError),
     Store(StoreError),
 }
@@ -127,7 +120,7 @@ impl RoutedStore {
         }
     }
 
-    pub(super) async fn ask<T, Q>(&self, node: NodeId, request: &Q) -> Result<T, ReadError>
+    async fn ask<T, Q>(&self, node: NodeId, request: &Q) -> Result<T, ReadError>
     where
         T: DeserializeOwned,
         Q: OwnerRequest<Response = Result<T, StoreError>>,
@@ -149,11 +142,7 @@ impl RoutedStore {
         let Some(node) = node else {
             return Ok((request.0.read(&*self.inner).await?, Shards::new()));
         };
-        let mut answer = self.ask(node, &request).await;
-        if let Err(ReadError::Link(LinkError::Unsupported { .. })) = answer {
-            let part = request.0.read_earlier(self, node).await;
-            answer = part.map(|part| (part, Shards::new()));
-        }
+        let answer = self.ask(node, &request).await;
         let owns = |shard: &Shard| matches!(self.shard_router.ownership().locate(*shard), ShardLocation::Remote(owner, _) if owner == node);
         match answer {
             Ok(answer) => Ok(answer),

@@ -3,22 +3,22 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
+use std::time::Duration;
 
 use zajil_actors::engine::Engine;
-use zajil_actors::engine::dispatch::{CountPeople, ReportEvents};
+use zajil_actors::engine::dispatch::{CountPeople, HaveSharesEnded, ReportEvents};
 use zajil_model::batch::BatchCommand;
 use zajil_model::id::AccountId;
 use zajil_model::instance::Instance;
 use zajil_model::message::Message;
 use zajil_model::pace::PaceSpec;
 use zajil_model::wait::WaitDetail;
-use zajil_storage::{RowKey, RowWrite, Table};
 use zajil_transport::{Quality, TransportEvent};
 
 use super::{DAY, code, like_meta, seconds};
 use crate::support::batches::rows;
 use crate::support::faulty_store::store_with_faults;
-use crate::support::test_cluster::TestCluster;
+use crate::support::test_cluster::{CallFault, TestCluster};
 use crate::support::{WhatsApp, World, simulated};
 
 async fn numbers(
@@ -193,29 +193,36 @@ async fn count_survives_the_kill_of_its_owner() {
     assert_eq!(people(&cluster.whatsapp), 250);
 }
 
+/// A number counts by itself while it knows no limit, in the rows that also held its share.
 #[tokio::test(start_paused = true)]
-async fn shares_last_until_every_node_knows_of_the_upgrade() {
-    let (faults, store) = store_with_faults();
-    let mut cluster = TestCluster::on(store, 1).await;
+async fn new_count_includes_people_that_numbers_have_counted() {
+    let world = like_meta().await;
+    world.send(codes(0)).await;
+    seconds(10).await;
+    assert_eq!(people(&world.whatsapp), 100);
+
+    state_limit(&world.engine, std::slice::from_ref(&world.instance), 150).await;
+    world.send(codes(1)).await;
+    seconds(10).await;
+
+    assert_eq!(people(&world.whatsapp), 150);
+}
+
+#[tokio::test(start_paused = true)]
+async fn count_waits_for_a_node_that_still_uses_shares() {
+    let mut cluster = TestCluster::new(2).await;
     let account = cluster.account().await;
-    let numbers = numbers(cluster.engine(1), account, 0..10, 10.0).await;
-    let mark = RowWrite::delete(RowKey::new(Table::Meta, "format_4", []));
-    cluster.store.write(vec![mark]).await.unwrap();
-    cluster.start(2).await;
-    faults.fail_reads_of_partition(b"format_4".to_vec());
-    cluster.wait_until_balanced().await;
-    let mut behind = 0;
+    let numbers = numbers(cluster.engine(1), account, 0..5, 10.0).await;
+    let behind = 3 - cluster.owner_of(account.shard());
+    cluster.set_fault::<HaveSharesEnded>(behind, CallFault::Denial);
+    state_limit(cluster.engine(1), &numbers, 250).await;
     for (hundred, number) in numbers.iter().enumerate() {
-        let node = cluster.owner(number);
-        behind += usize::from(node == 2);
-        state_limit(cluster.engine(node), std::slice::from_ref(number), 250).await;
-        cluster.send(node, number, codes(hundred)).await.unwrap();
+        cluster.send(1, number, codes(hundred)).await.unwrap();
     }
     seconds(10).await;
-    assert!((1..=8).contains(&behind));
-    assert_eq!(people(&cluster.whatsapp), behind * 25);
+    assert_eq!(people(&cluster.whatsapp), 0);
 
-    faults.fail_reads_of_partition(vec![0]);
+    cluster.set_fault::<HaveSharesEnded>(behind, CallFault::Delay(Duration::ZERO));
     seconds(40).await;
 
     assert_eq!(people(&cluster.whatsapp), 250);

@@ -95,6 +95,7 @@ pub(super) fn open_folder(config: &Config, clock: Arc<dyn Clock>) -> Result<Embe
     let on_fatal = Arc::new(|reason: &str| tracing::error!(reason, "the store failed"));
     let store = EmbeddedStore::open(EmbeddedConfig {
         min_free: config.min_free,
+        zero_fill: config.zero_fill,
         ..EmbeddedConfig::new(folder, clock, on_fatal)
     });
     store.context("cannot open the store; stop the node that uses it")

@@ -75,6 +75,7 @@ fn into_folder(
     let on_fatal = Arc::new(|reason: &str| tracing::error!(reason, "the store failed"));
     let store = EmbeddedStore::open(EmbeddedConfig {
         min_free: config.min_free,
+        zero_fill: config.zero_fill,
         min_lsn: checked.feed_end,
         ..EmbeddedConfig::new(folder.path(), Arc::clone(clock), on_fatal)
     });

@@ -172,8 +172,8 @@ pub(super) async fn moves(run: BenchOptions) -> Result<()> {
 
 async fn server() -> Result<TestServer> {
     TestServer::start_with(Options {
-        port: 0,
         without_phones: true,
+        ..Options::default()
     })
     .await
 }

@@ -1,4 +1,4 @@
-//! Pairing in a normal build: with the simulator, and never with a server that is not WhatsApp.
+//! Pairing with the simulator, and never with a server that is not WhatsApp.
 
 use anyhow::Result;
 use http::Method;
@@ -9,17 +9,39 @@ use zajil_tests::program::{self, Program};
 use zajil_web_server::{Options, TestServer};
 
 async fn start() -> Result<WebNode> {
+    start_with(Options::default()).await
+}
+
+async fn start_with(options: Options) -> Result<WebNode> {
     let server = TestServer::start_with(Options {
-        port: 0,
         without_phones: true,
+        ..options
     })
     .await?;
     WebNode::start(server, Program::UnderTest).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn normal_build_refuses_the_certificate_of_the_test_server() -> Result<()> {
-    let web = start().await?;
+async fn certificate_for_another_key_is_refused() -> Result<()> {
+    let options = Options {
+        with_foreign_certificate: true,
+        ..Options::default()
+    };
+    assert_refuses_the_server(start_with(options).await?).await
+}
+
+/// The full build of the tests does not check who has signed a certificate. `tests/repository`
+/// checks in every run that the shipped program lacks the feature which causes that.
+#[tokio::test(flavor = "multi_thread")]
+#[cfg_attr(
+    feature = "web-test-server",
+    ignore = "needs a build with the features of the shipped program: ./test release"
+)]
+async fn shipped_build_refuses_the_certificate_of_the_test_server() -> Result<()> {
+    assert_refuses_the_server(start().await?).await
+}
+
+async fn assert_refuses_the_server(web: WebNode) -> Result<()> {
     let instance = web.phones.create("shop", "web", &json!({})).await?;
 
     web.phones

@@ -38,7 +38,8 @@ fn text_between(file: &str, start: &str, end: &str) -> Result<String> {
 
 /// Returns the options with which `./test` selects the quick build.
 fn quick_workspace() -> Result<String> {
-    let excluded = text_between("test", "FULL_ONLY=(", ")")?.replace("zajil-", "--exclude=zajil-");
+    let excluded = text_between("tests/run/build.sh", "FULL_ONLY=(", ")")?;
+    let excluded = excluded.replace("zajil-", "--exclude=zajil-");
     Ok(format!("--workspace --no-default-features {excluded}"))
 }
 
@@ -58,13 +59,33 @@ fn this_package_asks_for_all_features_of_the_quick_build() -> Result<()> {
 
 #[test]
 fn this_package_asks_for_all_features_of_the_full_build() -> Result<()> {
-    assert_shares_build("--package=zajil-repository", "--workspace")
+    let own = "--package=zajil-repository --all-features";
+    assert_shares_build(own, "--workspace --all-features")
 }
 
 #[test]
 fn tests_share_the_build_of_the_first_start() -> Result<()> {
     let alias = text_between(".cargo/config.toml", "zajil = \"run ", " --\"")?;
     assert_shares_build(&format!("{alias} --edges=no-dev"), &quick_workspace()?)
+}
+
+/// The tests of linked phones need a feature with which the client accepts anybody's signature on
+/// the certificate of a server. No build that is made without options may get that feature.
+#[test]
+fn shipped_program_checks_the_certificate_of_whatsapp() -> Result<()> {
+    let skips_check = |selection: &str| -> Result<bool> {
+        let packages = packages(selection)?;
+        let handshake = packages
+            .iter()
+            .find(|line| line.starts_with("wacore-noise "));
+        let handshake = handshake.context("another library makes the handshake now")?;
+        Ok(handshake.contains("danger-skip-cert-chain-verify"))
+    };
+
+    assert!(!skips_check("--package=zajil-node --edges=no-dev")?);
+    assert!(!skips_check("--workspace")?);
+    assert!(skips_check("--workspace --all-features")?);
+    Ok(())
 }
 
 #[test]

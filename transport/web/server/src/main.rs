@@ -23,6 +23,7 @@ async fn main() -> anyhow::Result<()> {
     let server = TestServer::start_with(Options {
         port,
         without_phones,
+        ..Options::default()
     })
     .await?;
     println!("clients:  {}", server.url());

@@ -16,6 +16,7 @@ use waproto::{
 };
 
 use crate::{
+    Options,
     keys::{generate, public, sign},
     socket::Socket,
     stanza::now,
@@ -45,15 +46,19 @@ pub(crate) struct Cipher {
 }
 
 impl Identity {
-    pub(crate) fn generate() -> Self {
-        let (root, intermediate, key) = (generate(), generate(), generate());
+    pub(crate) fn generate(options: Options) -> Self {
+        let (root, intermediate, certified) = (generate(), generate(), generate());
         let chain = CertChain {
             intermediate: MessageField::some(certificate(1, &intermediate, &root)),
-            leaf: MessageField::some(certificate(2, &key, &intermediate)),
+            leaf: MessageField::some(certificate(2, &certified, &intermediate)),
         };
         Self {
             root: public(&root),
-            key,
+            key: if options.with_foreign_certificate {
+                generate()
+            } else {
+                certified
+            },
             chain: chain.encode_to_vec(),
         }
     }

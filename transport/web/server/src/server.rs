@@ -34,6 +34,8 @@ pub struct Options {
     /// Runs without Node, for load: messages get acks and receipts, but nobody decrypts them,
     /// the ledger stays empty and people cannot write.
     pub without_phones: bool,
+    /// Presents a certificate that was issued for another key. Every client must refuse it.
+    pub with_foreign_certificate: bool,
 }
 
 /// A running server. It stops when this is dropped.
@@ -55,7 +57,7 @@ impl TestServer {
         let address = listener.local_addr()?;
         let shared = Arc::new(Shared {
             address,
-            identity: Identity::generate(),
+            identity: Identity::generate(options),
             state: Mutex::new(State::default()),
             tasks: Tasks::default(),
         });

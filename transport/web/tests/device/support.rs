@@ -73,8 +73,8 @@ impl Rig {
         set_time_provider(LibraryClock).ok();
         SKIPPED.take();
         let server = TestServer::start_with(Options {
-            port: 0,
             without_phones,
+            ..Options::default()
         })
         .await
         .unwrap();

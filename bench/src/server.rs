@@ -34,12 +34,7 @@ impl Server {
     }
 
     async fn of_own(name: &str, plan: Plan) -> Result<Self> {
-        let start = async {
-            CqlServer::start("bench", plan.fast()).await.context(
-                "cannot start a CQL server: it needs Java 17 and the files that `tests/cql/server \
-                 install` fetches; or name a server with ZAJIL_TEST_CQL=HOST:PORT",
-            )
-        };
+        let start = async { Ok(CqlServer::start("bench", plan.fast()).await) };
         let own = step(name, START_TIMEOUT, start).await?;
         Ok(Self {
             cql: own.cql().clone(),

@@ -11,7 +11,6 @@ use serde_json::Value;
 use crate::http::{Http, RequestOptions};
 use crate::node::Node;
 use crate::program::{RunningProcess, isolated_command};
-use crate::test_run::report_skipped;
 use crate::wait::{seconds, until};
 
 /// Scrape interval in the configuration, and the shorter interval that replaces it.
@@ -28,20 +27,21 @@ pub struct Prometheus {
 }
 
 impl Prometheus {
-    /// Starts Prometheus with its data in `folder`. Returns `None` if it is not installed.
+    /// Starts Prometheus with its data in `folder`.
     ///
     /// # Errors
-    /// The configuration does not name the expected nodes, or the process cannot be started.
+    /// Prometheus is not installed or cannot be started, or the configuration does not name the
+    /// expected nodes.
     ///
     /// # Panics
     /// Prometheus does not respond within 30 seconds.
-    pub async fn start(folder: &Path, nodes: &[&Node]) -> Result<Option<Self>> {
+    pub async fn start(folder: &Path, nodes: &[&Node]) -> Result<Self> {
         let mut version = isolated_command(PathBuf::from("prometheus"), folder);
         let ran = version.arg("--version").output().await;
-        if !ran.is_ok_and(|ran| ran.status.success()) {
-            report_skipped("Prometheus", "it is not installed");
-            return Ok(None);
-        }
+        ensure!(
+            ran.is_ok_and(|ran| ran.status.success()),
+            "this test needs Prometheus: on Debian, install the package prometheus"
+        );
         let config = configure(folder, nodes)?;
         // Prometheus does not report a port that the system selected. So choose a free port before
         // the start.
@@ -58,7 +58,7 @@ impl Prometheus {
         };
         let is_ready = async || prometheus.query("vector(1)").await.ok();
         until("Prometheus responds", seconds(30), is_ready).await;
-        Ok(Some(prometheus))
+        Ok(prometheus)
     }
 
     /// Returns the series in the result of a query, each with its labels in `metric`.

@@ -1,6 +1,6 @@
 //! Options of a test run from environment variables: duration, seed and temporary folders.
 
-use std::io::{self, Write};
+use std::io;
 
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
@@ -50,20 +50,6 @@ pub fn temp_folder() -> io::Result<TempDir> {
         println!("kept in {}", folder.path().display());
     }
     Ok(folder)
-}
-
-/// Returns true in short runs, and prints why they skip a scenario.
-pub fn skip_in_short_run(what: &str, why: &str) -> bool {
-    if !is_long() {
-        report_skipped(what, &format!("{why}; `./test long` runs it"));
-    }
-    !is_long()
-}
-
-/// Prints why a scenario, or a part of it, is skipped. The output of `println!` would only be shown
-/// for a test that fails.
-pub fn report_skipped(what: &str, why: &str) {
-    drop(writeln!(io::stderr(), "SKIPPED: {what}: {why}"));
 }
 
 #[expect(

@@ -1,7 +1,6 @@
 //! HTTP server that receives webhooks on loopback. It can refuse them, not respond, or disconnect.
 
 use std::collections::{BTreeSet, HashMap};
-use std::future::pending;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,8 +28,6 @@ pub enum Reaction {
     Respond(u16),
     /// Respond with 200 after this time, and keep the connection for further requests.
     AcceptAfter(Duration),
-    /// Do not respond, and leave the connection open.
-    Hang,
     /// Close the connection without a response.
     Disconnect,
 }
@@ -160,7 +157,6 @@ async fn respond(mut stream: BufStream<TcpStream>, received: Arc<Received>) {
                 tokio::time::sleep(delay).await;
                 (200, "keep-alive")
             }
-            Reaction::Hang => pending().await,
             Reaction::Disconnect => return,
         };
         let response = format!(

@@ -75,7 +75,7 @@ fn cpu() -> Duration {
 
 #[tokio::test]
 #[ignore = "a measurement"]
-async fn fifty_nodes_plain_and_encrypted() {
+async fn manual_fifty_nodes_plain_and_encrypted() {
     measure("plain", &[]).await;
     measure("sealed", &[1]).await;
 }

@@ -314,6 +314,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[ignore = "needs a CQL server: ./test cluster"]
     fn idempotency_rows_of_owners_expire_and_sort_by_epoch() {
         testing::TestKeyspace::with(async |keyspace| {
             let (db, key) = (&keyspace.db, [7; 32]);

@@ -338,6 +338,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs a CQL server: ./test cluster"]
     fn newer_and_foreign_schemas_are_refused() {
         testing::TestKeyspace::with(async |keyspace| {
             let newer =

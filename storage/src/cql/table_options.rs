@@ -118,6 +118,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs a CQL server: ./test cluster"]
     fn defaults_of_own_tables_are_replaced_once() {
         TestKeyspace::with(async |keyspace| {
             let session = &keyspace.db.session;

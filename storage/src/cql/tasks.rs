@@ -198,6 +198,7 @@ mod tests {
     use crate::{Entry, codec};
 
     #[test]
+    #[ignore = "needs a CQL server: ./test cluster"]
     fn owner_indexes_older_messages() {
         TestKeyspace::with(async |keyspace| {
             let (shared, chunk) = (keyspace.shared().await, chunk(START, 0));

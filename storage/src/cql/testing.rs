@@ -1,4 +1,4 @@
-//! Test helpers: a keyspace in a real database, if one is configured, and a manual clock.
+//! Test helpers: a keyspace in a real database, and a manual clock.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -43,12 +43,11 @@ pub(super) struct TestKeyspace {
 }
 
 impl TestKeyspace {
-    /// Runs a test if `ZAJIL_TEST_CQL` names a database.
+    /// Runs a test in the database that `ZAJIL_TEST_CQL` names. Such a test is marked as ignored.
     pub(super) fn with(test: impl AsyncFnOnce(Self)) {
         #[expect(clippy::disallowed_methods, reason = "a test has no other settings")]
-        let Ok(contact_point) = std::env::var("ZAJIL_TEST_CQL") else {
-            return;
-        };
+        let contact_point = std::env::var("ZAJIL_TEST_CQL")
+            .expect("this test needs a database: run ./test cluster, or set ZAJIL_TEST_CQL");
         let runtime = Runtime::new().unwrap();
         runtime.block_on(async {
             let clock = Arc::new(ManualClock(AtomicI64::new(1_795_392_000_000_000)));

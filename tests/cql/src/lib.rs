@@ -3,8 +3,6 @@
 //! The script `server` in this folder starts and stops them. This package depends on no other
 //! package of Zajil, so that the tests of all packages can use it.
 
-use std::io::{self, Write};
-
 mod keyspace;
 mod own;
 mod script;
@@ -12,7 +10,7 @@ mod script;
 pub use keyspace::Keyspace;
 pub use own::{CommitLog, CqlServer, Machines, Plan};
 
-use script::{Refusal, script, setting};
+use script::{script, setting};
 
 /// Connection parameters of a CQL server with one or more nodes.
 #[derive(Clone, Debug)]
@@ -29,13 +27,11 @@ impl Cql {
     ///
     /// `ZAJIL_TEST_CQL=HOST:PORT[,HOST:PORT ...]` names another server to use, such as ScyllaDB.
     ///
-    /// Returns `None` on a machine that cannot run a server, because Java 17 or Maven is missing.
-    ///
     /// # Panics
-    /// The server does not start, or cannot run although `CI` or `ZAJIL_TEST_REQUIRE_CQL` is set.
-    pub async fn shared(test: &str) -> Option<Self> {
+    /// The server does not start, for example because Java 17 or Maven is missing.
+    pub async fn shared(test: &str) -> Self {
         if let Some(given) = Self::given() {
-            return Some(given);
+            return given;
         }
         let this = std::process::id().to_string();
         let output = script(&["share", "--for", &this]).await;
@@ -88,25 +84,17 @@ impl Cql {
     }
 
     /// Reads the output of the script after a start: contact points, or the reason for a failure.
-    fn from_output(test: &str, output: Result<String, Refusal>, replicas: u8) -> Option<Self> {
-        match output {
-            Ok(lines) => Some(Self {
-                contact_points: lines.lines().map(str::to_owned).collect(),
-                replicas,
-                login: None,
-            }),
-            Err(Refusal::Missing(why)) if !is_required() => {
-                // The output of `println!` would only be shown for a test that fails.
-                drop(writeln!(io::stderr(), "SKIPPED: {test}: {why}"));
-                None
-            }
-            Err(why) => panic!("{test}: {why}"),
+    fn from_output(test: &str, output: anyhow::Result<String>, replicas: u8) -> Self {
+        let lines = output.unwrap_or_else(|why| {
+            panic!(
+                "{test} cannot start a CQL server: {why}
+ZAJIL_TEST_CQL=HOST:PORT can name a running one."
+            )
+        });
+        Self {
+            contact_points: lines.lines().map(str::to_owned).collect(),
+            replicas,
+            login: None,
         }
     }
-}
-
-/// Returns true if tests must fail on a machine that cannot run a server.
-fn is_required() -> bool {
-    let is_set = |name| setting(name).is_some_and(|value| !["", "0", "false"].contains(&&*value));
-    is_set("CI") || is_set("ZAJIL_TEST_REQUIRE_CQL")
 }

@@ -124,12 +124,11 @@ pub struct CqlServer {
 struct NodeFolder(TempDir);
 
 impl CqlServer {
-    /// Starts the nodes, and waits until each responds and sees all others. Returns `None` on a
-    /// machine that cannot run them.
+    /// Starts the nodes, and waits until each responds and sees all others.
     ///
     /// # Panics
-    /// The nodes do not start, or cannot run although `CI` or `ZAJIL_TEST_REQUIRE_CQL` is set.
-    pub async fn start(test: &str, plan: Plan) -> Option<Self> {
+    /// The nodes do not start, for example because Java 17 or Maven is missing.
+    pub async fn start(test: &str, plan: Plan) -> Self {
         Self::start_with(test, plan, &[]).await
     }
 
@@ -137,7 +136,7 @@ impl CqlServer {
     ///
     /// # Panics
     /// See [`Self::start`].
-    pub async fn start_on(test: &str, plan: Plan, machines: &Machines) -> Option<Self> {
+    pub async fn start_on(test: &str, plan: Plan, machines: &Machines) -> Self {
         let first = machines.first_address.to_string();
         let options = [
             "--machines",
@@ -155,11 +154,11 @@ impl CqlServer {
     ///
     /// # Panics
     /// See [`Self::start`].
-    pub async fn start_with_tls(test: &str, plan: Plan, certificates: &Path) -> Option<Self> {
+    pub async fn start_with_tls(test: &str, plan: Plan, certificates: &Path) -> Self {
         Self::start_with(test, plan, &["--tls", &certificates.to_string_lossy()]).await
     }
 
-    async fn start_with(test: &str, plan: Plan, options: &[&str]) -> Option<Self> {
+    async fn start_with(test: &str, plan: Plan, options: &[&str]) -> Self {
         let folder = TempDir::with_prefix("zajil-cql-").expect("a folder for the nodes");
         let folder = NodeFolder(folder);
         let this = std::process::id().to_string();
@@ -183,9 +182,9 @@ impl CqlServer {
             words.extend(["--jit", "full", "--heap", FAST_HEAP]);
         }
         let output = script(&words).await;
-        let mut cql = Cql::from_output(test, output, plan.nodes)?;
+        let mut cql = Cql::from_output(test, output, plan.nodes);
         cql.login = plan.is_strict.then_some(STRICT_LOGIN);
-        Some(Self { cql, folder })
+        Self { cql, folder }
     }
 
     pub const fn cql(&self) -> &Cql {

@@ -1,36 +1,17 @@
 //! Runs the script `server`, which starts and stops CQL nodes.
 
-use std::fmt::{self, Display};
 use std::process::{Output, Stdio};
 
-/// Exit code of the script if this machine cannot run a server.
-const MISSING: i32 = 3;
-
-#[derive(Debug)]
-pub(crate) enum Refusal {
-    /// This machine cannot run a server, because Java 17 or the server's jars are missing.
-    Missing(String),
-    Failed(String),
-}
-
-impl Display for Refusal {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Missing(why) | Self::Failed(why) => f.write_str(why),
-        }
-    }
-}
-
-impl std::error::Error for Refusal {}
+use anyhow::{Context, Result, ensure};
 
 /// Runs the script. Returns its output.
-pub(crate) async fn script(arguments: &[&str]) -> Result<String, Refusal> {
+pub(crate) async fn script(arguments: &[&str]) -> Result<String> {
     let ran = tokio::process::Command::from(command(arguments)).output();
     read_output(ran.await)
 }
 
 /// Like [`script`], for `drop`, which cannot await.
-pub(crate) fn script_now(arguments: &[&str]) -> Result<String, Refusal> {
+pub(crate) fn script_now(arguments: &[&str]) -> Result<String> {
     read_output(command(arguments).output())
 }
 
@@ -40,16 +21,11 @@ fn command(arguments: &[&str]) -> std::process::Command {
     command
 }
 
-fn read_output(ran: std::io::Result<Output>) -> Result<String, Refusal> {
-    let ran = ran.map_err(|error| Refusal::Failed(format!("tests/cql/server: {error}")))?;
-    if ran.status.success() {
-        return Ok(String::from_utf8_lossy(&ran.stdout).into_owned());
-    }
-    let why = String::from_utf8_lossy(&ran.stderr).trim().to_owned();
-    Err(match ran.status.code() {
-        Some(MISSING) => Refusal::Missing(why),
-        _ => Refusal::Failed(why),
-    })
+fn read_output(ran: std::io::Result<Output>) -> Result<String> {
+    let ran = ran.context("cannot run tests/cql/server")?;
+    let why = String::from_utf8_lossy(&ran.stderr);
+    ensure!(ran.status.success(), "{}", why.trim());
+    Ok(String::from_utf8_lossy(&ran.stdout).into_owned())
 }
 
 #[expect(

@@ -11,25 +11,23 @@ use zajil_tests_cql::{Cql, CqlServer, Plan};
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/server");
 
 #[tokio::test]
+#[ignore = "long form: starts CQL servers"]
 async fn tests_share_a_server_but_not_a_keyspace() {
-    let Some(first) = Cql::shared("one server for all").await else {
-        return;
-    };
+    let first = Cql::shared("one server for all").await;
 
     let second = Cql::shared("one server for all").await;
     let (mine, theirs) = (first.keyspace("Mine, really!"), first.keyspace("theirs"));
     create_table(&first, mine.name()).await;
 
-    assert_eq!(second.unwrap().contact_points(), first.contact_points());
+    assert_eq!(second.contact_points(), first.contact_points());
     first.run(1, &insert(mine.name())).await.unwrap();
     first.run(1, &insert(theirs.name())).await.unwrap_err();
 }
 
 #[tokio::test]
+#[ignore = "long form: starts CQL servers"]
 async fn keyspace_is_dropped_with_its_test() {
-    let Some(server) = Cql::shared("a keyspace goes").await else {
-        return;
-    };
+    let server = Cql::shared("a keyspace goes").await;
     let keyspace = server.keyspace("goes");
     create_table(&server, keyspace.name()).await;
     let name = keyspace.name().to_owned();
@@ -40,10 +38,9 @@ async fn keyspace_is_dropped_with_its_test() {
 }
 
 #[tokio::test]
+#[ignore = "long form: starts CQL servers"]
 async fn confirmed_write_survives_a_kill() {
-    let Some(server) = CqlServer::start("a kill", Plan::one_node()).await else {
-        return;
-    };
+    let server = CqlServer::start("a kill", Plan::one_node()).await;
     let cql = server.cql();
     let keyspace = cql.keyspace("a kill");
 
@@ -55,10 +52,9 @@ async fn confirmed_write_survives_a_kill() {
 }
 
 #[tokio::test]
+#[ignore = "long form: starts CQL servers"]
 async fn killed_node_catches_up_and_frozen_node_resumes() {
-    let Some(server) = CqlServer::start("nodes that fail", Plan::three_nodes()).await else {
-        return;
-    };
+    let server = CqlServer::start("nodes that fail", Plan::three_nodes()).await;
     let cql = server.cql();
     let keyspace = cql.keyspace("nodes that fail");
     create_table(cql, keyspace.name()).await;
@@ -79,11 +75,10 @@ async fn killed_node_catches_up_and_frozen_node_resumes() {
 /// When a server has no users any more, the script removes its folder. A test that starts at this
 /// moment waits for that, and then starts another server.
 #[tokio::test]
+#[ignore = "long form: starts CQL servers"]
 async fn shared_server_starts_after_the_last_one_was_removed() {
-    // Install the jars, and skip the test on machines without Java.
-    if Cql::shared("a removed server").await.is_none() {
-        return;
-    }
+    // The first shared server installs the jars.
+    Cql::shared("a removed server").await;
     let target = tempfile::tempdir().unwrap();
     let home = target.path().join("cql");
     fs::create_dir(&home).unwrap();

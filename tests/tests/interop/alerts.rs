@@ -11,7 +11,6 @@ use zajil_tests::cloud_api::{CloudScenario, CloudScenarioBuilder};
 use zajil_tests::eventually;
 use zajil_tests::operator::Pace;
 use zajil_tests::prometheus::Prometheus;
-use zajil_tests::test_run::skip_in_short_run;
 use zajil_tests::wait::seconds;
 
 struct Watched {
@@ -20,16 +19,13 @@ struct Watched {
 }
 
 impl Watched {
-    async fn start(script: Value) -> Result<Option<Self>> {
-        if skip_in_short_run("alerts", "they take minutes to fire") {
-            return Ok(None);
-        }
+    async fn start(script: Value) -> Result<Self> {
         let scenario = CloudScenarioBuilder::new().script(script).start().await?;
         let prometheus = Prometheus::start(scenario.folder.path(), &[&scenario.node]).await?;
-        Ok(prometheus.map(|prometheus| Self {
+        Ok(Self {
             prometheus,
             scenario,
-        }))
+        })
     }
 
     async fn add_number(&mut self, rate: f64) {
@@ -103,11 +99,9 @@ impl Watched {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: alerts take minutes to fire"]
 async fn stopped_callbacks_page_and_hold_marketing_until_they_return() -> Result<()> {
-    let Some(mut watched) = Watched::start(json!({ "limits": { "per_second": 200 } })).await?
-    else {
-        return Ok(());
-    };
+    let mut watched = Watched::start(json!({ "limits": { "per_second": 200 } })).await?;
     watched.add_number(80.0).await;
     let batch = watched.campaign(1, 15_000, &[]).await?;
     sleep(seconds(10)).await;
@@ -147,6 +141,7 @@ async fn stopped_callbacks_page_and_hold_marketing_until_they_return() -> Result
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: alerts take minutes to fire"]
 async fn faults_of_single_numbers_alert_among_ten_busy_ones() -> Result<()> {
     let faults = json!([
         { "fault": { "failed": { "code": 130_497 } }, "recipients": ["0"] },
@@ -154,9 +149,7 @@ async fn faults_of_single_numbers_alert_among_ten_busy_ones() -> Result<()> {
         { "fault": "answer_lost", "recipients": ["2"] },
         { "fault": "statuses_lost", "recipients": ["2", "3"] },
     ]);
-    let Some(mut watched) = Watched::start(json!({ "faults": faults })).await? else {
-        return Ok(());
-    };
+    let mut watched = Watched::start(json!({ "faults": faults })).await?;
     for number in 1..10 {
         watched.add_number(2.0).await;
         watched.campaign(number, 1_500, &[]).await?;
@@ -204,11 +197,10 @@ async fn faults_of_single_numbers_alert_among_ten_busy_ones() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: alerts take minutes to fire"]
 async fn slow_closed_and_scheduled_batches_with_late_callbacks_raise_nothing() -> Result<()> {
     let late = json!({ "statuses": { "sent": { "min_ms": 30_000, "max_ms": 30_000 } } });
-    let Some(watched) = Watched::start(late).await? else {
-        return Ok(());
-    };
+    let watched = Watched::start(late).await?;
     let tomorrow = Timestamp::from_micros(wall_micros()) + seconds(86_400);
     // Riyadh is three hours ahead of UTC, so these hours begin in about nine.
     let hour = (tomorrow.as_seconds() / 3_600 + 12) % 24;

@@ -15,7 +15,7 @@ use zajil_tests::http::RequestOptions;
 use zajil_tests::load::{Load, phone_number};
 use zajil_tests::operator::Pace;
 use zajil_tests::scenario::{Scenario, ScenarioBuilder};
-use zajil_tests::test_run::{report_skipped, seeded_rng};
+use zajil_tests::test_run::seeded_rng;
 use zajil_tests::wait::seconds;
 
 /// Size of the small disk. This is twice the size of the log segments that a node prepares.
@@ -25,17 +25,19 @@ const DISK: u64 = 420 << 20;
 struct SmallDisk(PathBuf);
 
 impl SmallDisk {
-    /// Mounts the file system. Returns `None` if this process may not do that.
-    fn mount(place: PathBuf) -> Result<Option<Self>> {
+    fn mount(place: PathBuf) -> Result<Self> {
         fs::create_dir_all(&place)?;
         let size = format!("size={DISK}");
         let mounted = Command::new("mount")
             .args(["-t", "tmpfs", "-o", &size, "zajil-scenario"])
             .arg(&place)
-            .output();
-        Ok(mounted
-            .is_ok_and(|ran| ran.status.success())
-            .then_some(Self(place)))
+            .output()?;
+        anyhow::ensure!(
+            mounted.status.success(),
+            "this test needs root, because it mounts a small disk: {}",
+            String::from_utf8_lossy(&mounted.stderr)
+        );
+        Ok(Self(place))
     }
 
     /// Uses all remaining space.
@@ -123,13 +125,7 @@ async fn assert_only_new_work_is_refused(scenario: &Scenario) -> Result<()> {
 async fn full_disk_is_reported_and_needs_no_restart() -> Result<()> {
     let mut rng = seeded_rng("full_disk");
     let mount_point = tempfile::tempdir()?;
-    let Some(disk) = SmallDisk::mount(mount_point.path().join("disk"))? else {
-        report_skipped(
-            "full_disk_is_reported_and_needs_no_restart",
-            "this process cannot mount a file system",
-        );
-        return Ok(());
-    };
+    let disk = SmallDisk::mount(mount_point.path().join("disk"))?;
     let mut scenario = ScenarioBuilder::new()
         .data(disk.0.join("data"))
         .start()
@@ -181,13 +177,7 @@ async fn full_disk_is_reported_and_needs_no_restart() -> Result<()> {
 async fn node_on_a_full_disk_stops_gracefully_and_restarts() -> Result<()> {
     let mut rng = seeded_rng("full_disk");
     let mount_point = tempfile::tempdir()?;
-    let Some(disk) = SmallDisk::mount(mount_point.path().join("disk"))? else {
-        report_skipped(
-            "node_on_a_full_disk_stops_gracefully_and_restarts",
-            "this process cannot mount a file system",
-        );
-        return Ok(());
-    };
+    let disk = SmallDisk::mount(mount_point.path().join("disk"))?;
     let mut scenario = ScenarioBuilder::new()
         .data(disk.0.join("data"))
         .start()

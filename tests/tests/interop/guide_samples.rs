@@ -12,7 +12,6 @@ use tokio::process::Command;
 use zajil_tests::customer::Customer;
 use zajil_tests::node::{Node, NodeOptions};
 use zajil_tests::packages::{command_succeeds, node_modules};
-use zajil_tests::test_run::report_skipped;
 use zajil_tests::wait::seconds;
 
 /// Node after its first start, with the instance `my-instance` that the guide uses.
@@ -95,13 +94,10 @@ async fn curl_sample_runs() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn python_sample_runs() -> Result<()> {
-    if !command_succeeds("python3", &["-c", "import requests"]).await {
-        report_skipped(
-            "the Python sample",
-            "python3 with requests is not installed",
-        );
-        return Ok(());
-    }
+    assert!(
+        command_succeeds("python3", &["-c", "import requests"]).await,
+        "python3 with requests is not installed"
+    );
     let node = FirstNode::start().await?;
     let file = node.sample("send.py")?;
 
@@ -113,13 +109,7 @@ async fn python_sample_runs() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn axios_sample_runs() -> Result<()> {
     let target = Path::new(env!("CARGO_TARGET_TMPDIR"));
-    let Some(modules) = node_modules(target, "axios", "1").await else {
-        report_skipped(
-            "the Node.js sample",
-            "Node.js is not installed, or npm cannot install axios",
-        );
-        return Ok(());
-    };
+    let modules = node_modules(target, "axios", "1").await?;
     let node = FirstNode::start().await?;
     let file = node.sample("send.js")?;
 
@@ -135,13 +125,10 @@ async fn axios_sample_runs() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn php_sample_runs() -> Result<()> {
     let laravel = "require 'Illuminate/Http/autoload.php'; require 'GuzzleHttp/autoload.php';";
-    if !command_succeeds("php", &["-r", laravel]).await {
-        report_skipped(
-            "the PHP sample",
-            "php with the Http facade of Laravel (php-illuminate-http, php-guzzlehttp-guzzle) is not installed",
-        );
-        return Ok(());
-    }
+    assert!(
+        command_succeeds("php", &["-r", laravel]).await,
+        "php with the Http facade of Laravel (php-illuminate-http, php-guzzlehttp-guzzle) is not installed"
+    );
     let node = FirstNode::start().await?;
     let file = node.sample("send.php")?;
     let application = Path::new(env!("CARGO_MANIFEST_DIR")).join("samples/laravel.php");

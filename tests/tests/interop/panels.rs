@@ -50,9 +50,7 @@ async fn panels_match_the_ledger_of_a_campaign() -> Result<()> {
     let script = json!({ "faults": faults });
     let scenario = CloudScenarioBuilder::new().script(script).start().await?;
     let nodes = [&scenario.node];
-    let Some(prometheus) = Prometheus::start(scenario.folder.path(), &nodes).await? else {
-        return Ok(());
-    };
+    let prometheus = Prometheus::start(scenario.folder.path(), &nodes).await?;
     let messages: Vec<_> = (0..100)
         .map(|n| json!({ "recipient": phone_number(n) }))
         .collect();

@@ -15,7 +15,6 @@ use zajil_tests::node::NodeOptions;
 use zajil_tests::packages::{node_modules, python_with};
 use zajil_tests::program::RunningProcess;
 use zajil_tests::scenario::{Scenario, ScenarioBuilder};
-use zajil_tests::test_run::report_skipped;
 use zajil_tests::until;
 use zajil_tests::wait::seconds;
 
@@ -107,21 +106,12 @@ async fn check_sample(language: &str, program: &Path, modules: &Path) -> Result<
 
 #[tokio::test(flavor = "multi_thread")]
 async fn python_receiver_verifies_events() -> Result<()> {
-    let Some(python) = python_with(target(), LIBRARY, "1.*").await else {
-        report_skipped("the Python receiver", "pip cannot install standardwebhooks");
-        return Ok(());
-    };
+    let python = python_with(target(), LIBRARY, "1.*").await?;
     check_sample("python", &python, Path::new("")).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn node_receiver_verifies_events() -> Result<()> {
-    let Some(modules) = node_modules(target(), LIBRARY, "1").await else {
-        report_skipped(
-            "the Node.js receiver",
-            "Node.js is not installed, or npm cannot install standardwebhooks",
-        );
-        return Ok(());
-    };
+    let modules = node_modules(target(), LIBRARY, "1").await?;
     check_sample("js", Path::new("node"), &modules).await
 }

@@ -11,19 +11,19 @@ use zajil_tests::customer::TextMessage;
 use zajil_tests::fault_injection::{self, FaultEffect, InjectedFault, InstrumentedNode};
 use zajil_tests::load::{Load, phone_number};
 use zajil_tests::node::NodeOptions;
-use zajil_tests::test_run::{seeded_rng, skip_in_short_run, temp_folder};
+use zajil_tests::test_run::{seeded_rng, temp_folder};
 use zajil_tests::until;
 use zajil_tests::wait::seconds;
 
 #[test]
 #[ignore = "runs the node for the other tests, which start it as a separate process"]
-fn run_node() -> Result<()> {
+fn subprocess_node() -> Result<()> {
     fault_injection::run_node()
 }
 
 fn instrumented_node(fault: Option<InjectedFault>) -> InstrumentedNode {
     InstrumentedNode {
-        test: "cloud_kills::run_node".to_owned(),
+        test: "cloud_kills::subprocess_node".to_owned(),
         segment_bytes: 1 << 20,
         direct: true,
         fault,
@@ -79,13 +79,8 @@ async fn crash_between_response_and_log_sends_nothing_twice() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: the node waits two minutes for a webhook"]
 async fn kills_under_load_send_nothing_twice_and_lose_nothing() -> Result<()> {
-    if skip_in_short_run(
-        "kills_under_load_send_nothing_twice_and_lose_nothing",
-        "the node waits two minutes for a webhook",
-    ) {
-        return Ok(());
-    }
     let mut rng = seeded_rng("cloud_kills");
     let script = json!({
         "limits": { "window": false, "pair_interval_ms": 0 },

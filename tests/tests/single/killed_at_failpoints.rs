@@ -29,13 +29,13 @@ const STEP_TIMEOUT: std::time::Duration = seconds(90);
 
 #[test]
 #[ignore = "runs the node for the other tests, which start it as a separate process"]
-fn run_node() -> Result<()> {
+fn subprocess_node() -> Result<()> {
     fault_injection::run_node()
 }
 
 fn instrumented_node(direct: bool, fault: Option<InjectedFault>) -> InstrumentedNode {
     InstrumentedNode {
-        test: "killed_at_failpoints::run_node".to_owned(),
+        test: "killed_at_failpoints::subprocess_node".to_owned(),
         segment_bytes: SEGMENT_BYTES,
         direct,
         fault,

@@ -8,7 +8,7 @@ use zajil_model::lifecycle::Status;
 use zajil_tests::customer::{TextMessage, ids};
 use zajil_tests::load::{Load, phone_number};
 use zajil_tests::scenario::ScenarioBuilder;
-use zajil_tests::test_run::{is_long, seeded_rng, short_or_long, skip_in_short_run};
+use zajil_tests::test_run::{is_long, seeded_rng, short_or_long};
 use zajil_tests::wait::seconds;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -65,13 +65,8 @@ async fn failing_channel_leaves_no_message_unsettled() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: the shortest time to live is a minute"]
 async fn message_that_is_not_sent_in_time_expires() -> Result<()> {
-    if skip_in_short_run(
-        "message_that_is_not_sent_in_time_expires",
-        "the shortest time to live is a minute",
-    ) {
-        return Ok(());
-    }
     // The token bucket of a new instance is empty. So it sends one message after 50 s, the next
     // after 100 s.
     let scenario = ScenarioBuilder::new().paces(&[(0.02, 1)]).start().await?;
@@ -100,13 +95,8 @@ async fn message_that_is_not_sent_in_time_expires() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: the node waits more than a minute for a response"]
 async fn missing_response_does_not_hold_a_message_forever() -> Result<()> {
-    if skip_in_short_run(
-        "missing_response_does_not_hold_a_message_forever",
-        "the node waits more than a minute for a response",
-    ) {
-        return Ok(());
-    }
     let script = json!({ "missing_acks": { "probability": 0.3, "lost": 0.5 }, "receipts": null });
     let mut scenario = ScenarioBuilder::new().script(script).start().await?;
     scenario.rules.unreliable_channel = true;

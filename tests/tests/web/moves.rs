@@ -21,12 +21,11 @@ struct Moves {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long form: three nodes take minutes"]
 async fn sessions_move_without_new_pairing_or_reused_key() -> Result<()> {
     let server = TestServer::start().await?;
     let (builder, _home) = cluster_of(&server)?;
-    let Some(cluster) = builder.start("web moves").await? else {
-        return Ok(());
-    };
+    let cluster = builder.start("web moves").await?;
     let mut moves = Moves {
         cluster,
         server,

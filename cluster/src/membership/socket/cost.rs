@@ -125,7 +125,7 @@ fn cpu() -> f64 {
 
 #[tokio::test]
 #[ignore = "a measurement"]
-async fn cpu_time_per_datagram() {
+async fn manual_cpu_time_per_datagram() {
     for nodes in [2, 50, 200] {
         let plain = [(); 2].map(|()| LibrarySocket::open(free()));
         let [one, two] = plain;

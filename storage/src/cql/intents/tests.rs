@@ -14,6 +14,7 @@ fn change(of: &str, before: Option<&str>, after: Option<&str>, decides: bool) ->
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn abandoned_writes_are_committed_if_decided_and_rolled_back_otherwise() {
     TestKeyspace::with(async |keyspace| {
         let db = &keyspace.db;
@@ -54,6 +55,7 @@ fn abandoned_writes_are_committed_if_decided_and_rolled_back_otherwise() {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn writer_that_slept_does_not_commit_what_was_rolled_back() {
     TestKeyspace::with(async |keyspace| {
         let db = &keyspace.db;
@@ -72,6 +74,7 @@ fn writer_that_slept_does_not_commit_what_was_rolled_back() {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn second_node_does_not_commit_a_write_that_was_rolled_back() {
     TestKeyspace::with(async |keyspace| {
         let db = &keyspace.db;

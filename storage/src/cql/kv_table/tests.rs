@@ -10,6 +10,7 @@ use super::*;
 const DELETED: u64 = 120_000;
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn scan_finds_a_key_behind_many_deleted_ones() {
     TestKeyspace::with(async |keyspace| {
         let open_context = keyspace.open_context();

@@ -140,6 +140,7 @@ fn check_search(numbers: u64) {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn search_costs_the_same_with_more_numbers() {
     #[expect(clippy::disallowed_methods, reason = "a test has no other settings")]
     let is_long = std::env::var("ZAJIL_TEST_LONG").is_ok_and(|long| long == "1");
@@ -239,6 +240,7 @@ async fn check_deletion(keyspace: &TestKeyspace) {
 
 /// Both share a keyspace, which takes seconds to create.
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn messages_are_found_until_they_are_erased() {
     TestKeyspace::with(async |keyspace| {
         check_filling(&keyspace).await;

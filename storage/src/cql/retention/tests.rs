@@ -45,6 +45,7 @@ async fn open_with_old_messages(
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn retention_continues_when_some_shards_have_moved() {
     testing::TestKeyspace::with(async |keyspace| {
         let shared = keyspace.shared().await;
@@ -86,6 +87,7 @@ fn retention_continues_when_some_shards_have_moved() {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn retention_continues_when_some_shards_fail() {
     testing::TestKeyspace::with(async |keyspace| {
         let shared = keyspace.shared().await;
@@ -122,6 +124,7 @@ fn retention_continues_when_some_shards_fail() {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn takeover_of_a_quiet_shard_reads_a_few_hours_of_the_log() {
     const HOUR: Duration = Duration::from_secs(3_600);
     testing::TestKeyspace::with(async |keyspace| {

@@ -107,6 +107,7 @@ mod tests {
     use crate::{RowWrite, Table};
 
     #[test]
+    #[ignore = "needs a CQL server: ./test cluster"]
     fn many_keys_share_requests_and_get_only_their_rows() {
         testing::TestKeyspace::with(async |keyspace| {
             let db = &keyspace.db;

@@ -25,6 +25,7 @@ async fn applied(keyspace: &testing::TestKeyspace, open: &Arc<OpenShard>, record
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn next_owner_applies_a_committed_flush() {
     testing::TestKeyspace::with(async |keyspace| {
         for (number, bytes) in [(1, 100), (2, 2 << 20)] {
@@ -66,6 +67,7 @@ fn next_owner_applies_a_committed_flush() {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn release_and_takeover_need_one_update_each() {
     testing::TestKeyspace::with(async |keyspace| {
         let (shard, open_context) = (Shard::new(3).unwrap(), keyspace.open_context());
@@ -108,6 +110,7 @@ fn release_and_takeover_need_one_update_each() {
 /// An imported store continues at the log position where the export ends. If webhooks had already
 /// read beyond that position, they would skip the first changes of the new store.
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn export_ends_behind_all_positions_of_readers() {
     testing::TestKeyspace::with(async |keyspace| {
         let (shard, open_context) = (Shard::new(19).unwrap(), keyspace.open_context());
@@ -126,6 +129,7 @@ fn export_ends_behind_all_positions_of_readers() {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn next_owner_finds_data_of_a_flush_during_release() {
     testing::TestKeyspace::with(async |keyspace| {
         let open_context = keyspace.open_context();
@@ -160,6 +164,7 @@ fn next_owner_finds_data_of_a_flush_during_release() {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn takeover_replays_the_log_before_sealing_it() {
     testing::TestKeyspace::with(async |keyspace| {
         let (shard, open_context) = (Shard::new(4).unwrap(), keyspace.open_context());
@@ -182,6 +187,7 @@ fn takeover_replays_the_log_before_sealing_it() {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn replayed_rows_are_written_before_the_first_flush() {
     testing::TestKeyspace::with(async |keyspace| {
         let (shard, mut open_context) = (Shard::new(15).unwrap(), keyspace.open_context());
@@ -252,6 +258,7 @@ fn replayed_rows_are_written_before_the_first_flush() {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn new_owner_overwrites_rows_even_if_its_clock_is_behind() {
     testing::TestKeyspace::with(async |keyspace| {
         let open_context = keyspace.open_context();
@@ -310,6 +317,7 @@ fn late_record_of_a_sealed_epoch_is_ignored() {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn flush_timestamps_stay_current_after_many_moves() {
     testing::TestKeyspace::with(async |keyspace| {
         let (shard, open_context) = (Shard::new(18).unwrap(), keyspace.open_context());

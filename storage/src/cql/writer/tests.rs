@@ -7,6 +7,7 @@ use super::super::testing;
 use super::*;
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn group_fails_if_its_shard_is_lost_meanwhile() {
     testing::TestKeyspace::with(async |keyspace| {
         let (shard, open_context) = (Shard::new(1).unwrap(), keyspace.open_context());

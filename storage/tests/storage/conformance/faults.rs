@@ -17,7 +17,7 @@ use zajil_storage::{Condition, CqlConfig, RowKey, RowWrite, Table, WriteResult};
 use crate::conformance::compare::assert_matches_model;
 use crate::conformance::model::Naive;
 use crate::conformance::world::{
-    Ending, Kind, SMALL, Still, World, database, keyspace, message, open_shared, runtime,
+    Ending, Kind, SMALL, Still, World, keyspace, message, open_shared, required_database, runtime,
 };
 
 /// Share of requests and of responses that are lost.
@@ -40,7 +40,7 @@ impl LossyProxy {
         let free = TcpListener::bind("127.0.0.1:0").unwrap();
         let at = free.local_addr().unwrap();
         drop(free);
-        let database: SocketAddr = database().unwrap().parse().unwrap();
+        let database: SocketAddr = required_database().parse().unwrap();
         let node = Node::new(
             database,
             at,
@@ -77,10 +77,8 @@ impl LossyProxy {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn lost_requests_and_responses_neither_lose_nor_repeat_writes() {
-    if database().is_none() {
-        return;
-    }
     let mut lossy_proxy = LossyProxy::new();
     let mut world = World::new(Kind::Cql(SMALL));
     let usual = CqlConfig::new(

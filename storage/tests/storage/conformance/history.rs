@@ -12,9 +12,7 @@ use zajil_storage::{Budgets, Entry, SHARD_MEMORY_BUDGETS};
 
 use crate::conformance::compare::{INSTANCES, assert_matches_model, queues};
 use crate::conformance::model::Naive;
-use crate::conformance::world::{
-    Ending, Kind, SMALL, World, account, database, instance, message, runtime,
-};
+use crate::conformance::world::{Ending, Kind, SMALL, World, account, instance, message, runtime};
 
 #[derive(Clone, Debug)]
 pub(crate) enum Step {
@@ -215,20 +213,18 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 3, ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "needs a CQL server: ./test cluster"]
     fn cql_store_matches_the_model_across_owners(
         steps in prop::collection::vec(step(), 1..30)
     ) {
-        if database().is_some() {
-            run(Kind::Cql(SHARD_MEMORY_BUDGETS), &steps);
-        }
+        run(Kind::Cql(SHARD_MEMORY_BUDGETS), &steps);
     }
 
     #[test]
+    #[ignore = "needs a CQL server: ./test cluster"]
     fn cql_store_with_frequent_flushes_matches_the_model(
         steps in prop::collection::vec(step(), 1..30)
     ) {
-        if database().is_some() {
-            run(Kind::Cql(SMALL), &steps);
-        }
+        run(Kind::Cql(SMALL), &steps);
     }
 }

@@ -1,6 +1,7 @@
 //! Several nodes with one CQL database: moved shards, fenced owners, and atomic writes.
 //!
-//! These tests are skipped unless `ZAJIL_TEST_CQL` names a database.
+//! These tests need the database that `ZAJIL_TEST_CQL` names, so they are marked as ignored.
+//! `./test cluster` starts a database and runs them.
 
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
@@ -18,7 +19,7 @@ use zajil_storage::{
 use crate::conformance::compare::assert_matches_model;
 use crate::conformance::model::Naive;
 use crate::conformance::world::{
-    Kind, Still, World, account, database, instance, keyspace, message, runtime,
+    Kind, Still, World, instance, keyspace, message, required_database, runtime, status_page,
 };
 
 /// Number of moves of a shard. It is so large that a flush runs during many of them.
@@ -44,18 +45,16 @@ pub(crate) fn node(keyspace: &str) -> CqlStore {
 }
 
 fn config(keyspace: &str) -> CqlConfig {
-    let contact_points = vec![database().unwrap()];
+    let contact_points = vec![required_database()];
     CqlConfig {
         replication: 1,
         ..CqlConfig::new(contact_points, keyspace.to_owned(), Arc::new(Still))
     }
 }
 
-/// Runs a test if a database is available.
+/// Runs a test that needs a database.
 pub(crate) fn with_database<F: Future<Output = ()>>(test: impl FnOnce() -> F) {
-    if database().is_some() {
-        runtime().block_on(test());
-    }
+    runtime().block_on(test());
 }
 
 fn shard() -> Shard {
@@ -115,6 +114,7 @@ async fn is_queued(store: &dyn Store, chunk: &Arc<Chunk>) -> bool {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn late_appends_of_a_former_owner_are_ignored() {
     with_database(async || {
         let mut two = Two::new();
@@ -158,6 +158,7 @@ fn late_appends_of_a_former_owner_are_ignored() {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn late_append_of_a_former_owner_writes_no_rows() {
     with_database(async || {
         let two = Two::new();
@@ -178,6 +179,7 @@ fn late_append_of_a_former_owner_writes_no_rows() {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn shard_moves_during_flushes_lose_nothing() {
     with_database(async || {
         let mut world = World::new(Kind::Cql(SHARD_MEMORY_BUDGETS));
@@ -206,6 +208,7 @@ fn shard_moves_during_flushes_lose_nothing() {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn former_owner_is_fenced_when_it_raises_the_ceiling() {
     with_database(async || {
         let mut two = Two::new();
@@ -237,6 +240,7 @@ fn former_owner_is_fenced_when_it_raises_the_ceiling() {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn released_shard_continues_on_another_node() {
     with_database(async || {
         let mut two = Two::new();
@@ -273,6 +277,7 @@ fn released_shard_continues_on_another_node() {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn node_reads_shards_that_others_serve() {
     with_database(async || {
         let mut two = Two::new();
@@ -289,6 +294,7 @@ fn node_reads_shards_that_others_serve() {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn change_feed_merges_shards_without_skipping_changes() {
     with_database(async || {
         let mut two = Two::new();
@@ -302,12 +308,7 @@ fn change_feed_merges_shards_without_skipping_changes() {
                 .record_events(n % 3, vec![(chunk.first, MessageEvent::Acked)])
                 .await;
             expected.push(chunk.first);
-            let page = two
-                .first
-                .store
-                .changes(account(), cursor, 100)
-                .await
-                .unwrap();
+            let page = status_page(&*two.first.store, cursor, 100).await.unwrap();
             assert!(page.changes.iter().all(|(place, _)| *place < page.upto));
             found.extend(page.changes.iter().map(|(_, change)| change.id));
             // Continue at the position up to which all changes were returned.
@@ -319,6 +320,7 @@ fn change_feed_merges_shards_without_skipping_changes() {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn named_rows_are_read_together() {
     with_database(async || {
         let two = Two::new();
@@ -341,6 +343,7 @@ fn named_rows_are_read_together() {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn writes_to_several_partitions_are_atomic() {
     with_database(async || {
         let two = Two::new();
@@ -373,6 +376,7 @@ fn writes_to_several_partitions_are_atomic() {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn store_returns_the_clock_of_the_database() {
     with_database(async || {
         let two = Two::new();
@@ -385,10 +389,8 @@ fn store_returns_the_clock_of_the_database() {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn nodes_can_create_the_schema_at_the_same_time() {
-    if database().is_none() {
-        return;
-    }
     for _ in 0..3 {
         let folder = tempfile::tempdir().unwrap();
         let open = || CqlStore::open(config(&keyspace(&folder))).map(drop);
@@ -405,10 +407,8 @@ fn nodes_can_create_the_schema_at_the_same_time() {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn opening_reports_configuration_errors() {
-    if database().is_none() {
-        return;
-    }
     let world = World::new(Kind::Cql(SHARD_MEMORY_BUDGETS));
     let usual = config(&keyspace(&world.dir));
     let open = |config| CqlStore::open(config).err().unwrap();

@@ -28,7 +28,7 @@ use crate::conformance::model::Naive;
 #[cfg(feature = "cql")]
 use crate::conformance::world::keyspace;
 use crate::conformance::world::{
-    Ending, Kind, SMALL, START, Still, World, account, database, instance, message, runtime,
+    Ending, Kind, SMALL, START, Still, World, database, instance, message, runtime, status_page,
 };
 
 /// Store that a test fills and exports.
@@ -133,7 +133,7 @@ fn embedded(dir: &Path, budgets: Budgets, min_lsn: u64) -> EmbeddedStore {
 
 #[cfg(feature = "cql")]
 fn cql(keyspace: &str) -> CqlStore {
-    let contact_points = vec![database().unwrap()];
+    let contact_points = vec![super::world::required_database()];
     let config = CqlConfig::new(contact_points, keyspace.to_owned(), Arc::new(Still));
     CqlStore::open(CqlConfig {
         replication: 1,
@@ -270,29 +270,26 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 3, ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "needs a CQL server: ./test cluster"]
     fn transfer_into_a_database_keeps_all_data(steps in steps(30), later in steps(8)) {
-        if database().is_some() {
-            check_transfer(Kind::Embedded(SMALL), Kind::Cql(SHARD_MEMORY_BUDGETS), &steps, &later);
-        }
+        check_transfer(Kind::Embedded(SMALL), Kind::Cql(SHARD_MEMORY_BUDGETS), &steps, &later);
     }
 
     #[test]
+    #[ignore = "needs a CQL server: ./test cluster"]
     fn transfer_out_of_a_database_keeps_all_data(steps in steps(30), later in steps(8)) {
-        if database().is_some() {
-            check_transfer(Kind::Cql(SMALL), Kind::Embedded(SMALL), &steps, &later);
-        }
+        check_transfer(Kind::Cql(SMALL), Kind::Embedded(SMALL), &steps, &later);
     }
 
     #[test]
+    #[ignore = "needs a CQL server: ./test cluster"]
     fn transfer_between_databases_keeps_all_data(steps in steps(20), later in steps(8)) {
-        if database().is_some() {
-            check_transfer(Kind::Cql(SHARD_MEMORY_BUDGETS), Kind::Cql(SMALL), &steps, &later);
-        }
+        check_transfer(Kind::Cql(SHARD_MEMORY_BUDGETS), Kind::Cql(SMALL), &steps, &later);
     }
 }
 
 async fn all_changes(store: &dyn Store, after: Option<Cursor>) -> Vec<(Cursor, StatusChange)> {
-    let page = store.changes(account(), after, 10_000).await;
+    let page = status_page(store, after, 10_000).await;
     page.unwrap().changes
 }
 

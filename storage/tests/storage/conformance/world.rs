@@ -13,8 +13,8 @@ use zajil_model::message::{Chunk, Message, OnAmbiguous, Payload, Queue};
 use zajil_model::phone::Phone;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_storage::{
-    Append, Budgets, Cursor, EmbeddedConfig, EmbeddedStore, Entry, MemoryStore, StatusChange,
-    Store, StoreError,
+    Append, Budgets, ChangePage, Cursor, EmbeddedConfig, EmbeddedStore, Entry, FeedQuery,
+    FeedStream, MemoryStore, StatusChange, Store, StoreError,
 };
 #[cfg(feature = "cql")]
 use zajil_storage::{CqlConfig, CqlStore, MessageLog as _};
@@ -73,6 +73,16 @@ pub(crate) struct World {
 
 pub(crate) fn account() -> AccountId {
     AccountId::new(4_711).unwrap()
+}
+
+/// Returns a page of the statuses of the account, in all shards that the store serves.
+pub(crate) async fn status_page(
+    store: &dyn Store,
+    from: Option<Cursor>,
+    limit: usize,
+) -> Result<ChangePage, StoreError> {
+    let query = FeedQuery::new(FeedStream::Statuses.of(account()), from, limit);
+    Ok(store.feed(&query).await?.into_statuses())
 }
 
 pub(crate) fn instance(number: u64) -> InstanceId {
@@ -256,7 +266,7 @@ impl World {
         let mut found = Vec::new();
         let mut cursor: Option<Cursor> = None;
         loop {
-            let part = self.store.changes(account(), cursor, page).await.unwrap();
+            let part = status_page(&*self.store, cursor, page).await.unwrap();
             if part.changes.is_empty() {
                 return found;
             }
@@ -313,6 +323,12 @@ pub(crate) fn database() -> Option<String> {
     address.filter(|_| cfg!(feature = "cql"))
 }
 
+/// Returns the address of the test database, for a test that cannot run without one.
+#[cfg(feature = "cql")]
+pub(crate) fn required_database() -> String {
+    database().expect("this test needs a database: run ./test cluster, or set ZAJIL_TEST_CQL")
+}
+
 /// Returns a keyspace name for a directory, which is as unique as the directory's name.
 #[cfg(feature = "cql")]
 pub(crate) fn keyspace(dir: &TempDir) -> String {
@@ -324,7 +340,7 @@ pub(crate) fn keyspace(dir: &TempDir) -> String {
 /// Opens a CQL store, and the shards of the test instances.
 #[cfg(feature = "cql")]
 pub(crate) fn open_cql(keyspace: &str, budgets: Budgets) -> CqlStore {
-    let contact_points = vec![database().expect("only with a database")];
+    let contact_points = vec![required_database()];
     let config = CqlConfig::new(contact_points, keyspace.to_owned(), Arc::new(Still));
     open_shared(CqlConfig {
         replication: 1,

@@ -21,7 +21,7 @@ fn payload(number: u64) -> Vec<u8> {
 
 #[test]
 #[ignore = "runs as the process that another test kills"]
-fn process_to_kill() {
+fn subprocess_to_kill() {
     let Some(dir) = std::env::var_os(DIR) else {
         return;
     };
@@ -39,7 +39,7 @@ fn killed_process_loses_no_acknowledged_records() {
     let mut acknowledged = None;
     for count in ROUNDS {
         let mut child = Command::new(std::env::current_exe().unwrap())
-            .args(["--exact", "log::killing::process_to_kill"])
+            .args(["--exact", "log::killing::subprocess_to_kill"])
             .args(["--ignored", "--nocapture"])
             .env(DIR, dir.path())
             .stdout(Stdio::piped())

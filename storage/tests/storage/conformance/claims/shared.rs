@@ -11,6 +11,7 @@ use crate::conformance::shared::{Two, append, node, with_database};
 use crate::conformance::world::{claim, keyspace, message};
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn claim_of_a_former_owner_is_refused() {
     with_database(async || {
         let mut two = Two::new();
@@ -43,6 +44,7 @@ fn claim_of_a_former_owner_is_refused() {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn waiting_claims_share_one_ownership_check() {
     with_database(async || {
         let mut two = Two::new();

@@ -7,6 +7,7 @@ use crate::conformance::shared::{Two, append, with_database};
 use crate::conformance::world::{account, instance};
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn next_owner_appends_above_the_advanced_position() {
     with_database(async || {
         let (two, shard) = (Two::new(), instance(1).shard());
@@ -33,6 +34,7 @@ fn next_owner_appends_above_the_advanced_position() {
 }
 
 #[test]
+#[ignore = "needs a CQL server: ./test cluster"]
 fn reader_at_the_end_sends_no_request_to_the_database() {
     with_database(async || {
         let two = Two::new();

@@ -25,22 +25,32 @@ install_packages() {
   DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@"
 }
 
-# Installs the packages of commands that are missing: COMMAND=PACKAGE ...
-install_missing() {
-  local pair packages=()
+# Prints the packages of commands that are missing: COMMAND=PACKAGE ...
+missing_commands() {
+  local pair
   for pair in "$@"; do
-    command -v "${pair%%=*}" >/dev/null || packages+=("${pair##*=}")
+    command -v "${pair%%=*}" >/dev/null || echo "${pair##*=}"
   done
-  [ ${#packages[@]} -eq 0 ] || install_packages "${packages[@]}"
 }
 
-# Installs Python, and the packages of modules that are missing: MODULE=PACKAGE ...
-install_python() {
+# Prints the packages of Python modules that are missing: MODULE=PACKAGE ...
+missing_modules() {
   local pair
-  install_missing python3=python3
   for pair in "$@"; do
-    python3 -c "import ${pair%%=*}" 2>/dev/null || install_packages "${pair##*=}"
+    python3 -c "import ${pair%%=*}" 2>/dev/null || echo "${pair##*=}"
   done
+}
+
+# Installs the packages of commands that are missing: COMMAND=PACKAGE ...
+install_missing() {
+  missing_commands "$@" | install_listed_packages
+}
+
+# Installs the Debian packages on the lines of the standard input, with one call of apt-get.
+install_listed_packages() {
+  local packages
+  mapfile -t packages < <(sort -u)
+  [ ${#packages[@]} -eq 0 ] || install_packages "${packages[@]}"
 }
 
 install_rust_components() {
@@ -49,55 +59,85 @@ install_rust_components() {
   rustup component add rustfmt clippy
 }
 
-install_lint_tools() {
-  install_missing shellcheck=shellcheck promtool=prometheus openssl=openssl
-  install_python ensurepip=python3-venv yaml=python3-yaml
-  install_rust_components
+# Installs the tools of groups of ./test: TARGET_FOLDER GROUP ...
+install_tools() {
+  local group
+  for group in "${@:2}"; do
+    missing_packages "$group"
+  done | install_listed_packages
+  for group in "${@:2}"; do
+    install_libraries "$1" "$group"
+  done
 }
 
-# The code samples of the integration guide need the libraries.
-install_interop_tools() {
-  install_missing curl=curl promtool=prometheus php=php-cli node=nodejs
-  install_python ensurepip=python3-venv requests=python3-requests
-  [ -x /usr/sbin/nginx ] || install_packages nginx
-  [ -e /usr/share/php/Illuminate/Http ] || install_packages php-illuminate-http
-  [ -e /usr/share/php/GuzzleHttp ] || install_packages php-guzzlehttp-guzzle
-  command -v npm >/dev/null || [ -e /usr/share/nodejs/axios ] || install_packages node-axios
+# Prints the Debian packages that a group needs and that this machine lacks: GROUP
+missing_packages() {
+  case $1 in
+    lint)
+      missing_commands shellcheck=shellcheck promtool=prometheus openssl=openssl
+      missing_modules ensurepip=python3-venv yaml=python3-yaml
+      ;;
+    interop | clients)
+      missing_commands curl=curl git=git promtool=prometheus php=php-cli node=nodejs npm=npm
+      missing_modules ensurepip=python3-venv requests=python3-requests
+      [ -x /usr/sbin/nginx ] || echo nginx
+      # The code samples of the integration guide need these libraries.
+      [ -e /usr/share/php/Illuminate/Http ] || echo php-illuminate-http
+      [ -e /usr/share/php/GuzzleHttp ] || echo php-guzzlehttp-guzzle
+      ;;
+    cluster)
+      missing_commands ip=iproute2 nft=nftables prometheus=prometheus
+      [ -z "${ZAJIL_TEST_CQL:-}" ] || return 0
+      missing_commands mvn=maven
+      # The CQL server needs Java 17. Later versions do not work.
+      tests/cql/server java >/dev/null 2>&1 || echo openjdk-17-jre-headless
+      ;;
+    web) missing_commands node=nodejs npm=npm ;;
+    console)
+      missing_commands node=nodejs npm=npm
+      # CHROMIUM names a browser that is installed elsewhere.
+      [ -n "${CHROMIUM:-}" ] || missing_commands chromium=chromium
+      ;;
+    kubernetes) missing_modules yaml=python3-yaml ;;
+    release)
+      missing_commands buildah=buildah curl=curl dh=debhelper ip=iproute2 lintian=lintian \
+        mmdebstrap=mmdebstrap npm=npm
+      missing_modules ensurepip=python3-venv
+      ;;
+  esac
 }
 
-# The CQL server needs Java 17. Some Debian releases have only later versions, which do not work.
-# A scenario that lacks its tool says SKIPPED, so only CI insists on them.
-install_cluster_tools() {
-  (
-    install_missing ip=iproute2 nft=nftables prometheus=prometheus
-  ) || [ -z "${ZAJIL_TEST_REQUIRE_CQL:-}" ] || fail "the tools for clusters cannot be installed"
-  (
-    tests/cql/server java >/dev/null 2>&1 || install_packages openjdk-17-jre-headless || exit
-    install_missing mvn=maven && tests/cql/server install
-  ) || [ -z "${ZAJIL_TEST_REQUIRE_CQL:-}" ] || fail "no CQL server can be installed here"
+# Installs what a group needs from npm, PyPI and Maven: TARGET_FOLDER GROUP
+install_libraries() {
+  case $2 in
+    lint) install_python_packages "$1/python" mypy==2.5.0 types-PyYAML ;;
+    interop)
+      install_npm_packages tests/bots
+      install_python_packages "$1/pywa" --requirement tests/bots/requirements.txt
+      install_fuzzer "$1"
+      ;;
+    cluster) [ -n "${ZAJIL_TEST_CQL:-}" ] || tests/cql/server install ;;
+    web) install_npm_packages transport/web/server/baileys ;;
+    console) install_npm_packages tests/console ;;
+  esac
 }
 
-# Installs Node, and the npm packages of a folder: FOLDER
+# Installs the npm packages of a folder: FOLDER
 install_npm_packages() {
-  install_missing node=nodejs npm=npm
   node -e 'process.exit(Number(parseInt(process.versions.node) < 20))' ||
     fail "$1 needs Node 20 or later"
   [ "$1/node_modules" -nt "$1/package-lock.json" ] || npm ci --ignore-scripts --silent --prefix "$1"
 }
 
-# Installs the libraries of the programs in tests/bots, those of Python in a folder: FOLDER
-install_bot_libraries() {
-  install_npm_packages tests/bots
+# Installs packages in a virtual environment: FOLDER ARGUMENT ..., which are arguments of pip.
+install_python_packages() {
   [ -x "$1/bin/pip" ] || python3 -m venv "$1"
-  "$1/bin/pip" install --quiet --disable-pip-version-check --requirement tests/bots/requirements.txt
-  export ZAJIL_TEST_PYWA=$1/bin/python
+  "$1/bin/pip" install --quiet --disable-pip-version-check --no-compile "${@:2}"
 }
 
-# CHROMIUM names a browser that is installed elsewhere.
-install_console_tools() {
-  install_npm_packages tests/console
-  [ -n "${CHROMIUM:-}" ] || install_missing chromium=chromium
-  export CHROMIUM=${CHROMIUM:-$(command -v chromium)}
+# Installs Schemathesis, with which tests/attack generates its requests: TARGET_FOLDER
+install_fuzzer() {
+  install_python_packages "$1/attack-venv" schemathesis==4.32.5
 }
 
 # Puts a program into the PATH, if necessary from conda-forge: NAME VERSION FOLDER [PACKAGE]
@@ -120,8 +160,6 @@ provide_helm() {
 
 # Installs what deploy/release and deploy/check_packages need, helm in a folder: FOLDER
 install_release_tools() {
-  install_missing buildah=buildah curl=curl dh=debhelper ip=iproute2 lintian=lintian \
-    mmdebstrap=mmdebstrap npm=npm
-  install_python ensurepip=python3-venv
+  missing_packages release | install_listed_packages
   provide_helm "$1" || fail "a release needs helm"
 }

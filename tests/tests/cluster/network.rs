@@ -16,16 +16,13 @@ use zajil_tests::cluster::ClusterBuilder;
 use zajil_tests::cql::Cql;
 use zajil_tests::load::{self, Load};
 use zajil_tests::network::{Cut, Network};
-use zajil_tests::test_run::seeded_rng;
+use zajil_tests::test_run::{seeded_rng, short_or_long};
 use zajil_tests::wait::{millis, seconds, until};
 
 const NODES: [u8; 3] = [1, 2, 3];
 
 /// Longer than a lease is valid without renewal.
 const LONGER_THAN_A_LEASE: Duration = seconds(8);
-
-/// Number of times that all connections are cut, each time in another order.
-const ROUNDS_OF_CUTS: usize = 4;
 
 /// Time limit for gossip to notice a change, and for nodes to join again.
 const DETECTION_TIMEOUT: Duration = seconds(60);
@@ -115,7 +112,7 @@ async fn check_guarantees(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "long form: it takes minutes, and needs network namespaces"]
+#[ignore = "long form: it takes minutes"]
 async fn nodes_with_database_access_keep_their_shards_despite_cuts() -> Result<()> {
     let mut rng = seeded_rng("cluster_network, between nodes");
     let (network, cluster) = on_a_network("network between nodes").await?;
@@ -188,7 +185,7 @@ async fn rejected_datagrams(cluster: &Cluster) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "long form: it takes minutes, and needs network namespaces"]
+#[ignore = "long form: it takes minutes"]
 async fn late_and_repeated_gossip_changes_nothing() -> Result<()> {
     let mut rng = seeded_rng("cluster_network, disturbed gossip");
     let (network, cluster) = on_a_network("network gossip").await?;
@@ -228,13 +225,12 @@ async fn late_and_repeated_gossip_changes_nothing() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "long form: it takes minutes, and needs network namespaces"]
 async fn cuts_in_random_order_lose_nothing() -> Result<()> {
     let mut rng = seeded_rng("cluster_network, random cuts");
     let (network, mut cluster) = on_a_network("network random cuts").await?;
     let customers = Customers::start(&cluster, &mut rng);
 
-    for _ in 0..ROUNDS_OF_CUTS {
+    for _ in 0..short_or_long(1, 4) {
         customers.await_successes(&NODES, 20).await;
         cut_and_restore_all(&network, &mut cluster, &mut rng).await?;
         cluster.await_balanced(DETECTION_TIMEOUT).await;
@@ -263,12 +259,12 @@ async fn cut_and_restore_all(
     cuts.shuffle(rng);
     for cut in &cuts {
         network.cut(*cut).await?;
-        tokio::time::sleep(seconds(2)).await;
+        tokio::time::sleep(short_or_long(millis(800), seconds(2))).await;
     }
     cuts.shuffle(rng);
     for cut in &cuts {
         network.heal(*cut).await?;
-        tokio::time::sleep(seconds(2)).await;
+        tokio::time::sleep(short_or_long(millis(800), seconds(2))).await;
     }
     allow_repeats_since(cluster, from);
     Ok(())

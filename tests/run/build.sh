@@ -33,7 +33,10 @@ build_programs() {
 
 # Cargo's messages say where the programs are, and they include the warnings of earlier builds.
 compile() {
-  cargo_in_build test --no-run --message-format=json-render-diagnostics "$@" \
+  [ "$build" = quick ] || install_rust_components
+  # `check_warnings` reads the messages, so the user's settings may not change their form.
+  CARGO_TERM_COLOR=never CARGO_TERM_QUIET=false \
+    cargo_in_build test --no-run --message-format=json-render-diagnostics "$@" \
     2> >(tee "$ZAJIL_TEST_RUN/diagnostics" | grep --line-buffered -v '^ *Executable ' >&2) \
     >"$ZAJIL_TEST_RUN/artifacts"
   local folder='"manifest_path":"\([^"]*\)/Cargo.toml"' kind='"kind":\["\([^"]*\)"'
@@ -43,6 +46,7 @@ compile() {
     awk -F '\t' -v OFS='\t' -v root="$PWD/" '{
       print substr($1, length(root) + 1), $2 == "test" ? $3 : "unit", $4
     }' | sort >"$ZAJIL_TEST_RUN/programs"
+  [ -s "$ZAJIL_TEST_RUN/programs" ] || fail "Cargo has named no test program"
 }
 
 # Prints the programs that have been built, each as FOLDER/NAME. The name of the program with the
@@ -56,8 +60,8 @@ test_step() {
   step "$1" run_program "$@"
 }
 
-# Like Cargo, this starts the program in the folder of its crate. Tests whose names begin with
-# `manual_` or `subprocess_` are ignored tests that no group may start, also in the long form.
+# Like Cargo, this starts the program in the folder of its crate, and with the variable CARGO. Tests
+# whose names begin with `manual_` or `subprocess_` are ignored tests that no group may start.
 run_program() {
   local folder=${1%/*} name=${1##*/} file never=()
   file=$(awk -F '\t' -v folder="$folder" -v name="$name" \
@@ -65,7 +69,7 @@ run_program() {
   [ -n "$file" ] || fail "the test program $1 has not been built"
   [[ " $* " != *-ignored\ * ]] || never=(--skip ::manual_ --skip ::subprocess_)
   cd "$folder" || exit
-  timeout --foreground "$time_limit" "$file" "${never[@]}" "${@:2}"
+  CARGO=$(command -v cargo) timeout --foreground "$time_limit" "$file" "${never[@]}" "${@:2}"
 }
 
 # Runs test programs, of which a limited number runs at the same time: AT_ONCE PROGRAM ...

@@ -48,7 +48,7 @@ group_sim() {
 
 # The scenarios wait for real leases. The journey has the database to itself.
 group_cluster() {
-  local suite=(--ignored conformance::shared:: conformance::faults::)
+  local suite=(--ignored ::shared:: ::faults::)
   provide_tools cluster
   build_package zajil-storage --package=zajil-tests{,-cql} --lib --test={cluster,storage,server}
   start_database
@@ -70,9 +70,10 @@ group_cluster() {
 group_interop() {
   provide_tools interop
   step "types of the Node.js bot" npm run --silent --prefix tests/bots check
-  build_package zajil-tests --test=interop
+  build_package zajil-tests --package=zajil-storage --test={interop,storage}
   ZAJIL_TEST_PYWA=$target/pywa/bin/python scenario_step tests/interop
   [ ${#filter[@]} -eq 0 ] || return 0
+  test_step storage/storage --ignored space::full_disk
   PROGRAM=$(program_under_test) step "API fuzzing" tests/attack "$form"
 }
 
@@ -119,9 +120,12 @@ group_kubernetes() {
     python3 -B tests/kubernetes/scenarios.py -k "${filter[0]:-test}"
 }
 
-# Checks what is shipped, which no other group builds.
+# Checks what users build and what is shipped. No other group has these builds.
 group_release() {
   local feature
+  step "./test in the quick build" env --unset=ZAJIL_TEST_{RUN,BUILD,LONG,IS_PREPARED} ./test
+  step "rustdoc of bench" env RUSTDOCFLAGS="-D warnings -A rustdoc::private_intra_doc_links" \
+    cargo doc --locked --package=zajil-bench --all-features --no-deps --quiet
   for feature in cluster web; do
     step "build with $feature alone" cargo check --locked --package zajil-node \
       --no-default-features --features="$feature"

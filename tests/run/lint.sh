@@ -26,7 +26,7 @@ lint_rust() {
 
 check_scripts() {
   local scripts
-  mapfile -t scripts < <(git grep --untracked -l '^#!/usr/bin/env bash' -- ':!*.md')
+  mapfile -t scripts < <(git grep --untracked -lE '^#!(/usr/bin/env bash|/bin/sh)' -- ':!*.md')
   shellcheck --external-sources --check-sourced "${scripts[@]}"
 }
 
@@ -65,7 +65,8 @@ check_documentation() {
 
 # The two commands of the README use the quick build, which has other features than the full one.
 # To check that it compiles takes a fraction of the time that it takes to build it.
+# Of the tests, only those of the crates that have features can differ.
 check_quick_build() {
-  cargo clippy --locked --package=zajil-node --no-default-features --features=test-util \
-    -- -D warnings
+  cargo clippy --locked --no-default-features --package=zajil-{node,storage,cluster,tests,repository} \
+    --lib --bins --tests --no-deps -- -D warnings
 }

@@ -70,6 +70,15 @@ report() {
     printf '\n%s FAILED. The output of each step is in %s\n' "$1" "$ZAJIL_TEST_RUN"
     exit 1
   fi
+  if [ ${#filter[@]} -gt 0 ] && ! cut -f 4 "$ZAJIL_TEST_RUN/steps" | grep -qE ' [1-9][0-9]* passed'; then
+    printf '\n%s FAILED: no test has run. Check the filter, or use ./test long for ignored tests.\n' "$1"
+    exit 1
+  fi
+  if cut -f 4 "$ZAJIL_TEST_RUN/steps" | grep -q '^INCOMPLETE'; then
+    printf '\n%s found no fault, but is INCOMPLETE: install the missing tools.\n' "$1"
+    [ -z "${ZAJIL_TEST_REQUIRE_TOOLS:-}" ] || exit 1
+    exit 0
+  fi
   printf '\n%s passed\n' "$1"
   exit 0
 }
@@ -97,11 +106,12 @@ note_early_end() {
   [ "$1" -eq 0 ] || printf '%s\t0\t0\tFAILED: ended early\n' "$2" >>"$ZAJIL_TEST_RUN/steps"
 }
 
-# Prints the result of a step, with the totals that Rust's and Node's test runners have printed:
+# Prints the result of a step, with the totals that the test runner has printed:
 # STATUS LOG
 describe_result() {
   awk -v status="$1" '
     /^test result: / { passed += $4; failed += $6; ignored += $8; has_tests = 1 }
+    /^Ran [0-9]+ tests? in / && !status { passed = $2; has_tests = 1 }
     /^ℹ pass / { passed = $3; has_tests = 1 }
     /^ℹ (fail|cancelled) / { failed += $3 }
     /^ℹ skipped / { ignored = $3 }

@@ -213,7 +213,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 3, ..ProptestConfig::default() })]
 
     #[test]
-    #[ignore = "needs a CQL server: ./test cluster"]
+    #[ignore = "needs a CQL server: ./test long cluster"]
     fn cql_store_matches_the_model_across_owners(
         steps in prop::collection::vec(step(), 1..30)
     ) {
@@ -221,7 +221,7 @@ proptest! {
     }
 
     #[test]
-    #[ignore = "needs a CQL server: ./test cluster"]
+    #[ignore = "needs a CQL server: ./test long cluster"]
     fn cql_store_with_frequent_flushes_matches_the_model(
         steps in prop::collection::vec(step(), 1..30)
     ) {

@@ -117,7 +117,7 @@ async fn check_costs(numbers: u64) {
 }
 
 #[test]
-#[ignore = "needs a CQL server: ./test cluster"]
+#[ignore = "needs a CQL server: ./test long cluster"]
 fn warm_pages_read_only_their_own_messages() {
     with_database(async || {
         check_costs(100).await;

@@ -356,15 +356,15 @@ fn backup_does_not_fill_the_disk_of_the_store() {
 struct SmallDisk(PathBuf);
 
 impl SmallDisk {
-    /// Mounts a file system. Returns `None` if that is not allowed.
-    fn mount(at: &Path, size: u64) -> Option<Self> {
+    fn mount(at: &Path, size: u64) -> Self {
         let size = format!("size={size}");
         let mounted = Command::new("mount")
             .args(["-t", "tmpfs", "-o", &size, "tmpfs"])
             .arg(at)
             .output();
         let done = mounted.is_ok_and(|output| output.status.success());
-        done.then(|| Self(at.to_owned()))
+        assert!(done, "this test needs root, because it mounts a small disk");
+        Self(at.to_owned())
     }
 }
 
@@ -386,16 +386,25 @@ impl Filler {
 }
 
 #[test]
+#[ignore = "needs root: ./test interop"]
 fn full_disk_loses_nothing_and_needs_no_restart() {
+    check_full_disk(true);
+}
+
+#[test]
+#[ignore = "needs root: ./test interop"]
+fn full_disk_loses_nothing_without_zero_fill() {
+    check_full_disk(false);
+}
+
+fn check_full_disk(zero_fill: bool) {
     let dir = tempfile::tempdir().unwrap();
-    let Some(disk) = SmallDisk::mount(dir.path(), 192 * MIB) else {
-        println!("skipped: only root can mount the small disk that this test fills");
-        return;
-    };
+    let disk = SmallDisk::mount(dir.path(), 192 * MIB);
     let data = dir.path().join("data");
     let fatal = Arc::new(|reason: &str| panic!("the store failed: {reason}"));
     let config = EmbeddedConfig {
         segment_bytes: 4 * MIB,
+        zero_fill,
         min_free: Some(32 * MIB),
         budgets: Budgets {
             flush_bytes: 1 << 20,

@@ -270,19 +270,19 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 3, ..ProptestConfig::default() })]
 
     #[test]
-    #[ignore = "needs a CQL server: ./test cluster"]
+    #[ignore = "needs a CQL server: ./test long cluster"]
     fn transfer_into_a_database_keeps_all_data(steps in steps(30), later in steps(8)) {
         check_transfer(Kind::Embedded(SMALL), Kind::Cql(SHARD_MEMORY_BUDGETS), &steps, &later);
     }
 
     #[test]
-    #[ignore = "needs a CQL server: ./test cluster"]
+    #[ignore = "needs a CQL server: ./test long cluster"]
     fn transfer_out_of_a_database_keeps_all_data(steps in steps(30), later in steps(8)) {
         check_transfer(Kind::Cql(SMALL), Kind::Embedded(SMALL), &steps, &later);
     }
 
     #[test]
-    #[ignore = "needs a CQL server: ./test cluster"]
+    #[ignore = "needs a CQL server: ./test long cluster"]
     fn transfer_between_databases_keeps_all_data(steps in steps(20), later in steps(8)) {
         check_transfer(Kind::Cql(SHARD_MEMORY_BUDGETS), Kind::Cql(SMALL), &steps, &later);
     }

@@ -9,6 +9,9 @@ use std::ops::Range;
 use zajil_tests::clock::wall_micros;
 use zajil_tests::load::phone_number;
 
+/// Index of the first recipient of the work of a phase, above those of the campaigns.
+const FIRST_WORK_RECIPIENT: u32 = 100_000;
+
 /// All times are Unix times in microseconds.
 #[derive(Debug, Default)]
 pub(super) struct Ledger {
@@ -26,7 +29,7 @@ pub(super) struct Ledger {
     /// When frozen nodes were resumed.
     pub(super) thaws: Vec<i64>,
     /// How many people have been used for the work of phases.
-    pub(super) work_recipients: u32,
+    work_recipients: u32,
     /// What the last check has seen, so that the next one can judge its own phase.
     pub(super) checked: Checked,
 }
@@ -52,6 +55,13 @@ impl Ledger {
             daily_limit,
             ..Self::default()
         }
+    }
+
+    /// Returns the indexes of people who have not had a message yet, for the work of a phase.
+    pub(super) const fn new_work_recipients(&mut self, count: u32) -> Range<u32> {
+        let first = FIRST_WORK_RECIPIENT + self.work_recipients;
+        self.work_recipients += count;
+        first..first + count
     }
 
     /// Records an outage that began at `from` and ends now.

@@ -11,6 +11,7 @@ use zajil_graph_simulator::credentials::phone_number_id;
 use zajil_tests::cloud_api::{CloudApi, CloudCluster};
 use zajil_tests::cluster::{Cluster, ClusterBuilder, CqlProxy};
 use zajil_tests::cql::Cql;
+use zajil_tests::customer::TextMessage;
 use zajil_tests::load::phone_number;
 use zajil_tests::operator::Pace;
 use zajil_tests::program::{self, Program};
@@ -110,11 +111,25 @@ impl Journey {
                 Some(instance) => *instance,
                 None => self.cloud.add_number(PACE).await,
             };
+            if place >= STEADY_NUMBERS {
+                self.wake(instance).await;
+            }
             if self.cluster().owner(instance).await == node {
                 return instance;
             }
             place += 1;
         }
+    }
+
+    /// Sends a message through a number without steady traffic. When a shard moves, its new owner
+    /// starts only the instances that have work, so no node may be running this one.
+    async fn wake(&mut self, instance: u64) {
+        let person = self.ledger.new_work_recipients(1).start;
+        self.open_windows(instance, person..=person).await;
+        let message = TextMessage::to(&phone_number(person), format!("wake-{person}"));
+        let customer = &self.cluster().customer;
+        let response = customer.send_idempotently(instance, &message).await;
+        response.expect_status(201);
     }
 
     /// Lets people write to a number. Meta then accepts texts from this number to them, and does not

@@ -13,9 +13,6 @@ use super::setup::{Journey, PATIENCE};
 /// Messages of a backlog. They keep a number busy for five seconds.
 const MESSAGES: u32 = 50;
 
-/// Index of the first recipient, above those of the campaigns.
-const FIRST_RECIPIENT: u32 = 100_000;
-
 /// Messages for one instance of a node. Each has its own recipient, so that none waits for another.
 pub(super) struct Work {
     pub(super) node: u8,
@@ -35,9 +32,8 @@ impl Work {
 
     pub(super) async fn prepare(journey: &mut Journey, node: u8) -> Self {
         let instance = journey.instance_of(node).await;
-        let first = FIRST_RECIPIENT + journey.ledger.work_recipients;
+        let first = journey.ledger.new_work_recipients(MESSAGES + 1).start;
         let last = first + MESSAGES;
-        journey.ledger.work_recipients += MESSAGES + 1;
         journey.open_windows(instance, first..=last).await;
         let message = |person| TextMessage::to(&phone_number(person), format!("work-{person}"));
         Self {

@@ -54,7 +54,7 @@ group_cluster() {
   start_database
   if [ "$form" = long ] || [ ${#filter[@]} -gt 0 ]; then
     # Several long scenarios start database servers of their own, and need the whole machine.
-    scenario_step tests/cluster --test-threads=1
+    scenario_step tests/cluster --test-threads=1 --nocapture
   else
     step journey run_program tests/cluster journey:: --nocapture
     step "other scenarios" run_program tests/cluster --skip journey:: --test-threads=2

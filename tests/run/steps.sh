@@ -57,7 +57,7 @@ report() {
   wait
   [ -n "$owns_run" ] || exit "$status"
   awk -F '\t' '
-    BEGIN { printf "\n%-52s %7s %7s  %s\n", "step", "seconds", "of CPU", "result" }
+    BEGIN { printf "\n%-52s %7s %7s  %s\n", "step", "wall s", "CPU s", "result" }
     { printf "%-52s %7d %7d  %s\n", $1, $2, $3, $4; cpu += $3 }
     match($4, /[0-9]+ passed/) { passed += substr($4, RSTART, RLENGTH) }
     match($4, /[0-9]+ failed/) { failed += substr($4, RSTART, RLENGTH) }

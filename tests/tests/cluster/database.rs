@@ -31,9 +31,14 @@ async fn wait_without_database(cluster: &mut Cluster, time: Duration) {
     cluster.rules.kills.push(wall_micros());
 }
 
+/// Sends messages until one gets the status 503.
+///
+/// Each request has a message of its own. So the checker allows a message to arrive if its request
+/// got `outcome_unknown`, and reports it if its request got `unavailable`.
 async fn await_refusal(cluster: &Cluster) {
-    let message = TextMessage::to(&phone_number(900), "refused while there is no database");
     until("an accept is refused", seconds(60), async || {
+        let client_ref = format!("sent without a database at {}", wall_micros());
+        let message = TextMessage::to(&phone_number(900), client_ref);
         let response = cluster
             .customer
             .send(cluster.instances[0], &message)

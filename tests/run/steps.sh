@@ -66,6 +66,10 @@ report() {
       printf "%-52s %7d %7d  %d passed, %d failed, %d ignored\n",
         "total", '"$SECONDS"', cpu, passed, failed, ignored
     }' "$ZAJIL_TEST_RUN/steps"
+  if [ "$status" -eq 130 ]; then
+    printf '\n%s was INTERRUPTED, so it proves nothing. Its output is in %s\n' "$1" "$ZAJIL_TEST_RUN"
+    exit 1
+  fi
   if [ "$status" -ne 0 ] || cut -f 4 "$ZAJIL_TEST_RUN/steps" | grep -q '^FAILED'; then
     printf '\n%s FAILED. The output of each step is in %s\n' "$1" "$ZAJIL_TEST_RUN"
     exit 1

@@ -146,9 +146,30 @@ impl Doubt {
     }
 }
 
-/// Returns the outcomes that give a restored message the state that it has in the old store. None
-/// if it has certainly not left, and still waits.
-pub fn carried_outcomes(id: MessageId, old: &MessageState, now: Timestamp) -> Vec<Outcome> {
+/// Returns the outcomes that give a restored message the state that it has in the old store.
+///
+/// The list is empty if the old store knows neither a later status nor a further result, such as a
+/// reply. That includes a message that has certainly not left, and still waits.
+pub fn carried_outcomes(
+    id: MessageId,
+    restored: &MessageState,
+    old: &MessageState,
+    now: Timestamp,
+) -> Vec<Outcome> {
+    let (outcomes, mut merged) = (outcomes_of(id, old, now), *restored);
+    for outcome in &outcomes {
+        merged.apply(outcome.event, outcome.at);
+    }
+    let has_new_result = merged.results.since(restored.results).next().is_some();
+    if merged.status != restored.status || has_new_result {
+        outcomes
+    } else {
+        Vec::new()
+    }
+}
+
+/// Returns outcomes that lead from a waiting message to the given state.
+fn outcomes_of(id: MessageId, old: &MessageState, now: Timestamp) -> Vec<Outcome> {
     let end = match old.status {
         Status::Sent | Status::Delivered | Status::Read => None,
         _ if old.may_have_been_sent() => Some(MessageEvent::Unknown),

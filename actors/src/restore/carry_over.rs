@@ -11,9 +11,6 @@ use zajil_storage::Entry;
 use super::{Restore, RestoreError};
 use crate::instance::settle::Unsettled;
 
-/// Final statuses of which a later report changes whether the person has the message.
-const REFINABLE: [Status; 3] = [Status::Sent, Status::Failed, Status::Unknown];
-
 const NOT_HELD: &str = "The hold has ended, so only opt-outs and erasures can be carried over.";
 
 impl Restore {
@@ -29,7 +26,9 @@ impl Restore {
                     before: None,
                 };
                 waiting.next.extend(Unsettled::STATUSES.map(first));
-                waiting.next.extend(REFINABLE.map(first));
+                // A message that has left can still get a receipt, a reply or a charge.
+                let left = Status::ALL.into_iter().filter(|status| status.has_left());
+                waiting.next.extend(left.map(first));
             }
             return Ok(waiting);
         };
@@ -58,14 +57,13 @@ impl Restore {
         let records = self.node.store.messages(&ids).await?;
         for (&(id, created_at, state), record) in states.iter().zip(records) {
             let Some(record) = record else { continue };
-            let status = record.state.status;
-            if !status.is_settled() && state.is_some_and(|old| old.doubtful) {
+            let restored = record.state;
+            if !restored.status.is_settled() && state.is_some_and(|old| old.doubtful) {
                 doubtful.push(record);
             }
             match state {
-                _ if status.is_settled() && state.is_none_or(|old| old.status == status) => {}
-                Some(state) => outcomes.extend(carried_outcomes(id, &state, at)),
-                None if created_at >= hold.lost_until() => {}
+                Some(old) => outcomes.extend(carried_outcomes(id, &restored, &old, at)),
+                None if restored.status.is_settled() || created_at >= hold.lost_until() => {}
                 // Retention has deleted it there, so it had ended.
                 None => outcomes.push(Outcome {
                     id,

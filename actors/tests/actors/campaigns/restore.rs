@@ -11,6 +11,7 @@ use zajil_model::batch::{BatchCommand, BatchState, MAX_BATCH_AGE};
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::lifecycle::{MessageEvent, Status};
 use zajil_model::restore::Tally;
+use zajil_model::results::MessageResult;
 use zajil_model::zone::Zone;
 use zajil_storage::RowWrite;
 use zajil_storage::transfer::{imported_at_row_key, restore_marks};
@@ -328,27 +329,33 @@ async fn import_goes_on_after_a_release_with_resend() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn carry_over_takes_later_reports_of_sent_messages() {
+async fn carry_over_takes_later_receipts_and_results() {
     let mut world = World::new(per_second(80.0)).await;
     let id = world.single(0).await;
     world.wait_for_status(id, Status::Sent).await;
     world.restore_later(false).await;
-    let (restore, mut old, mut states) =
-        (world.engine.restore(), world.state(id).await, Vec::new());
-    old.apply(MessageEvent::Delivered, world.clock.now());
+    let (restore, mut old) = (world.engine.restore(), world.state(id).await);
 
-    for page in restore.waiting(None).await.unwrap().next {
-        let listed = restore.waiting(Some(page)).await.unwrap().messages;
-        states.extend(listed.into_iter().map(|(id, at)| (id, at, Some(old))));
-    }
+    // Each round finds the message in the state that the round before has given it.
+    for later in [
+        MessageEvent::Delivered,
+        MessageEvent::Result(MessageResult::OptedOut),
+        MessageEvent::Read,
+        MessageEvent::Result(MessageResult::Replied),
+    ] {
+        old.apply(later, world.clock.now());
+        let mut states = Vec::new();
+        for page in restore.waiting(None).await.unwrap().next {
+            let listed = restore.waiting(Some(page)).await.unwrap().messages;
+            states.extend(listed.into_iter().map(|(id, at)| (id, at, Some(old))));
+        }
 
-    for changed in [1, 0] {
-        assert_eq!(
-            restore.carry_over(world.instance.id, &states).await,
-            Ok(changed)
-        );
+        for changed in [1, 0] {
+            let carried = restore.carry_over(world.instance.id, &states).await;
+            assert_eq!(carried, Ok(changed), "{later:?}");
+        }
+        assert_eq!(world.state(id).await, old);
     }
-    assert_eq!(world.state(id).await, old);
 }
 
 #[tokio::test(start_paused = true)]

@@ -139,7 +139,8 @@ async fn outcomes(
 ) -> Result<usize> {
     let list = |page| ListWaiting::call(Fields::of_body(&WaitingQuery { page }));
     let mut pages = client.call(list(None)).await?.data.next;
-    let (mut settled, mut progress) = (0, Progress::new(None, "outcomes"));
+    let mut progress = Progress::new(None, "messages compared");
+    let (mut compared, mut settled) = (0, 0);
     let (mut last_attempt, mut unsent) = (None, 0_u64);
     while let Some(page) = pages.pop() {
         let waiting = client.call(list(Some(page))).await?.data;
@@ -167,7 +168,8 @@ async fn outcomes(
             .await?
             .data
             .outcomes;
-        progress.set(settled as u64, "");
+        compared += ids.len() as u64;
+        progress.set(compared, "");
     }
     progress.finish();
     // Only the operator can tell an earlier copy from the folder on which the node ran last.

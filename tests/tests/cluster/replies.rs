@@ -17,6 +17,13 @@ use zajil_tests::wait::{eventually, seconds};
 /// Number of people in each step.
 const PEOPLE: u32 = 400;
 
+/// Maximum number of database requests for reading the data of one person. A search that read each
+/// of 100 numbers would exceed it.
+const REQUESTS_TO_READ: usize = 60;
+
+/// The same for an erasure, which also stores its progress and deletes rows.
+const REQUESTS_TO_ERASE: usize = 80;
+
 const PACE: Pace = Pace::new(80.0, 8);
 const FAST: Pace = Pace::new(1_000.0, 100);
 
@@ -153,11 +160,16 @@ async fn check_costs(numbers: usize) -> Result<()> {
     assert_attributed(cluster, &batches, [2 * WRITERS, WRITERS]).await;
 
     let operator = cluster.node(1).operator();
-    for (method, path, found) in [
-        (Method::GET, "/people/{}", "\"direction\":\"outbound\""),
-        (Method::GET, "/messages?recipient={}", "\"total\":1"),
-        (Method::GET, "/people/{}/export", "autumn_offer"),
-        (Method::DELETE, "/people/{}", "\"outbound\":1"),
+    // Refused rows have no index, so an export reads those of each batch. An erasure may do the
+    // same, and also reads the list of numbers, which has fewer pages than there are batches.
+    let (read, export) = (REQUESTS_TO_READ, REQUESTS_TO_READ + batches.len());
+    let erase = REQUESTS_TO_ERASE + 2 * batches.len();
+    let outbound = "\"direction\":\"outbound\"";
+    for (method, path, found, limit) in [
+        (Method::GET, "/people/{}", outbound, read),
+        (Method::GET, "/messages?recipient={}", "\"total\":1", read),
+        (Method::GET, "/people/{}/export", "autumn_offer", export),
+        (Method::DELETE, "/people/{}", "\"outbound\":1", erase),
     ] {
         let call = async |person| {
             let path = path.replace("{}", &phone_number(person)[1..]);
@@ -166,7 +178,8 @@ async fn check_costs(numbers: usize) -> Result<()> {
                 .await;
             assert!(response.text().contains(found), "{}", response.text());
         };
-        assert_cost(cluster, &format!("{method} {path}"), 0..20, 60.0, call).await;
+        let what = format!("{method} {path}");
+        assert_cost(cluster, &what, 0..20, limit as f64, call).await;
     }
     Ok(())
 }

@@ -46,6 +46,10 @@ memtable_allocation_type: unslabbed_heap_buffers
 memtable_heap_space: 64MiB
 memtable_offheap_space: 64MiB
 file_cache_size: 32MiB
+# The long form of the store's suite prepares all statements for each of its many keyspaces, which
+# needs more than the default of 10 MiB. A full cache may evict a statement as soon as it is
+# prepared, and the request then fails.
+prepared_statements_cache_size: 48MiB
 concurrent_compactors: 1
 
 tombstone_failure_threshold: @TOMBSTONES@

@@ -174,7 +174,7 @@ impl OptOuts {
         for (account, all) in by_account {
             // Nearly always nothing follows, which takes few reads for all of them together.
             let requests = Vec::from_iter(all.iter().flat_map(|one| one.requests.clone()));
-            if self.missed(account, &requests).await?.is_empty() {
+            if self.follow(account, &requests, &[]).await?.is_empty() {
                 deletions.extend(
                     all.iter()
                         .filter_map(|one| one.pending.map(pending::delete)),
@@ -190,20 +190,14 @@ impl OptOuts {
         Ok(())
     }
 
-    async fn missed(
-        &self,
-        account: AccountId,
-        requests: &[OptOutRequest],
-    ) -> Result<Vec<OptOutRequest>, EngineError> {
-        let mut further = self.follow(account, requests, &[]).await?;
-        let set = self.list.suppressions(account).await?;
-        further.retain(|request| !request.is_copy || set.is_changed_by(request));
-        Ok(further)
-    }
-
+    /// Stores and announces the requests that follow from a confirmed announcement. If there are
+    /// none, returns the deletion of its pending row.
+    ///
+    /// That includes requests that this node already has in memory, because other nodes may lack
+    /// them. For example, an earlier owner may have stored one, and ended before it told anybody.
     async fn finish_one(&self, confirmed: &Announcement) -> Result<Option<RowWrite>, EngineError> {
         let (account, requests) = (confirmed.account, &confirmed.requests);
-        let mut further = self.missed(account, requests).await?;
+        let mut further = self.follow(account, requests, &[]).await?;
         if further.is_empty() {
             return Ok(confirmed.pending.map(pending::delete));
         }

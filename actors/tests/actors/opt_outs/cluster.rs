@@ -8,7 +8,7 @@ use zajil_model::instance::Instance;
 use zajil_model::lease::NodeId;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::Purpose;
-use zajil_model::suppression::Decision;
+use zajil_model::suppression::{Decision, OptOutRequest, OptOutScope, REPLY, Wish};
 use zajil_storage::{RowKey, RowWrite, Table};
 
 use super::ANNA;
@@ -47,6 +47,30 @@ impl Fixture {
         let message = written(&person(Some(ANNA), None), "STOP", self.cluster.clock.now());
         let owner = self.cluster.engine(self.nodes[0]);
         report(owner, &self.instance, [message]).await.unwrap();
+    }
+
+    /// Anna writes STOP under her user id. The second node is cut off from the owner, and learns her
+    /// phone number from another message. Returns the request of the STOP.
+    async fn link_while_a_stop_travels(&self) -> OptOutRequest {
+        let (cluster, account, nodes) = (&self.cluster, self.instance.account, self.nodes);
+        let all = cluster.instances(account, 20, per_second(1.0)).await;
+        let elsewhere = all
+            .iter()
+            .find(|instance| cluster.owner(instance) == nodes[1])
+            .unwrap();
+        self.cut(nodes[1]);
+        let (hidden, now) = (person(None, Some("SA.1")), cluster.clock.now());
+        let stop = written(&hidden, "STOP", now);
+        let hello = written(&person(Some(ANNA), Some("SA.1")), "Hello", now);
+
+        report(cluster.engine(nodes[0]), &self.instance, [stop])
+            .await
+            .unwrap();
+        report(cluster.engine(nodes[1]), elsewhere, [hello])
+            .await
+            .unwrap();
+        assert_eq!(self.stopped_on(&nodes).await, [false; 3]);
+        OptOutRequest::of_person(&hidden, Wish::Stop(OptOutScope::All), REPLY, now).unwrap()
     }
 
     pub(super) async fn stopped_on(&self, nodes: &[u64]) -> Vec<bool> {
@@ -132,31 +156,36 @@ async fn stop_survives_an_owner_that_told_nobody() {
 #[tokio::test(start_paused = true)]
 async fn link_that_is_stored_while_a_stop_travels_still_carries_it() {
     let fixture = Fixture::new().await;
-    let (cluster, account, nodes) = (&fixture.cluster, fixture.instance.account, fixture.nodes);
-    let all = cluster.instances(account, 20, per_second(1.0)).await;
-    let elsewhere = all
-        .iter()
-        .find(|instance| cluster.owner(instance) == nodes[1])
-        .unwrap();
-    fixture.cut(nodes[1]);
-    let stop = written(&person(None, Some("SA.1")), "STOP", cluster.clock.now());
-    let hello = written(
-        &person(Some(ANNA), Some("SA.1")),
-        "Hello",
-        cluster.clock.now(),
-    );
+    let (cluster, nodes) = (&fixture.cluster, fixture.nodes);
+    fixture.link_while_a_stop_travels().await;
 
-    report(cluster.engine(nodes[0]), &fixture.instance, [stop])
-        .await
-        .unwrap();
-    report(cluster.engine(nodes[1]), elsewhere, [hello])
-        .await
-        .unwrap();
-    assert_eq!(fixture.stopped_on(&nodes).await, [false; 3]);
     cluster.network.heal(NodeId(nodes[0]), NodeId(nodes[1]));
     sleep(Duration::from_secs(10)).await;
 
     assert_eq!(fixture.stopped_on(&nodes).await, [true; 3]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn carried_stop_that_only_the_owner_knows_reaches_all_nodes() {
+    let fixture = Fixture::new().await;
+    let (cluster, nodes) = (&fixture.cluster, fixture.nodes);
+    let stop = fixture.link_while_a_stop_travels().await;
+    // An owner has this state after a restart, if it had ended between storing the stop for the
+    // phone number and telling the other nodes.
+    let carried = OptOutRequest {
+        recipient: ANNA.parse().unwrap(),
+        is_copy: true,
+        ..stop
+    };
+    let list = cluster.engine(nodes[0]).opt_outs().list();
+    let account = fixture.instance.account;
+    list.store_requests(account, &[carried]).await.unwrap();
+
+    cluster.network.heal(NodeId(nodes[0]), NodeId(nodes[1]));
+    sleep(Duration::from_secs(10)).await;
+
+    assert_eq!(fixture.stopped_on(&nodes).await, [true; 3]);
+    assert_eq!(fixture.pending_rows().await, 0);
 }
 
 #[tokio::test(start_paused = true)]

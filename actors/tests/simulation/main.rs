@@ -149,7 +149,12 @@ fn accepted_messages_arrive_once_in_order_and_at_their_pace() {
     let (first, count) = seeds();
     println!("{count} runs from ZAJIL_TEST_SEED={first}");
 
-    let found = search(first, count, Variant::Whole, "");
+    let mut found = search(first, count, Variant::Whole, "");
+    // The first run of a process can differ from later ones (see `REPEATED`). A seed that has
+    // failed among others may therefore fail only in its second run.
+    if count == 1 && found.failure.is_none() {
+        found = search(first, count, Variant::Whole, "");
+    }
 
     println!(
         "{} accepted, {} frames; {:?}",

@@ -49,8 +49,8 @@ impl Fixture {
         report(owner, &self.instance, [message]).await.unwrap();
     }
 
-    /// Anna writes STOP under her user id. The second node is cut off from the owner, and learns her
-    /// phone number from another message. Returns the request of the STOP.
+    /// Anna writes STOP under her user id. The second node is cut off from the owner, and learns
+    /// her phone number from another message. Returns the request of the STOP.
     async fn link_while_a_stop_travels(&self) -> OptOutRequest {
         let (cluster, account, nodes) = (&self.cluster, self.instance.account, self.nodes);
         let all = cluster.instances(account, 20, per_second(1.0)).await;

@@ -9,6 +9,7 @@ use tokio::sync::oneshot;
 use zajil_model::id::{AccountId, BatchId, Epoch, MessageId, RequestId, Shard, Tick};
 use zajil_model::message::limits::is_scheduled;
 use zajil_model::message::{Chunk, Lane, Message, Queue, share_texts};
+use zajil_model::problem;
 use zajil_model::time::Timestamp;
 use zajil_storage::{Append, Entry, StoreError};
 
@@ -40,7 +41,7 @@ const CHUNK_BYTES: usize = 48 << 10;
 /// Maximum number of attempts to accept messages while their shard moves from or to this node.
 const MAX_ATTEMPTS: usize = 4;
 
-const MOVING: AcceptError = AcceptError::unavailable("the instance is moving to another node");
+const MOVING: AcceptError = AcceptError::Unavailable(problem::instance_moving());
 
 enum AcceptRoute {
     /// This node owns the instance, and keeps its shard until the messages are accepted.

@@ -13,6 +13,7 @@ use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use zajil_model::id::AccountId;
+use zajil_model::problem;
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowWrite, StoreError, Table};
 
@@ -259,7 +260,7 @@ fn read_cursor(text: &str) -> Result<Position, DirectoryError> {
     let numbers = text
         .split_once('-')
         .and_then(|(at, order)| Some((at.parse::<u64>().ok()?, order.parse::<u64>().ok()?)));
-    numbers.ok_or_else(|| DirectoryError::field("cursor", "The selected cursor is invalid."))
+    numbers.ok_or_else(|| DirectoryError::Field(problem::cursor_invalid().at("cursor")))
 }
 
 #[cfg(test)]

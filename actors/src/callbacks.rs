@@ -13,8 +13,8 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::TransportKind;
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::Mono;
-use zajil_storage::StoreError;
 use zajil_transport::TransportEvent;
 
 use crate::accept::Acceptor;
@@ -66,26 +66,10 @@ const CACHED_ARRIVALS: usize = 100_000;
 /// callback: ten seconds of a number that sends 1,000 a second.
 pub(crate) const MAX_REPORTS: usize = 10_000;
 
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum CallbackError {
-    /// The node has no such channel, or the channel has no callbacks.
-    #[error("there is no such webhook")]
-    NotFound,
-    #[error("the signature does not match the secret of any instance")]
-    WrongSignature,
-    /// The signature is valid, but the body cannot be parsed.
-    #[error("the body cannot be read: {0}")]
-    Malformed(String),
-    /// The channel has to send the post again.
-    #[error("some events are not stored yet")]
-    NotStored,
-}
-
-impl From<StoreError> for CallbackError {
-    fn from(error: StoreError) -> Self {
-        tracing::warn!(%error, "cannot read the instances of a webhook");
-        Self::NotStored
-    }
+/// The channel has to send its post again, whatever has failed in the store.
+fn not_stored(error: impl std::fmt::Display) -> Problem {
+    tracing::warn!(%error, "cannot read the instances of a webhook");
+    problem::events_not_stored()
 }
 
 #[derive(Clone, Debug)]
@@ -146,16 +130,21 @@ impl Callbacks {
         kind: TransportKind,
         app: &str,
         query: &[(String, String)],
-    ) -> Result<Option<String>, CallbackError> {
+    ) -> Result<Option<String>, Problem> {
         let factory = self.directory.channels().get(kind).cloned();
         let callback = factory.as_ref().and_then(|factory| factory.callback());
-        let callback = callback.ok_or(CallbackError::NotFound)?;
+        let callback = callback.ok_or(problem::not_found())?;
         // Instances of one app may have different tokens: try all of them.
         let app = AppKey {
             kind,
             id: app.into(),
         };
-        for instance in &*self.directory.app_instances(&app).await? {
+        for instance in &*self
+            .directory
+            .app_instances(&app)
+            .await
+            .map_err(not_stored)?
+        {
             if let Ok(secrets) = self.directory.channels().secrets_of(instance)
                 && let Some(answer) = callback.answer_challenge(query, &secrets)
             {
@@ -175,10 +164,10 @@ impl Callbacks {
         app: &str,
         signature: impl FnOnce(&'static str) -> Option<String>,
         body: impl std::ops::Deref<Target = [u8]>,
-    ) -> Result<(), CallbackError> {
+    ) -> Result<(), Problem> {
         let factory = self.directory.channels().get(kind).cloned();
         let callback = factory.as_ref().and_then(|factory| factory.callback());
-        let callback = callback.ok_or(CallbackError::NotFound)?;
+        let callback = callback.ok_or(problem::not_found())?;
         let signature = signature(callback.signature_header()).unwrap_or_default();
         let post = Post {
             app: AppKey {
@@ -197,7 +186,7 @@ impl Callbacks {
         if let Some(prover) = factory.as_ref().and_then(|factory| factory.prover()) {
             prover.record_callback(&signature, &body);
         }
-        notices.map_err(CallbackError::Malformed)?;
+        notices.map_err(problem::callback_malformed)?;
         if dispatched.unknown > 0 {
             self.node
                 .metrics
@@ -205,7 +194,9 @@ impl Callbacks {
                 .increment(dispatched.unknown as u64);
         }
         if !dispatched.statements.is_empty() {
-            Box::pin(self.add_latest_statements(&mut dispatched)).await?;
+            Box::pin(self.add_latest_statements(&mut dispatched))
+                .await
+                .map_err(not_stored)?;
         }
         let has_old_secrets = dispatched.has_old_secrets;
         if has_old_secrets {
@@ -221,7 +212,7 @@ impl Callbacks {
         if is_stored && !has_old_secrets {
             Ok(())
         } else {
-            Err(CallbackError::NotStored)
+            Err(problem::events_not_stored())
         }
     }
 

@@ -10,6 +10,7 @@ use zajil_model::channel_template::{ChannelTemplate, HeaderFile, TemplateCommand
 use zajil_model::id::InstanceId;
 use zajil_model::instance::{Instance, TransportKind};
 use zajil_model::message::MediaFile;
+use zajil_model::problem::{self, Problem};
 use zajil_model::wa_id::WaId;
 use zajil_storage::StoreError;
 use zajil_transport::{
@@ -43,6 +44,21 @@ pub enum ChannelError {
     Directory(#[from] DirectoryError),
     #[error(transparent)]
     Engine(#[from] EngineError),
+}
+
+impl From<ChannelError> for Problem {
+    fn from(error: ChannelError) -> Self {
+        match error {
+            ChannelError::Unsupported { channel, others } => {
+                let others = Vec::from_iter(others.iter().map(ToString::to_string));
+                problem::channel_cannot(channel, others.join(", "))
+            }
+            ChannelError::Secrets(error) => problem::secrets_unreadable(error),
+            ChannelError::Channel(error) => error.into(),
+            ChannelError::Directory(error) => error.into(),
+            ChannelError::Engine(error) => error.into(),
+        }
+    }
 }
 
 /// The stored file of a header in a draft.
@@ -81,15 +97,9 @@ impl ChannelManagement {
     }
 
     /// Registers the number of an instance for its channel.
-    pub(crate) async fn register(
-        &self,
-        instance: &Instance,
-        pin: &str,
-    ) -> Result<(), ChannelError> {
+    pub(crate) async fn register(&self, instance: &Instance, pin: &str) -> Result<(), Problem> {
         let (management, secrets) = self.management(instance)?;
-        Ok(management
-            .register(&instance.settings, &secrets, pin)
-            .await?)
+        management.register(&instance.settings, &secrets, pin).await
     }
 
     /// Asks the channel to post the events of an instance to the callback of this installation.

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use tokio_util::task::TaskTracker;
 use zajil_model::id::{AccountId, Shard, TemplateId};
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::{RowStore, StoreError};
 
@@ -66,13 +67,8 @@ pub use users::{UserChange, check_user};
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DirectoryError {
     /// The value is invalid, too long or already in use.
-    #[error("{field}: {message}")]
-    Field {
-        /// Name of the field in the API.
-        field: &'static str,
-        /// A sentence for users.
-        message: String,
-    },
+    #[error(transparent)]
+    Field(#[from] Problem),
     /// The account has no such entity. Contains the kind of entity.
     #[error("no such {0}")]
     NotFound(&'static str),
@@ -233,25 +229,23 @@ impl Directory {
     }
 }
 
-impl DirectoryError {
-    pub(crate) fn field(field: &'static str, message: impl Into<String>) -> Self {
-        let message = message.into();
-        Self::Field { field, message }
-    }
-
-    /// Error for a unique value that exists already.
-    fn taken(field: &'static str) -> Self {
-        let display_name = display_name(field);
-        Self::field(field, format!("The {display_name} has already been taken."))
+/// Converts an error of the directory. `unavailable` is the reason for errors that the store did not
+/// cause.
+pub(crate) fn to_engine_error(error: DirectoryError, unavailable: Problem) -> EngineError {
+    match error {
+        DirectoryError::Store(error) => EngineError::Store(error),
+        _ => EngineError::Unavailable(unavailable),
     }
 }
 
-/// Converts an error of the directory. `unavailable` is the text for errors that the store did not
-/// cause.
-pub(crate) fn to_engine_error(error: DirectoryError, unavailable: &'static str) -> EngineError {
-    match error {
-        DirectoryError::Store(error) => EngineError::Store(error),
-        _ => EngineError::unavailable(unavailable),
+impl From<DirectoryError> for Problem {
+    fn from(error: DirectoryError) -> Self {
+        match error {
+            DirectoryError::Field(problem) => problem,
+            DirectoryError::NotFound(_) => problem::not_found(),
+            DirectoryError::Busy => problem::too_many_changes(),
+            DirectoryError::Store(error) => error.into(),
+        }
     }
 }
 
@@ -266,41 +260,29 @@ impl From<UpdateError<Self>> for DirectoryError {
     }
 }
 
-/// Name of a field in messages for users.
-fn display_name(field: &str) -> String {
-    field.replace('_', " ")
+/// Error for a unique value that exists already.
+fn already_taken(field: &str) -> DirectoryError {
+    problem::taken(field.replace('_', " ")).at(field).into()
 }
 
 /// Checks the length of a text in characters.
 pub(crate) fn check_length(
-    field: &'static str,
+    field: &str,
     text: &str,
     min: usize,
     max: usize,
 ) -> Result<(), DirectoryError> {
-    if text.is_empty() && min > 0 {
-        let display_name = display_name(field);
-        let message = format!("The {display_name} field is required.");
-        return Err(DirectoryError::Field { field, message });
-    }
-    if text.chars().take(min).count() < min {
-        let display_name = display_name(field);
-        let message = format!("The {display_name} field must be at least {min} characters.");
-        return Err(DirectoryError::Field { field, message });
-    }
-    check_at_most(field, text, max)
+    let length = text.chars().take(max + 1).count();
+    let rule = match length {
+        0 if min > 0 => problem::required(),
+        _ if length < min => problem::too_short(min),
+        _ if length > max => problem::too_long(max),
+        _ => return Ok(()),
+    };
+    Err(rule.in_field(field).into())
 }
 
 /// Limits the length of a text, in characters.
-pub(crate) fn check_at_most(
-    field: &'static str,
-    text: &str,
-    max: usize,
-) -> Result<(), DirectoryError> {
-    if text.chars().take(max + 1).count() <= max {
-        return Ok(());
-    }
-    let display_name = display_name(field);
-    let message = format!("The {display_name} field must not be greater than {max} characters.");
-    Err(DirectoryError::Field { field, message })
+pub(crate) fn check_at_most(field: &str, text: &str, max: usize) -> Result<(), DirectoryError> {
+    check_length(field, text, 0, max)
 }

@@ -9,6 +9,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use zajil_model::id::{AccountId, BatchId, MediaId};
 use zajil_model::message::MediaFile;
+use zajil_model::problem;
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, StoreError, Table};
 
@@ -106,11 +107,7 @@ impl Drafts {
     ) -> Result<DraftRecord, DirectoryError> {
         check_size(&forms)?;
         if self.open(account).await?.len() >= MAX_DRAFTS {
-            let message = format!("An account has at most {MAX_DRAFTS} drafts: delete one first.");
-            return Err(DirectoryError::Field {
-                field: "forms",
-                message,
-            });
+            return Err(problem::too_many_drafts(MAX_DRAFTS).at("forms").into());
         }
         let draft = DraftRecord {
             id: self.node.ids().allocate().await?,
@@ -277,11 +274,7 @@ fn check_size(forms: &BTreeMap<String, String>) -> Result<(), DirectoryError> {
     if sizes.sum::<usize>() <= MAX_FORM_BYTES {
         return Ok(());
     }
-    let message = format!("A draft has at most {MAX_FORM_BYTES} bytes: shorten its texts.");
-    Err(DirectoryError::Field {
-        field: "forms",
-        message,
-    })
+    Err(problem::draft_too_large(MAX_FORM_BYTES).at("forms").into())
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
+use zajil_model::problem;
 
 use crate::channel_management::ChannelManagement;
 use crate::directory::to_engine_error;
@@ -44,7 +45,7 @@ mod views;
 pub(crate) mod wake;
 
 pub use actor::handle::SessionStatus;
-pub use changes::{ChangeError, ChangedInstance, CreatedInstance};
+pub use changes::{ChangedInstance, CreatedInstance};
 pub(crate) use commands::call_actor;
 pub use commands::cancel::CancelError;
 pub use commands::device_call::DeviceCallError;
@@ -130,7 +131,7 @@ impl Instances {
 
     async fn instance(&self, id: InstanceId) -> Result<Option<Arc<Instance>>, EngineError> {
         let instance = self.context.directory.instance_by_id(id).await;
-        instance.map_err(|error| to_engine_error(error, "the instance could not be read"))
+        instance.map_err(|error| to_engine_error(error, problem::instance_unreadable()))
     }
 
     /// Like [`Self::guard`], by id. `None` if the instance was deleted.

@@ -21,6 +21,7 @@ use zajil_storage::{RowStore, StoreError};
 
 use crate::runtime::cache::Cache;
 use crate::runtime::owned_actors::OwnedActors;
+use crate::runtime::shard_router::CarriesProblem;
 use crate::runtime::shard_router::ShardRouter;
 use actor::{QuotaCounter, QuotaMsg};
 use kind::QuotaKind;
@@ -179,3 +180,5 @@ impl QuotaHandle {
         Mono::from_nanos(self.used_at.load(Ordering::Relaxed))
     }
 }
+
+impl CarriesProblem for QuotaError {}

@@ -21,6 +21,7 @@ use zajil_cluster::Ownership;
 use zajil_egress::Egress;
 use zajil_model::id::{InstanceId, MediaId};
 use zajil_model::message::MediaFile;
+use zajil_model::problem::Problem;
 use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::{RowStore, StoreError};
 use zajil_transport::Unfit;
@@ -58,8 +59,8 @@ pub(crate) use downloads::download_row;
 pub use inbound_file::InboundFile;
 pub use save::FileCheck;
 pub(crate) use save::MediaSource;
-/// Link to a file, and the error for an invalid link.
-pub use zajil_egress::{InvalidTarget, Target};
+/// Link to a file.
+pub use zajil_egress::Target;
 
 /// Maximum size of a file: the largest that WhatsApp accepts, a document.
 pub const MAX_FILE_BYTES: u64 = 100 << 20;
@@ -151,7 +152,7 @@ pub enum MediaError {
     TooLarge,
     /// The content is not the file that was meant, but for example a login page. A clause says why.
     #[error("{0}")]
-    WrongContent(String),
+    WrongContent(Problem),
     /// The channel does not accept the type or the size.
     #[error("the channel does not accept the file")]
     Unfit(Unfit),
@@ -166,7 +167,7 @@ pub enum MediaError {
     #[error("the content does not have the SHA-256 that its sender stated")]
     WrongHash([u8; 32]),
     #[error("the link cannot be downloaded: {0}")]
-    Link(String),
+    Link(Problem),
     #[error(transparent)]
     Store(#[from] StoreError),
 }

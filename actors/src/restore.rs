@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 pub use release::{ReleasePlan, UnconfirmedBatch};
 use zajil_model::id::InstanceId;
+use zajil_model::problem::{self, Problem};
 use zajil_storage::StoreError;
 
 use crate::batch::{BatchError, Batches};
@@ -28,13 +29,13 @@ pub struct Restore {
     pub(crate) opt_outs: OptOuts,
 }
 
-/// After the first two, nothing has changed.
+/// `NotAlone` and `Refused` leave the store unchanged.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RestoreError {
-    #[error("this node does not own all shards: stop the others until the release is done")]
+    #[error("{}", problem::not_alone())]
     NotAlone,
     #[error("{0}")]
-    Refused(&'static str),
+    Refused(Problem),
     #[error(transparent)]
     Batch(#[from] BatchError),
     #[error(transparent)]

@@ -8,11 +8,11 @@ pub(crate) mod group_queues;
 pub mod ids;
 pub(crate) mod owned_actors;
 pub mod read_cache;
+mod response;
 mod results;
 pub(crate) mod shard_locks;
 pub mod shard_router;
 pub mod time_limit;
 pub mod timer;
 
-pub(crate) use results::OWNER_UNREACHABLE;
 pub use results::{Barrier, EngineError};

@@ -11,14 +11,12 @@
 //! store of events. A crash loses no event: events that were not confirmed are posted again under
 //! the same id.
 
-use std::borrow::Cow;
 use std::fmt;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use zajil_model::id::Shard;
-use zajil_storage::StoreError;
-use zajil_transport::SecretsError;
+use zajil_model::problem::{self, Problem};
 
 use crate::audit::AuditLog;
 use crate::directory::Directory;
@@ -88,37 +86,6 @@ pub use view::{DeliveryView, EndpointView};
 /// Time limit for an actor to end. In this time, the actor waits up to a second for its posts in
 /// flight, and then stores its progress.
 const END_TIMEOUT: Duration = Duration::from_secs(2);
-
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum EndpointError {
-    #[error("no such webhook")]
-    NotFound,
-    #[error("no such delivery")]
-    NoSuchDelivery,
-    #[error("{field}: {message}")]
-    Field {
-        /// Name of the field in the API.
-        field: &'static str,
-        /// A sentence for users.
-        message: String,
-    },
-    /// Nothing can be sent again to a disabled endpoint.
-    #[error("the webhook is disabled")]
-    Disabled,
-    /// The endpoint is moving to another node or is overloaded.
-    #[error("{0}")]
-    Unavailable(Cow<'static, str>),
-    #[error("the secrets of the webhook cannot be used: {0}")]
-    Secrets(#[from] SecretsError),
-    #[error(transparent)]
-    Store(#[from] StoreError),
-}
-
-impl EndpointError {
-    pub(crate) const fn unavailable(reason: &'static str) -> Self {
-        Self::Unavailable(Cow::Borrowed(reason))
-    }
-}
 
 /// The webhook endpoints of all accounts.
 #[derive(Clone)]
@@ -193,9 +160,9 @@ impl Webhooks {
         }
     }
 
-    fn ports(&self) -> Result<&EndpointPorts, EndpointError> {
+    fn ports(&self) -> Result<&EndpointPorts, Problem> {
         let ports = self.0.context.ports.get();
-        ports.ok_or(EndpointError::unavailable("the node is starting"))
+        ports.ok_or(problem::node_starting())
     }
 
     /// Ends all actors after they have stored their progress.

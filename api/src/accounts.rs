@@ -11,6 +11,7 @@ use zajil_contract::operations::{AccountChange, CountryChange, StopWords};
 use zajil_contract::validate::typed::read_strictly;
 use zajil_model::id::AccountId;
 use zajil_model::marketing_cap::MarketingCap;
+use zajil_model::problem::{self, Problem};
 
 use crate::auth::Authorized;
 use crate::body::MAX_BODY;
@@ -115,22 +116,17 @@ async fn set_marketing_cap(
     api: &ApiState,
     account: AccountId,
     cap: Option<MarketingCap>,
-) -> Result<Vec<String>, ApiError> {
+) -> Result<Vec<Problem>, ApiError> {
     let (caps, mut warnings) = (api.engine.marketing_caps(), Vec::new());
     match (caps.of(account), cap) {
-        (None, Some(_)) => {
-            warnings.push("The marketing cap counts the messages from now on.".to_owned())
+        (None, Some(_)) => warnings.push(problem::cap_begins()),
+        (Some(before), Some(cap)) if cap.days > before.days => {
+            warnings.push(problem::cap_forgets(before.days))
         }
-        (Some(before), Some(cap)) if cap.days > before.days => warnings.push(format!(
-            "Messages that are older than the {} days of the former cap may no longer count.",
-            before.days
-        )),
         _ => {}
     }
     if !caps.set(account, cap).await? {
-        warnings.push(
-            "A node has not confirmed the marketing cap. It reads it within 5 seconds.".to_owned(),
-        );
+        warnings.push(problem::cap_unconfirmed());
     }
     Ok(warnings)
 }
@@ -145,7 +141,7 @@ async fn show_account_settings(
     }: CampaignSettings,
 ) -> Result<AccountSettings, ApiError> {
     let record = api.engine.directory().account(account).await?;
-    let record = record.ok_or(ApiError::NotFound)?;
+    let record = record.ok_or(ApiError::NOT_FOUND)?;
     Ok(AccountSettings {
         sending_hours: rules.hours.as_deref().map(SendingHours::from),
         rate: rules.rate.map(Rate::from),

@@ -5,8 +5,9 @@ use zajil_actors::audit;
 use zajil_contract::audit::{AuditLine, AuditLines, ListAudit};
 use zajil_contract::json::JsonValue;
 use zajil_contract::time::{self, ApiTime, parse_day};
-use zajil_contract::validate::{FieldError, field};
+use zajil_contract::validate::field;
 use zajil_model::address::Address;
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::{Day, Timestamp};
 
 use crate::auth::Authorized;
@@ -75,12 +76,12 @@ async fn list_audit(
     envelope::data(AuditLines { lines, next_cursor }).answer()
 }
 
-fn day_or_time(value: JsonValue<'_>) -> Result<Timestamp, FieldError> {
+fn day_or_time(value: JsonValue<'_>) -> Result<Timestamp, Problem> {
     let text = field::any_text(value)?;
     let time = parse_day(&text)
         .map(Day::start)
         .or_else(|| time::parse(&text));
-    time.ok_or_else(|| "must be like 2025-12-23 or 2025-12-23T16:05:00Z.".into())
+    time.ok_or(problem::not_a_day_or_time())
 }
 
 /// The log has phone numbers only in their masked form.

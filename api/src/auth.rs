@@ -16,6 +16,7 @@ use zajil_actors::directory::{ApiKey, AuthError, Role, SessionUser};
 use zajil_actors::key_quota::{Quota, QuotaError};
 use zajil_contract::route::{Access, DASHBOARD, GRAPH, INTEGRATION};
 use zajil_model::id::{AccountId, InstanceId};
+use zajil_model::problem;
 
 use crate::config::ACCESS_LOG;
 use crate::error::ApiError;
@@ -187,7 +188,7 @@ async fn authenticate_key(
     let key = match find_key(state, text, address).await {
         Ok(key) => key,
         Err(AuthError::AddressNotAllowed(key)) => {
-            let refusal = ApiError::IpNotAllowed.into_response();
+            let refusal = ApiError::from(problem::ip_not_allowed()).into_response();
             // Do not count this request in the quota. Otherwise, somebody with a stolen key could
             // use up its quota from an address that the key does not allow.
             return match state.engine.key_quotas().peek(&key).await {
@@ -204,7 +205,7 @@ async fn authenticate_key(
     state.keys.count(&key, quota.allowed);
     if !quota.allowed {
         let wait = quota.retry_at().since(state.now()).as_secs() + 1;
-        return with_quota_headers(ApiError::RateLimited(wait).into_response(), &quota);
+        return with_quota_headers(ApiError::rate_limited(wait).into_response(), &quota);
     }
     if access.accepts
         && let Err(error) = state.engine.acceptor().may_accept(Some(key.account))
@@ -226,7 +227,11 @@ async fn authenticate_session(
     match find_session(state, request.headers(), address).await {
         Ok(caller) => match &caller.identity {
             Identity::User(signed_in, _) if signed_in.user.role < role => naming(
-                ApiError::MissingRole(signed_in.user.role, role).into_response(),
+                ApiError::from(problem::missing_role(
+                    signed_in.user.role.label(),
+                    role.label(),
+                ))
+                .into_response(),
                 Arc::new(caller),
             ),
             _ => call_as(caller, request, router).await,
@@ -238,11 +243,11 @@ async fn authenticate_session(
 /// Returns the response to a failed authentication: 429 after too many failures from the same
 /// address.
 fn reject(state: &ApiState, address: IpAddr, error: ApiError) -> Response {
-    match error {
-        ApiError::InvalidKey | ApiError::InvalidSession => {
+    match error.error_code() {
+        problem::ErrorCode::InvalidKey => {
             state.auth_failures.record(address, error).into_response()
         }
-        error => error.into_response(),
+        _ => error.into_response(),
     }
 }
 
@@ -285,7 +290,7 @@ async fn find_session(
     headers: &HeaderMap,
     address: IpAddr,
 ) -> Result<Caller, ApiError> {
-    let token = bearer(headers).ok_or(ApiError::InvalidSession)?;
+    let token = bearer(headers).ok_or(ApiError::NO_SESSION)?;
     if state
         .config
         .operator
@@ -300,10 +305,10 @@ async fn find_session(
         .directory()
         .session(token)
         .await?
-        .ok_or(ApiError::InvalidSession)?;
+        .ok_or(ApiError::NO_SESSION)?;
     let account = signed_in.user.account;
     if state.engine.directory().is_suspended(account).await? {
-        return Err(ApiError::Suspended);
+        return Err(problem::account_suspended().into());
     }
     let identity = Identity::User(signed_in, token.to_owned());
     Ok(Caller::new(account, identity, address))
@@ -328,10 +333,10 @@ async fn named_account(state: &ApiState, headers: &HeaderMap) -> Result<AccountI
 impl From<AuthError> for ApiError {
     fn from(error: AuthError) -> Self {
         match error {
-            AuthError::Invalid => Self::InvalidKey,
-            AuthError::Suspended => Self::Suspended,
-            AuthError::AddressNotAllowed(_) => Self::IpNotAllowed,
-            AuthError::Store(error) => Self::unavailable(format!("keys cannot be read ({error})")),
+            AuthError::Invalid => problem::invalid_key().into(),
+            AuthError::Suspended => problem::account_suspended().into(),
+            AuthError::AddressNotAllowed(_) => problem::ip_not_allowed().into(),
+            AuthError::Store(error) => problem::keys_unreadable(error).into(),
         }
     }
 }
@@ -339,13 +344,11 @@ impl From<AuthError> for ApiError {
 impl From<QuotaError> for ApiError {
     fn from(error: QuotaError) -> Self {
         match error {
-            QuotaError::Overloaded => Self::unavailable("too many requests wait for this API key"),
-            QuotaError::Moved => {
-                Self::unavailable("the quota of the key is moving to another node")
-            }
-            QuotaError::Absent(_) => Self::unavailable(error.to_string()),
-            QuotaError::Stopping => Self::unavailable("the node is stopping"),
-            QuotaError::Store(_) => Self::unavailable("the quota of the key cannot be stored"),
+            QuotaError::Overloaded => problem::key_overloaded().into(),
+            QuotaError::Moved => ApiError::from(problem::quota_moving()),
+            QuotaError::Absent(node) => problem::quota_owner_silent(node).into(),
+            QuotaError::Stopping => problem::node_stopping().into(),
+            QuotaError::Store(_) => problem::quota_not_stored().into(),
         }
     }
 }

@@ -77,12 +77,12 @@ pub(crate) async fn find_record(
     caller: &Caller,
     id: &str,
 ) -> Result<BatchRecord, ApiError> {
-    let id = id.parse().map_err(|_| ApiError::NotFound)?;
+    let id = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
     let record = api.engine.batches().record(caller.account, id).await?;
     if may_use(caller, &record) {
         Ok(record)
     } else {
-        Err(ApiError::NotFound)
+        Err(ApiError::NOT_FOUND)
     }
 }
 

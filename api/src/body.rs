@@ -14,6 +14,7 @@ use http::header::{CONTENT_LENGTH, CONTENT_TYPE};
 use hyper::body::Body as HttpBody;
 use tokio::time::Instant;
 use zajil_actors::runtime::time_limit::LazyTimer;
+use zajil_model::problem;
 
 use crate::error::ApiError;
 use crate::limits::{BodyBudget, BodyPermit};
@@ -61,7 +62,7 @@ pub(crate) async fn json(
 ) -> Result<BufferedBody, ApiError> {
     let content_type = media_type(headers);
     if !content_type.is_some_and(is_json) {
-        return Err(ApiError::UnsupportedMediaType("application/json"));
+        return Err(problem::wrong_media_type("application/json").into());
     }
     read_all(headers, body, limit, budget).await
 }
@@ -156,7 +157,7 @@ impl BodyReader {
             .and_then(|length| length.to_str().ok())
             .and_then(|length| length.parse::<u64>().ok());
         if announced.is_some_and(|length| length > limit as u64) {
-            return Err(ApiError::TooLarge(limit));
+            return Err(problem::body_too_large(limit).into());
         }
         let began = Instant::now();
         Ok(Self {
@@ -181,7 +182,7 @@ impl BodyReader {
                 self.timer.poll(cx, until).map(Err)
             });
             let frame = match polled.await {
-                Err(()) => return Err(ApiError::TooSlow),
+                Err(()) => return Err(problem::body_too_slow().into()),
                 Ok(None) => return Ok(None),
                 Ok(Some(Err(error))) => return Err(broken(&error)),
                 Ok(Some(Ok(frame))) => frame,
@@ -191,7 +192,7 @@ impl BodyReader {
             };
             self.read += piece.len();
             if self.read > self.limit {
-                return Err(ApiError::TooLarge(self.limit));
+                return Err(problem::body_too_large(self.limit).into());
             }
             return Ok(Some(piece));
         }
@@ -224,7 +225,7 @@ impl BodyReader {
 }
 
 fn broken(error: &axum::Error) -> ApiError {
-    ApiError::Malformed(format!("The body ended early: {error}."))
+    problem::body_ended_early(error).into()
 }
 
 /// Returns the media type without its parameters.
@@ -246,6 +247,7 @@ mod tests {
     use super::*;
     use futures_util::StreamExt;
     use http::HeaderValue;
+    use zajil_model::problem::Problem;
 
     fn headers(content_type: &'static str) -> HeaderMap {
         HeaderMap::from_iter([(CONTENT_TYPE, HeaderValue::from_static(content_type))])
@@ -255,6 +257,10 @@ mod tests {
         BodyBudget::new(1 << 20)
     }
 
+    fn is_refused<T>(result: &Result<T, ApiError>, expected: &Problem) -> bool {
+        matches!(result, Err(ApiError::Refused(problem)) if problem == expected)
+    }
+
     #[tokio::test]
     async fn only_json_bodies_are_accepted() {
         let good = headers("application/json; charset=utf-8");
@@ -262,9 +268,15 @@ mod tests {
 
         assert!(json(&good, Body::from("{}"), 10, &budget()).await.is_ok());
         let refused = json(&bad, Body::from("{}"), 10, &budget()).await;
-        assert!(matches!(refused, Err(ApiError::UnsupportedMediaType(_))));
+        assert!(is_refused(
+            &refused,
+            &problem::wrong_media_type("application/json")
+        ));
         let none = json(&HeaderMap::new(), Body::from("{}"), 10, &budget()).await;
-        assert!(matches!(none, Err(ApiError::UnsupportedMediaType(_))));
+        assert!(is_refused(
+            &none,
+            &problem::wrong_media_type("application/json")
+        ));
     }
 
     #[tokio::test]
@@ -281,8 +293,8 @@ mod tests {
         )
         .await;
 
-        assert!(matches!(by_header, Err(ApiError::TooLarge(10))));
-        assert!(matches!(by_bytes, Err(ApiError::TooLarge(10))));
+        assert!(is_refused(&by_header, &problem::body_too_large(10)));
+        assert!(is_refused(&by_bytes, &problem::body_too_large(10)));
     }
 
     #[tokio::test(start_paused = true)]
@@ -295,7 +307,7 @@ mod tests {
 
         let refused = reader.next().await;
 
-        assert!(matches!(refused, Err(ApiError::TooSlow)));
+        assert!(is_refused(&refused, &problem::body_too_slow()));
         assert_eq!(stopped.elapsed().as_secs(), IDLE_TIMEOUT.as_secs());
     }
 
@@ -306,6 +318,6 @@ mod tests {
 
         let refused = json(&headers("application/json"), silent, 10, &budget()).await;
 
-        assert!(matches!(refused, Err(ApiError::TooSlow)));
+        assert!(is_refused(&refused, &problem::body_too_slow()));
     }
 }

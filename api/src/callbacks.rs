@@ -7,8 +7,9 @@ use axum::response::{IntoResponse, Response};
 use http::Method;
 use http::header::{CONTENT_TYPE, HeaderValue};
 use tokio::time::timeout;
-use zajil_actors::callbacks::{CallbackError, STORE_TIMEOUT};
+use zajil_actors::callbacks::STORE_TIMEOUT;
 use zajil_model::instance::TransportKind;
+use zajil_model::problem;
 
 use crate::body;
 use crate::envelope::{self, HandlerResult};
@@ -36,7 +37,7 @@ pub(crate) async fn verify_callback(
             let plain = HeaderValue::from_static("text/plain; charset=utf-8");
             Ok(([(CONTENT_TYPE, plain)], text).into_response())
         }
-        None => Err(ApiError::CallbackRefused),
+        None => Err(problem::wrong_signature().into()),
     }
 }
 
@@ -83,27 +84,14 @@ pub(crate) async fn store(
     match timeout(STORE_TIMEOUT, processed).await {
         Ok(Ok(())) => envelope::message_only("Events stored").answer(),
         Ok(Err(error)) => Err(error.into()),
-        Err(_) => Err(CallbackError::NotStored.into()),
+        Err(_) => Err(problem::events_not_stored().into()),
     }
 }
 
 fn parse_kind(channel: &str) -> Result<TransportKind, ApiError> {
-    channel.parse().map_err(|_| ApiError::NotFound)
+    channel.parse().map_err(|_| ApiError::NOT_FOUND)
 }
 
 fn too_busy() -> ApiError {
-    ApiError::unavailable("too many callbacks are being stored")
-}
-
-impl From<CallbackError> for ApiError {
-    fn from(error: CallbackError) -> Self {
-        match error {
-            CallbackError::NotFound => Self::NotFound,
-            CallbackError::WrongSignature => Self::CallbackRefused,
-            CallbackError::Malformed(reason) => {
-                Self::Malformed(format!("The events cannot be read: {reason}."))
-            }
-            CallbackError::NotStored => Self::unavailable("the events are not stored yet"),
-        }
-    }
+    problem::too_many_callbacks().into()
 }

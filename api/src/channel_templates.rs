@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use axum::extract::{Request, State};
 use futures_util::future::try_join_all;
+use zajil_contract::causes::Cause;
 use zajil_contract::channel_templates::{
     ListChannelTemplates, ListedChannelTemplate, SyncChannelTemplates, SyncTemplates,
 };
@@ -12,6 +13,7 @@ use zajil_contract::validate::field;
 use zajil_model::channel_template::{ChannelTemplate, TemplateSlots};
 use zajil_model::instance::Instance;
 use zajil_model::opt_out::button::ButtonRules;
+use zajil_model::problem::Problem;
 
 use crate::auth::Authorized;
 use crate::body::MAX_BODY;
@@ -48,6 +50,7 @@ fn show_channel_template(
     template: &ChannelTemplate,
     rules: &ButtonRules,
 ) -> ListedChannelTemplate {
+    let remedy = template.remedy();
     ListedChannelTemplate {
         instance: instance.into(),
         name: template.name.clone(),
@@ -58,7 +61,8 @@ fn show_channel_template(
         rejection_reason: template.details.rejection_reason.clone(),
         rejection_explanation: template.details.rejection_explanation.clone(),
         next_category: template.details.next_category.map(Into::into),
-        remedy: template.remedy().map(str::to_owned),
+        remedy: remedy.as_ref().map(Problem::to_string),
+        remedy_cause: remedy.as_ref().map(Cause::from),
         parameters: TemplateSlots::of(template)
             .names()
             .map(str::to_owned)

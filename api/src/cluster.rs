@@ -2,10 +2,10 @@
 
 use axum::extract::State;
 use zajil_contract::cluster::{ClusterNode, ClusterState, GetCluster};
+use zajil_model::problem;
 
 use crate::auth::Authorized;
 use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
 use crate::router::Router;
 use crate::state::ApiState;
 
@@ -20,7 +20,7 @@ async fn get_cluster(
     caller: Authorized<GetCluster>,
 ) -> HandlerResult<ClusterState> {
     if !caller.is_operator() {
-        return Err(ApiError::NoOperator);
+        return Err(problem::operators_only().into());
     }
     let report = status::report(&api.engine, api.engine.is_draining());
     let nodes = report.nodes.into_iter().map(|node| ClusterNode {

@@ -137,7 +137,7 @@ async fn create_contact(
     let (body, mut report) = request.parse::<NewContact>()?;
     let new = check_new_contact(body, country, &mut report);
     let warnings = report.into_warnings()?;
-    let new = new.ok_or(ApiError::Internal)?;
+    let new = new.ok_or(ApiError::INTERNAL)?;
     request
         .run_once(&api, &caller, async {
             let contact = api
@@ -159,9 +159,9 @@ async fn get_contact(
     caller: Authorized<GetContact>,
     PathParam(id): PathParam,
 ) -> HandlerResult<Contact> {
-    let id: ContactId = id.parse().map_err(|_| ApiError::NotFound)?;
+    let id: ContactId = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
     let contact = api.engine.directory().contact(caller.account, id).await?;
-    envelope::data(show_contact(contact.ok_or(ApiError::NotFound)?)).answer()
+    envelope::data(show_contact(contact.ok_or(ApiError::NOT_FOUND)?)).answer()
 }
 
 async fn replace_contact(
@@ -188,7 +188,7 @@ async fn change(
     id: &str,
     request: Request,
 ) -> HandlerResult<Contact> {
-    let id: ContactId = id.parse().map_err(|_| ApiError::NotFound)?;
+    let id: ContactId = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
     let request = WriteRequest::json(api, request, MAX_BODY).await?;
     let country = default_country(api, caller).await?;
     let (body, mut report) = request.parse::<ContactChange>()?;
@@ -210,7 +210,7 @@ async fn delete_contact(
     caller: Authorized<DeleteContact>,
     PathParam(id): PathParam,
 ) -> HandlerResult<Nothing> {
-    let id: ContactId = id.parse().map_err(|_| ApiError::NotFound)?;
+    let id: ContactId = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
     api.engine
         .directory()
         .delete_contact(caller.account, id)

@@ -52,7 +52,7 @@ async fn lead_to_page() -> Redirect {
 
 async fn serve(config: Arc<Config<'static>>, name: String) -> Result<Response, ApiError> {
     let file = utoipa_swagger_ui::serve(&name, config).ok().flatten();
-    let file = file.ok_or(ApiError::NotFound)?;
+    let file = file.ok_or(ApiError::NOT_FOUND)?;
     let body = if name == "index.html" {
         let page = String::from_utf8_lossy(&file.bytes);
         Body::from(page.replace("<title>Swagger UI</title>", "<title>Zajil API</title>"))

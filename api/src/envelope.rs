@@ -9,6 +9,7 @@ use zajil_actors::runtime::Barrier;
 use zajil_contract::causes::Cause;
 use zajil_contract::envelope::{Data, Done};
 use zajil_contract::route::File;
+use zajil_model::problem::Problem;
 
 use crate::error::ApiError;
 use crate::response::{USUAL_BODY, raw_json, serialize};
@@ -31,7 +32,7 @@ pub(crate) struct Success<T> {
     message: Option<String>,
     /// `None` leaves the field out.
     data: Option<T>,
-    warnings: Vec<String>,
+    warnings: Vec<Problem>,
 }
 
 /// The `data` of routes that may respond without any.
@@ -72,25 +73,22 @@ impl<T: Serialize> Success<T> {
         self
     }
 
-    pub(crate) fn warnings(mut self, warnings: Vec<String>) -> Self {
+    pub(crate) fn warnings(mut self, warnings: Vec<Problem>) -> Self {
         self.warnings.extend(warnings);
         self
     }
 
     pub(crate) fn answer(self) -> HandlerResult<T> {
         let status = self.status;
-        let causes = Cause::of_warnings(&self.warnings);
-        let json = self.into_json_with(causes, USUAL_BODY);
+        let json = self.into_json(USUAL_BODY);
         Ok(Reply::unchecked(raw_json(status, json.0)))
     }
 
-    /// `size` is about the size of the body in bytes. Sends use this, so it spends no time on causes.
+    /// `size` is about the size of the body in bytes.
     pub(crate) fn into_json(self, size: usize) -> Json<T> {
-        self.into_json_with(Vec::new(), size)
-    }
-
-    fn into_json_with(self, causes: Vec<Cause>, size: usize) -> Json<T> {
-        let (success, message, warnings) = (true, self.message, self.warnings);
+        let (success, message) = (true, self.message);
+        let warnings = Vec::from_iter(self.warnings.iter().map(Problem::to_string));
+        let causes = Cause::of_warnings(&self.warnings);
         let bytes = match self.data {
             Some(data) => serialize(
                 &Data {
@@ -109,6 +107,7 @@ impl<T: Serialize> Success<T> {
                         success,
                         message,
                         warnings,
+                        causes,
                     },
                     size,
                 )

@@ -19,6 +19,7 @@ use zajil_model::address::Address;
 use zajil_model::id::MessageId;
 use zajil_model::inbound::{InboundMessage, Selected};
 use zajil_model::instance::Instance;
+use zajil_model::problem;
 use zajil_model::time::Day;
 use zajil_transport::device::{DeviceCall, Typing};
 
@@ -144,8 +145,7 @@ async fn list_inbound(
     let end = to.unwrap_or(Day(api.now().day().0 + 1));
     let begin = from.unwrap_or(Day(end.0.saturating_sub(DEFAULT_DAYS)));
     if end.0.saturating_sub(begin.0) > MAX_DAYS {
-        let error = format!("must not be more than {MAX_DAYS} days before to.");
-        return Err(ApiError::field("from", error));
+        return Err(ApiError::field("from", problem::period_too_long(MAX_DAYS)));
     }
     let instances = selected_instances(&api, &caller, instance.as_deref()).await?;
     let ids: BTreeSet<_> = instances.iter().map(|instance| instance.id).collect();
@@ -227,9 +227,9 @@ pub(crate) async fn find(
     caller: &Caller,
     id: &str,
 ) -> Result<InboundRecord, ApiError> {
-    let id: MessageId = id.parse().map_err(|_| ApiError::NotFound)?;
+    let id: MessageId = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
     let record = inbound::find(api.engine.rows(), caller.account, id).await?;
     record
         .filter(|record| caller.may_use(record.instance))
-        .ok_or(ApiError::NotFound)
+        .ok_or(ApiError::NOT_FOUND)
 }

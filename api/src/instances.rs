@@ -62,7 +62,7 @@ pub(crate) async fn instance_response(
 ) -> Success<InstanceDetail> {
     let view = api.engine.instances().instance_view(instance).await;
     let code = status(&barrier, StatusCode::OK);
-    let warnings = view::of(api, instance).await;
+    let warnings = view::read_channel_warnings(api, instance).await;
     let detail = show_instance_detail(api, instance, &view, warnings, barrier.missing);
     envelope::data(detail).status(code)
 }

@@ -9,6 +9,7 @@ use zajil_contract::keys::{
 use zajil_contract::time::{ApiTime, optional_time};
 use zajil_model::access::{DEFAULT_RATE_LIMIT, MAX_RATE_LIMIT};
 use zajil_model::id::{KeyId, UserId};
+use zajil_model::problem;
 
 use crate::auth::{Authorized, Caller, Identity};
 use crate::body::MAX_BODY;
@@ -73,18 +74,15 @@ async fn create_api_key(
     let now = api.now();
     let (body, mut report) = request.parse::<NewApiKey>()?;
     if body.expires_at.is_some_and(|at| at <= now) {
-        report.add_error("expires_at", "must be in the future.");
+        report.add_error("expires_at", problem::time_passed());
     }
-    let permissions = report.check("permissions", body.permissions.ok_or("is required.".into()));
+    let permissions = report.check("permissions", body.permissions.ok_or(problem::required()));
     let cap = quota_cap(&api, &caller).await?;
     let rate_limit = body
         .rate_limit
         .map_or(DEFAULT_RATE_LIMIT.min(cap), |limit| limit.0.unsigned_abs());
     if rate_limit > cap {
-        report.add_error(
-            "rate_limit",
-            format!("must not be greater than {cap}. The operator can allow more."),
-        );
+        report.add_error("rate_limit", problem::above_quota_cap(cap));
     }
     let named = body.allowed_instances.unwrap_or_default().0;
     let path = "allowed_instances";
@@ -117,7 +115,7 @@ async fn revoke_api_key(
     caller: Authorized<RevokeApiKey>,
     PathParam(id): PathParam,
 ) -> HandlerResult<ShownKey> {
-    let id: KeyId = id.parse().map_err(|_| ApiError::NotFound)?;
+    let id: KeyId = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
     let key = api
         .engine
         .directory()
@@ -134,7 +132,7 @@ async fn rotate_api_key(
     PathParam(id): PathParam,
     request: Request,
 ) -> HandlerResult<ShownKey> {
-    let id: KeyId = id.parse().map_err(|_| ApiError::NotFound)?;
+    let id: KeyId = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
     let request = WriteRequest::empty(&api, request).await?;
     let (body, report) = request.parse_or_default::<Rotation>()?;
     let warnings = report.into_warnings()?;

@@ -14,6 +14,7 @@ use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use zajil_model::access::login::client_of;
 use zajil_model::admission::RefusalDelay;
+use zajil_model::problem;
 use zajil_model::time::{Clock, Mono};
 
 use crate::error::ApiError;
@@ -107,7 +108,7 @@ impl BodyBudget {
         let more = u32::try_from(missing)
             .ok()
             .and_then(|missing| Arc::clone(&self.0).try_acquire_many_owned(missing).ok())
-            .ok_or_else(|| ApiError::unavailable("too many large bodies are being read"))?;
+            .ok_or(problem::too_many_large_bodies())?;
         match &mut permit.0 {
             Some(existing) => existing.merge(more),
             none @ None => *none = Some(more),
@@ -186,7 +187,7 @@ impl AuthFailureLimiter {
             Ok(()) => error,
             Err(until) => {
                 let wait = until.wait_time_from(DefaultClock::default().now());
-                ApiError::RateLimited(wait.as_secs() + 1)
+                ApiError::rate_limited(wait.as_secs() + 1)
             }
         }
     }
@@ -228,12 +229,15 @@ mod tests {
         let neighbour: IpAddr = "2001:db8::ffff:2".parse().unwrap();
 
         for _ in 0..200 {
-            attempts.record(guesser, ApiError::InvalidKey);
+            attempts.record(guesser, ApiError::from(problem::invalid_key()));
         }
 
-        let slowed = attempts.record(neighbour, ApiError::InvalidKey);
-        assert!(matches!(slowed, ApiError::RateLimited(1..)));
-        let other = attempts.record("10.0.0.1".parse().unwrap(), ApiError::InvalidKey);
-        assert!(matches!(other, ApiError::InvalidKey));
+        let slowed = attempts.record(neighbour, ApiError::from(problem::invalid_key()));
+        assert!(matches!(slowed, ApiError::LimitReached(_, 1..)));
+        let other = attempts.record(
+            "10.0.0.1".parse().unwrap(),
+            ApiError::from(problem::invalid_key()),
+        );
+        assert_eq!(other.error_code(), problem::ErrorCode::InvalidKey);
     }
 }

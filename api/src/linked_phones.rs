@@ -1,9 +1,10 @@
 //! Routes that need the live session of a linked phone, and their errors.
 
 use zajil_actors::instance::DeviceCallError;
+use zajil_model::problem::{self, Problem};
 use zajil_transport::device::CallError;
 
-use crate::error::{ApiError, unavailable};
+use crate::error::ApiError;
 use crate::router::Router;
 use crate::state::ApiState;
 
@@ -23,23 +24,19 @@ pub(crate) fn serve(router: &mut Router<ApiState>) {
 }
 
 pub(crate) fn unsupported() -> ApiError {
-    ApiError::UnsupportedByChannel(
-        "Only a linked phone can do this: create an instance with the channel web.".to_owned(),
-    )
+    problem::linked_phone_needed().into()
 }
 
 impl From<DeviceCallError> for ApiError {
     fn from(error: DeviceCallError) -> Self {
         match error {
-            DeviceCallError::Closed(reason) => unavailable(reason),
+            DeviceCallError::Closed(reason) => Problem::from(reason).into(),
             DeviceCallError::Engine(error) => error.into(),
             DeviceCallError::Channel(CallError::Unsupported) => unsupported(),
             DeviceCallError::Channel(CallError::Offline) => {
-                Self::unavailable("the instance has no connection to WhatsApp")
+                ApiError::from(problem::no_connection())
             }
-            DeviceCallError::Channel(error) => {
-                Self::WrongState(format!("The channel refused the request: {error}.").into())
-            }
+            DeviceCallError::Channel(error) => ApiError::from(problem::channel_refuses(error)),
         }
     }
 }

@@ -3,6 +3,7 @@
 use zajil_actors::batch::RefusedRow;
 use zajil_contract::causes::Cause;
 use zajil_contract::lists::{HIDDEN_ROWS, RefusedRowBody};
+use zajil_contract::validate::sentences_by_field;
 use zajil_contract::validate::{ObjectReader, field};
 use zajil_lists::ListOptions;
 
@@ -21,7 +22,6 @@ mod workbook;
 const MAX_NAME: usize = 255;
 
 pub(crate) fn show_refused_row(refused: RefusedRow) -> RefusedRowBody {
-    let errors = refused.errors.into_iter().collect();
     RefusedRowBody {
         row: refused.row,
         line: refused.source.line,
@@ -30,8 +30,8 @@ pub(crate) fn show_refused_row(refused: RefusedRow) -> RefusedRowBody {
             .fields
             .into_iter()
             .find_map(|(name, text)| (name == "recipient").then_some(text)),
-        causes: Cause::of_fields(&errors),
-        errors,
+        causes: Cause::of_fields(&refused.errors),
+        errors: sentences_by_field(&refused.errors),
     }
 }
 

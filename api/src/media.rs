@@ -6,6 +6,7 @@ use zajil_contract::media::{DeleteMedia, GetMedia, Media};
 use zajil_contract::route::Nothing;
 use zajil_contract::time::ApiTime;
 use zajil_model::id::MediaId;
+use zajil_model::problem;
 
 use crate::auth::{Authorized, Caller};
 use crate::envelope::{self, HandlerResult};
@@ -69,7 +70,7 @@ pub(crate) async fn find(
     caller: &Caller,
     id: &str,
 ) -> Result<StoredMedia, ApiError> {
-    let id = id.parse().map_err(|_| ApiError::NotFound)?;
+    let id = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
     find_by_id(api, caller, id).await
 }
 
@@ -83,37 +84,27 @@ async fn find_by_id(api: &ApiState, caller: &Caller, id: MediaId) -> Result<Stor
     if stored.instance.is_none_or(|to| caller.may_use(to)) {
         Ok(stored)
     } else {
-        Err(ApiError::NotFound)
+        Err(ApiError::NOT_FOUND)
     }
 }
 
 impl From<MediaError> for ApiError {
     fn from(error: MediaError) -> Self {
         match error {
-            MediaError::NotFound => Self::NotFound,
-            MediaError::Empty => Self::field("file", "must not be empty."),
-            MediaError::WrongContent(why) => {
-                let remedy = "Send the bytes of the file, not base64 or JSON, or correct its name.";
-                Self::field("file", format!("is refused: {why}. {remedy}"))
-            }
-            MediaError::TooLarge => Self::TooLarge(MAX_FILE),
-            MediaError::Unfit(_) => Self::field("file", "is not accepted by the channel."),
-            MediaError::AccountFull(most) => Self::WrongState(
-                format!(
-                    "The files of the account must not be larger than {} MB together. Delete some \
-                     first.",
-                    most >> 20
-                )
-                .into(),
-            ),
-            MediaError::Busy => Self::unavailable("too many files are being transferred"),
+            MediaError::NotFound => Self::NOT_FOUND,
+            MediaError::Empty => Self::field("file", problem::empty()),
+            MediaError::WrongContent(why) => Self::field("file", problem::file_misnamed(why)),
+            MediaError::TooLarge => problem::body_too_large(MAX_FILE).into(),
+            MediaError::Unfit(_) => Self::field("file", problem::file_not_accepted()),
+            MediaError::AccountFull(most) => problem::files_full(most >> 20).into(),
+            MediaError::Busy => problem::too_many_transfers().into(),
             // The route for uploads has already returned errors in reading the body, so
             // `Interrupted` means that the upload took too long. `WrongHash` cannot occur: only
             // files from channels are compared with a given SHA-256.
-            MediaError::Interrupted(_) | MediaError::WrongHash(_) => Self::TooSlow,
-            MediaError::Link(reason) => {
-                Self::field("link", format!("cannot be downloaded: {reason}."))
+            MediaError::Interrupted(_) | MediaError::WrongHash(_) => {
+                problem::body_too_slow().into()
             }
+            MediaError::Link(reason) => Self::field("link", problem::download_failed(reason)),
             MediaError::Store(error) => error.into(),
         }
     }

@@ -11,12 +11,13 @@ use zajil_contract::messages::{
     MessageSummary,
 };
 use zajil_contract::page::Paged;
-use zajil_contract::validate::{FieldError, ObjectReader, field};
+use zajil_contract::validate::{ObjectReader, field};
 use zajil_model::address::Address;
 use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::lifecycle::Status;
 use zajil_model::message::limits::MAX_CALLBACK_DATA;
 use zajil_model::phone::Country;
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::Day;
 
 use crate::accounts::country::{self, default_country};
@@ -128,17 +129,16 @@ pub(crate) fn days(form: &mut ObjectReader<'_, '_>) -> (Option<Day>, Option<Day>
     if let (Some(from), Some(to)) = (from, to)
         && to <= from
     {
-        let error = "must be after from: it is exclusive. For one day, set it to the next day.";
-        form.error("to", error);
+        form.error("to", problem::period_empty());
     }
     (from, to)
 }
 
-pub(crate) fn status(value: JsonValue<'_>) -> Result<Status, FieldError> {
+pub(crate) fn status(value: JsonValue<'_>) -> Result<Status, Problem> {
     let word = field::any_text(value)?;
     Status::parse(&word).ok_or_else(|| {
         let words: Vec<&str> = Status::ALL.iter().map(|status| status.label()).collect();
-        format!("must be one of: {}.", words.join(", ")).into()
+        problem::not_a_choice(words.join(", "))
     })
 }
 
@@ -235,8 +235,10 @@ async fn search(
         .from
         .unwrap_or(Day(end.0.saturating_sub(SEARCH_DAYS)));
     if end.0.saturating_sub(begin.0) > MAX_SEARCH_DAYS {
-        let error = format!("must not be more than {MAX_SEARCH_DAYS} days before to.");
-        return Err(ApiError::field("from", error));
+        return Err(ApiError::field(
+            "from",
+            problem::period_too_long(MAX_SEARCH_DAYS),
+        ));
     }
     let list_filter = ListFilter {
         instances,

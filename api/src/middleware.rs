@@ -20,6 +20,7 @@ use zajil_actors::runtime::time_limit::TimeLimit;
 use zajil_contract::route::INTEGRATION;
 use zajil_contract::route::RouteClass;
 use zajil_contract::words::ErrorCode;
+use zajil_model::problem;
 
 use crate::auth::trail::Trail;
 use crate::auth::{self, RouteAccess};
@@ -154,7 +155,7 @@ impl Middleware {
         });
         task.await.unwrap_or_else(|error| {
             tracing::error!(%error, "a handler did not end");
-            ApiError::Internal.into_response()
+            ApiError::INTERNAL.into_response()
         })
     }
 
@@ -164,11 +165,11 @@ impl Middleware {
         if access.accepts {
             state.engine.acceptor().may_accept(None)?;
             if !state.refusals.admits(state.engine.clock().mono()) {
-                return Err(ApiError::unavailable("too many requests are waiting"));
+                return Err(problem::requests_waiting().into());
             }
         }
         let slot = state.in_flight.enter();
-        slot.ok_or_else(|| ApiError::unavailable("too many requests are in progress"))
+        slot.ok_or_else(|| ApiError::from(problem::requests_in_progress()))
     }
 }
 
@@ -209,9 +210,9 @@ async fn run_with_timeout(
         Some(limit) => match limit.run(caught).await {
             Some(outcome) => outcome,
             None if *method == Method::GET => {
-                return ApiError::unavailable("the request took too long").into_response();
+                return ApiError::from(problem::request_too_slow()).into_response();
             }
-            None => return ApiError::OutcomeUnknown.into_response(),
+            None => return ApiError::from(problem::outcome_unknown()).into_response(),
         },
     };
     match outcome {
@@ -221,7 +222,7 @@ async fn run_with_timeout(
             if *method == Method::GET
                 && error_code(&response) == Some(&ErrorCode::OutcomeUnknown) =>
         {
-            ApiError::unavailable("the store failed").into_response()
+            ApiError::from(problem::store_failed()).into_response()
         }
         Ok(response) => response,
         Err(panic) => {
@@ -230,7 +231,7 @@ async fn run_with_timeout(
                 .map(|text| (*text).to_owned())
                 .or_else(|| panic.downcast_ref::<String>().cloned());
             tracing::error!(reason, "a handler panicked");
-            ApiError::Internal.into_response()
+            ApiError::INTERNAL.into_response()
         }
     }
 }
@@ -299,7 +300,7 @@ mod tests {
 
     #[tokio::test]
     async fn failed_read_has_no_unknown_outcome() {
-        let failed = || async { ApiError::OutcomeUnknown.into_response() };
+        let failed = || async { ApiError::from(problem::outcome_unknown()).into_response() };
 
         assert_eq!(
             code(failed(), Method::GET).await,

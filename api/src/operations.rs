@@ -11,6 +11,7 @@ use zajil_contract::operations::{
     ClusterReport, Drain, GetClusterReport, Healthz, Livez, Readiness, Readyz,
 };
 use zajil_contract::route::{Nothing, Route};
+use zajil_model::problem;
 
 use crate::auth::{Anybody, Operator};
 use crate::cluster::status;
@@ -91,7 +92,7 @@ pub fn operations_router(state: OpsState) -> Middleware {
     let (api, table) = (state.api.clone(), RouteTable::new(&router.routes(), []));
     let router = router
         .into_axum()
-        .method_not_allowed_fallback(async || ApiError::MethodNotAllowed);
+        .method_not_allowed_fallback(async || ApiError::from(problem::method_not_allowed()));
     Middleware::new(api, table, router.with_state(state))
 }
 

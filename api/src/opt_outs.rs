@@ -10,8 +10,9 @@ use zajil_contract::opt_outs::{
 use zajil_contract::page::Paged;
 use zajil_contract::route::Nothing;
 use zajil_contract::time::ApiTime;
-use zajil_contract::validate::{FieldError, field};
+use zajil_contract::validate::field;
 use zajil_model::address::Address;
+use zajil_model::problem::{self, Problem};
 
 use crate::accounts::country::{self, default_country};
 use crate::auth::Authorized;
@@ -26,12 +27,6 @@ use crate::validate;
 
 mod import;
 pub(crate) mod possible;
-
-const BY_RECIPIENT_ONLY: &str = "The recipient opted out themselves. Only they can lift that, by \
-                                 replying START. An entry of yours, if there was one, is removed.";
-
-const ONLY_POSSIBLE: &str = "The recipient has only a possible opt-out. To end it, use `zajil \
-                             suppression dismiss` or POST /possible-opt-outs/dismiss.";
 
 pub(crate) fn serve(router: &mut Router<ApiState>) {
     router.serve(list_suppressions);
@@ -104,7 +99,7 @@ async fn create_suppression(
     let recipient = recipient.and_then(storable);
     let recipient = report.check("phone_number", recipient);
     let warnings = report.into_warnings()?;
-    let recipient = recipient.ok_or(ApiError::Internal)?;
+    let recipient = recipient.ok_or(ApiError::INTERNAL)?;
     request
         .run_once(&api, &caller, async {
             caller.intends(&api, None, recipient.masked()).await?;
@@ -133,9 +128,9 @@ async fn create_suppression(
         .await
 }
 
-fn storable(address: Address) -> Result<Address, FieldError> {
+fn storable(address: Address) -> Result<Address, Problem> {
     if address.is_group() {
-        Err("must be a person: a group has no opt-outs.".into())
+        Err(problem::group_has_no_opt_out())
     } else {
         Ok(address)
     }
@@ -161,8 +156,8 @@ async fn delete_suppression(
         Lifted::NotFound => {
             let found = possible::of_person(&api, &caller, &recipient).await?;
             return Err(match found {
-                Some(_) => ApiError::WrongState(ONLY_POSSIBLE.into()),
-                None => ApiError::NotFound,
+                Some(_) => problem::only_possible_opt_out().into(),
+                None => ApiError::NOT_FOUND,
             });
         }
         Lifted::Partly => {
@@ -170,9 +165,9 @@ async fn delete_suppression(
                 recipient.masked(),
                 Some("their own opt-out stays".to_owned()),
             );
-            return Err(ApiError::WrongState(BY_RECIPIENT_ONLY.into()));
+            return Err(problem::own_opt_out().into());
         }
-        Lifted::ByRecipientOnly => return Err(ApiError::WrongState(BY_RECIPIENT_ONLY.into())),
+        Lifted::ByRecipientOnly => return Err(problem::own_opt_out().into()),
     }
     envelope::message_only("Suppression removed").answer()
 }

@@ -15,6 +15,7 @@ use zajil_model::message::{
     DEFAULT_TTL_SECONDS, Lane, Message, OnAmbiguous, Payload, Purpose, limits,
 };
 use zajil_model::phone::Country;
+use zajil_model::problem;
 use zajil_model::template::{BindError, RenderError, Template};
 use zajil_model::time::Timestamp;
 
@@ -22,7 +23,7 @@ use crate::auth::Caller;
 use crate::envelope::HandlerResult;
 use crate::envelope::{Json, Reply};
 use crate::error::ApiError;
-use crate::instances::lookup::{UNKNOWN_INSTANCE, find_optional};
+use crate::instances::lookup::find_optional;
 use crate::response;
 use crate::state::ApiState;
 
@@ -57,10 +58,8 @@ impl DeliveryOptions {
     /// Reports a `send_at` that is too far ahead, or so far back that the message has expired.
     pub(crate) fn check_due(&self, context: SendContext, report: &mut ValidationReport) {
         let ttl = self.ttl.unwrap_or(context.ttl);
-        if let Some(due) = self.send_at
-            && let Err(sentence) = limits::check_due("send_at", due, ttl, context.now)
-        {
-            report.add_sentence("send_at".to_owned(), sentence);
+        if let Some(due) = self.send_at {
+            report.add_all(limits::check_due("send_at", due, ttl, context.now).err());
         }
     }
 }
@@ -99,7 +98,7 @@ pub(crate) async fn find_instance(
     let Some(named) = named else { return Ok(None) };
     let instance = find_optional(api, caller, named).await?;
     if instance.is_none() && !report.has("instance") {
-        report.add_error("instance", UNKNOWN_INSTANCE);
+        report.add_error("instance", problem::instance_unknown());
     }
     Ok(instance)
 }
@@ -117,7 +116,7 @@ pub(crate) async fn find_address(
         Some(RecipientRef::Contact(id)) => {
             let contact = api.engine.directory().contact(caller.account, id).await?;
             if contact.is_none() {
-                report.add_error("contact_id", "is not the id of one of your contacts.");
+                report.add_error("contact_id", problem::contact_unknown());
             }
             Ok(contact.map(|contact| contact.phone.into()))
         }
@@ -135,9 +134,9 @@ pub(crate) async fn require_consent(
     if !opt_outs.suppresses(recipient, purpose) {
         Ok(())
     } else if opt_outs.has_opted_out(recipient, purpose) {
-        Err(ApiError::RecipientSuppressed)
+        Err(problem::recipient_suppressed().into())
     } else {
-        Err(ApiError::RecipientUndecided)
+        Err(problem::recipient_undecided().into())
     }
 }
 
@@ -157,7 +156,7 @@ pub(crate) async fn find_content(
         Some(TextSource::Template(id, variables)) => (id, variables),
     };
     let Some(template) = api.engine.directory().template(caller.account, id).await? else {
-        report.add_error("template_id", "is not the id of one of your templates.");
+        report.add_error("template_id", problem::unknown_stored_template());
         return Ok(None);
     };
     Ok(render_template(
@@ -188,17 +187,14 @@ pub(crate) fn render_template(
     let names: Vec<&str> = variables.iter().map(|(name, _)| name.as_str()).collect();
     let value = |at: usize| variables.get(at).map(|(_, value)| value.as_str());
     let content = match template.bind(&names) {
-        Ok(bound) => bound.render(value).map_err(|error| error.to_string()),
-        Err(BindError::Unfilled(names)) => Err(RenderError::Missing(names).to_string()),
-        Err(error @ BindError::Ambiguous { .. }) => Err(error.to_string()),
+        Ok(bound) => bound.render(value).map_err(|error| error.problem()),
+        Err(BindError::Unfilled(names)) => Err(RenderError::Missing(names).problem()),
+        Err(error @ BindError::Ambiguous { .. }) => Err(error.problem()),
     };
     match content {
         Ok(content) => Some(content.into_boxed_str()),
         Err(error) => {
-            report.add_error(
-                "template_variables",
-                format!("cannot fill the template in: {error}."),
-            );
+            report.add_error("template_variables", problem::template_not_filled(error));
             None
         }
     }

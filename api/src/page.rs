@@ -4,8 +4,9 @@ use serde::Serialize;
 use zajil_actors::directory::{Page, PageRequest};
 use zajil_contract::json::JsonValue;
 use zajil_contract::page::{MAX_PER_PAGE, PageLink, Paged};
-use zajil_contract::validate::{FieldError, ObjectReader, field};
+use zajil_contract::validate::{ObjectReader, field};
 use zajil_model::id::MessageId;
+use zajil_model::problem::{self, Problem};
 
 use crate::envelope::{self, HandlerResult};
 use crate::request::RequestUrl;
@@ -16,8 +17,6 @@ const DEFAULT_PER_PAGE: i64 = 50;
 /// costs time. Cursors have no such limit, because a client gets each cursor with the previous page
 /// and so skips none.
 const MAX_SKIP: u64 = 100_000;
-
-const NO_CURSOR: &str = "must be a next_cursor of an earlier page.";
 
 /// Number of pages that are shown on each side of the current one.
 const ON_EACH_SIDE: u64 = 3;
@@ -54,7 +53,7 @@ impl PageQuery {
             let Some((position, last)) = text.split_once('-') else {
                 return parse_cursor(&text);
             };
-            key.set(Some(parse_key(last).ok_or(NO_CURSOR)?));
+            key.set(Some(parse_key(last).ok_or(problem::not_a_cursor())?));
             parse_cursor(position)
         });
         (query, key.into_inner())
@@ -62,7 +61,7 @@ impl PageQuery {
 
     fn read_with(
         form: &mut ObjectReader<'_, '_>,
-        cursor: impl Fn(JsonValue<'_>) -> Result<PageCursor, FieldError>,
+        cursor: impl Fn(JsonValue<'_>) -> Result<PageCursor, Problem>,
     ) -> Self {
         let number = form
             .optional("page", field::whole(1, i64::MAX))
@@ -75,8 +74,7 @@ impl PageQuery {
             cursor,
         };
         if query.cursor.is_none() && query.skip() > MAX_SKIP {
-            let error = format!("must not skip more than {MAX_SKIP} entries: use cursor.");
-            form.error("page", error);
+            form.error("page", problem::page_too_far(MAX_SKIP));
         }
         query
     }
@@ -124,11 +122,11 @@ pub(crate) fn per_page(form: &mut ObjectReader<'_, '_>) -> usize {
     usize::try_from(per_page.unwrap_or(DEFAULT_PER_PAGE)).unwrap_or(1)
 }
 
-fn page_cursor(value: JsonValue<'_>) -> Result<PageCursor, FieldError> {
+fn page_cursor(value: JsonValue<'_>) -> Result<PageCursor, Problem> {
     parse_cursor(&field::any_text(value)?)
 }
 
-fn parse_cursor(text: &str) -> Result<PageCursor, FieldError> {
+fn parse_cursor(text: &str) -> Result<PageCursor, Problem> {
     let number = text
         .get(1..)
         .and_then(|hex| u64::from_str_radix(hex, 16).ok());
@@ -137,7 +135,7 @@ fn parse_cursor(text: &str) -> Result<PageCursor, FieldError> {
         (Some(b'a'), Some(number)) => Some(PageCursor::After(number)),
         _ => None,
     };
-    cursor.ok_or_else(|| NO_CURSOR.into())
+    cursor.ok_or(problem::not_a_cursor())
 }
 
 /// A cursor of a list that has several positions, each of two numbers.
@@ -150,20 +148,20 @@ pub(crate) fn pairs_text(pairs: impl IntoIterator<Item = [u64; 2]>) -> String {
     .join("-")
 }
 
-pub(crate) fn pairs_cursor(value: JsonValue<'_>) -> Result<Vec<[u64; 2]>, FieldError> {
+pub(crate) fn pairs_cursor(value: JsonValue<'_>) -> Result<Vec<[u64; 2]>, Problem> {
     let number = |hex: &str| u64::from_str_radix(hex, 16).ok();
     let pair = |text: &str| {
         let (first, second) = text.split_once('.')?;
         Some([number(first)?, number(second)?])
     };
     let pairs: Option<Vec<_>> = field::any_text(value)?.split('-').map(pair).collect();
-    pairs.ok_or_else(|| NO_CURSOR.into())
+    pairs.ok_or(problem::not_a_cursor())
 }
 
-pub(crate) fn message_cursor(value: JsonValue<'_>) -> Result<MessageId, FieldError> {
+pub(crate) fn message_cursor(value: JsonValue<'_>) -> Result<MessageId, Problem> {
     match page_cursor(value)? {
         PageCursor::Below(id) => Ok(id),
-        PageCursor::After(_) => Err("must be a next_cursor of messages.".into()),
+        PageCursor::After(_) => Err(problem::not_a_message_cursor()),
     }
 }
 

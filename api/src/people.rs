@@ -15,6 +15,7 @@ use zajil_model::access::Permission;
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, InstanceId, MessageId};
 use zajil_model::instance::Instance;
+use zajil_model::problem;
 
 use crate::accounts::country::{self, default_country};
 use crate::auth::{Authorized, Caller, Identity};
@@ -144,7 +145,7 @@ async fn named_person(
     let country = validate::query(url.uri(), |form| country::country(form, country))?;
     match field::stored_address(address, country) {
         Ok(address) if address.is_group() => {
-            Err(ApiError::field("address", "must be a person, not a group."))
+            Err(ApiError::field("address", problem::not_a_person()))
         }
         read => read.map_err(|error| ApiError::field("address", error)),
     }

@@ -15,6 +15,7 @@ use zajil_contract::route::{DASHBOARD, GRAPH, INTEGRATION};
 use zajil_contract::validate::ValidationReport;
 use zajil_contract::validate::typed::{self, FromObject};
 use zajil_contract::validate::{self, ObjectReader};
+use zajil_model::problem;
 
 use crate::auth::Caller;
 use crate::body::{self, BufferedBody};
@@ -32,8 +33,6 @@ const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 const REPLAYED: HeaderName = HeaderName::from_static("idempotency-replayed");
 
 const MAX_IDEMPOTENCY_KEY: usize = 255;
-
-pub(crate) const WRONG_KEY: &str = "The Idempotency-Key must be 1 to 255 visible ASCII characters.";
 
 /// Room for the names of all fields that a body may have, in characters.
 const MAX_FIELD_NAMES: usize = 300;
@@ -128,7 +127,7 @@ impl FromRequestParts<ApiState> for PathParam {
     async fn from_request_parts(parts: &mut Parts, api: &ApiState) -> Result<Self, ApiError> {
         let path = Path::<String>::from_request_parts(parts, api).await;
         path.map(|Path(text)| Self(text))
-            .map_err(|_| ApiError::NotFound)
+            .map_err(|_| ApiError::NOT_FOUND)
     }
 }
 
@@ -245,8 +244,8 @@ impl WriteRequest {
                     status, body,
                 ))))
             }
-            IdempotencyStatus::InFlight => Err(ApiError::IdempotencyInFlight),
-            IdempotencyStatus::Mismatch => Err(ApiError::IdempotencyMismatch),
+            IdempotencyStatus::InFlight => Err(problem::idempotency_in_flight().into()),
+            IdempotencyStatus::Mismatch => Err(problem::idempotency_mismatch().into()),
         }
     }
 
@@ -268,7 +267,7 @@ impl WriteRequest {
         let (parts, body) = response.into_parts();
         let bytes = to_bytes(body, usize::MAX)
             .await
-            .map_err(|_| ApiError::Internal)?;
+            .map_err(|_| ApiError::INTERNAL)?;
         store_response(ticket, parts.status, &bytes).await;
         Ok(Reply::unchecked(Response::from_parts(
             parts,
@@ -303,7 +302,7 @@ fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, ApiError> {
         && bytes.iter().all(|byte| byte.is_ascii_graphic());
     match value.to_str() {
         Ok(text) if is_good => Ok(Some(text.to_owned())),
-        _ => Err(ApiError::Malformed(WRONG_KEY.to_owned())),
+        _ => Err(problem::idempotency_key_malformed().into()),
     }
 }
 
@@ -319,16 +318,12 @@ impl From<KeyedError> for ApiError {
 impl From<IdempotencyError> for ApiError {
     fn from(error: IdempotencyError) -> Self {
         match error {
-            IdempotencyError::Overloaded => {
-                Self::unavailable("too many requests with idempotency keys are in flight")
-            }
-            IdempotencyError::Lost => Self::IdempotencyInFlight,
+            IdempotencyError::Overloaded => ApiError::from(problem::too_many_idempotency_keys()),
+            IdempotencyError::Lost => problem::idempotency_in_flight().into(),
             IdempotencyError::Store(error) => {
-                Self::unavailable(format!("the idempotency key cannot be stored ({error})"))
+                ApiError::from(problem::idempotency_key_not_stored(error))
             }
-            IdempotencyError::Owner(error) => Self::unavailable(format!(
-                "the outcome of the first request is not known yet ({error})"
-            )),
+            IdempotencyError::Owner(error) => problem::first_outcome_unknown(error).into(),
         }
     }
 }

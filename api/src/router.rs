@@ -57,7 +57,7 @@ impl<S: Clone + Send + Sync + 'static> Router<S> {
 
     /// Returns a flat router. A nested one would clone all its layers for each request.
     pub(crate) fn into_axum(self) -> axum::Router<S> {
-        let mut router = axum::Router::new().fallback(async || ApiError::NotFound);
+        let mut router = axum::Router::new().fallback(async || ApiError::NOT_FOUND);
         for (route, handler) in self.handlers {
             let method = MethodFilter::try_from(route.method.clone());
             let method = method.expect("routes have the methods of HTTP");

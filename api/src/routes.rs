@@ -6,6 +6,7 @@ use axum::response::Response;
 use axum::routing::get;
 use http::StatusCode;
 use serde_json::Value;
+use zajil_model::problem;
 
 use crate::error::ApiError;
 use crate::middleware::{Middleware, RouteTable};
@@ -66,7 +67,8 @@ pub fn integration_router(state: ApiState) -> Middleware {
         let serve = move |url| async move { serve_document(&url, &documents[index]) };
         router = router.route(path, get(serve));
     }
-    let router = router.method_not_allowed_fallback(async || ApiError::MethodNotAllowed);
+    let router =
+        router.method_not_allowed_fallback(async || ApiError::from(problem::method_not_allowed()));
     Middleware::new(state.clone(), table, router.with_state(state))
 }
 

@@ -13,6 +13,7 @@ use zajil_contract::words::Status;
 use zajil_model::address::Address;
 use zajil_model::instance::Instance;
 use zajil_model::message::{Lane, Payload, Purpose};
+use zajil_model::problem::{self, Problem};
 
 use crate::auth::Caller;
 use crate::envelope::HandlerResult;
@@ -98,7 +99,7 @@ pub(crate) struct PendingSend<'s> {
     pub(crate) reserved: &'s ReservedIds,
     pub(crate) recipient: &'s Address,
     instance: &'s Instance,
-    warnings: &'s [String],
+    warnings: &'s [Problem],
 }
 
 impl PendingSend<'_> {
@@ -140,7 +141,7 @@ pub(crate) async fn send<T>(
     let (Some(instance), Some(recipient), Some(payload)) = (instance, recipient, payload) else {
         // Not reached: if one of these values is missing, `into_warnings` has already returned an
         // error.
-        return Err(ApiError::Internal);
+        return Err(ApiError::INTERNAL);
     };
     let purpose = draft.delivery.purpose.unwrap_or(Purpose::Service);
     outgoing::require_consent(api, caller.account, &recipient, purpose).await?;
@@ -165,7 +166,7 @@ pub(crate) async fn send<T>(
     }
     rules.check(&mut message).await?;
     if !has_open_window {
-        return Err(ApiError::NoOpenWindow);
+        return Err(problem::no_open_window().into());
     }
     warnings.extend(rules.warning(&message));
     let sender = Arc::clone(&instance);

@@ -11,6 +11,7 @@ use zajil_actors::runtime::read_cache::{Lifetime, ReadCache};
 use zajil_actors::runtime::time_limit::TimeLimit;
 use zajil_contract::overview::Overview;
 use zajil_model::id::AccountId;
+use zajil_model::problem;
 use zajil_model::time::Timestamp;
 
 use crate::config::ApiConfig;
@@ -76,7 +77,7 @@ impl ApiState {
     /// Waits for a permit to read a workbook or a preview. Keep it until the file is read.
     pub(crate) async fn acquire_read_permit(&self) -> Result<OwnedSemaphorePermit, ApiError> {
         let permit = Arc::clone(&self.whole_files).acquire_owned().await;
-        permit.map_err(|_| ApiError::unavailable("the node is stopping"))
+        permit.map_err(|_| ApiError::from(problem::node_stopping()))
     }
 
     /// Address of the client: that of the connection, or the one that a trusted proxy reports.

@@ -10,6 +10,7 @@ use zajil_contract::templates::{
 use zajil_contract::time::ApiTime;
 use zajil_model::id::TemplateId;
 use zajil_model::message::limits;
+use zajil_model::problem;
 
 use crate::auth::Authorized;
 use crate::body::MAX_BODY;
@@ -51,10 +52,10 @@ async fn create_template(
         .as_deref()
         .is_some_and(|kind| kind != "text")
     {
-        report.add_error("message_type", "must be text.");
+        report.add_error("message_type", problem::not_text());
     }
     let error = limits::check_template(&body.content).err();
-    report.add_model_errors(error.map(|sentence| ("content".to_owned(), sentence)));
+    report.add_model_errors(error);
     let warnings = report.into_warnings()?;
     request
         .run_once(&api, &caller, async {
@@ -92,7 +93,7 @@ async fn get_template(
     caller: Authorized<GetTemplate>,
     PathParam(id): PathParam,
 ) -> HandlerResult<Template> {
-    let id: TemplateId = id.parse().map_err(|_| ApiError::NotFound)?;
+    let id: TemplateId = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
     let template = api.engine.directory().template(caller.account, id).await?;
-    envelope::data(show_template(&*template.ok_or(ApiError::NotFound)?)).answer()
+    envelope::data(show_template(&*template.ok_or(ApiError::NOT_FOUND)?)).answer()
 }

@@ -13,6 +13,7 @@ use zajil_contract::words::AuditAction;
 use zajil_model::access::Role;
 use zajil_model::access::password::is_easy_to_guess;
 use zajil_model::id::UserId;
+use zajil_model::problem::{self, Problem};
 
 use crate::auth::{Authorized, Caller, Identity};
 use crate::body::MAX_BODY;
@@ -90,7 +91,7 @@ async fn update_user(
     PathParam(id): PathParam,
     request: Request,
 ) -> HandlerResult<AccountUser> {
-    let id: UserId = id.parse().map_err(|_| ApiError::NotFound)?;
+    let id: UserId = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
     let (body, report) = request.read(read_strictly::<UserChange>)?;
     report.into_warnings()?;
@@ -101,7 +102,7 @@ async fn update_user(
     }
     let operator = match (&caller.identity, body.operator) {
         (Identity::Operator, mark) => mark,
-        (_, Some(_)) => return Err(ApiError::NoOperator),
+        (_, Some(_)) => return Err(problem::operators_only().into()),
         // Otherwise, an admin could sign in as an operator.
         (_, None) => body.password.as_ref().map(|_| false),
     };
@@ -152,7 +153,7 @@ async fn delete_user(
     caller: Authorized<DeleteUser>,
     PathParam(id): PathParam,
 ) -> HandlerResult<Nothing> {
-    let id: UserId = id.parse().map_err(|_| ApiError::NotFound)?;
+    let id: UserId = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
     refuse_self(&caller, id)?;
     let user = api
         .engine
@@ -168,33 +169,25 @@ async fn delete_user(
 
 /// So an account keeps an admin, and a session is not enough to replace its own password.
 fn refuse_self(caller: &Caller, id: UserId) -> Result<(), ApiError> {
-    let remedy =
-        "Ask another admin to change your access. For your password, use POST /auth/password.";
     match &caller.identity {
-        Identity::User(own, _) if own.user.id == id => Err(ApiError::WrongState(remedy.into())),
+        Identity::User(own, _) if own.user.id == id => Err(problem::own_access().into()),
         _ => Ok(()),
     }
 }
 
 /// Returns a warning for each key whose secret the user has seen.
-async fn valid_keys(api: &ApiState, user: &User) -> Result<Vec<String>, ApiError> {
+async fn valid_keys(api: &ApiState, user: &User) -> Result<Vec<Problem>, ApiError> {
     let keys = api.engine.directory().keys(user.account).await?.into_iter();
     let (account, user) = (user.account, Some(user.id));
     let seen = keys.filter(|key| key.user == user || key.rotated_by.contains(&user));
     let valid = seen.filter(|key| key.revoked_at.is_none());
-    let warning = |ApiKey { id, name, .. }| {
-        format!(
-            "This user created or rotated the API key {id} ({name}). Rotate or revoke it, without \
-             an overlap: zajil key rotate {id} --overlap 0s --account {account}"
-        )
-    };
+    let warning = |ApiKey { id, name, .. }| problem::key_stays_valid(id, name, account);
     Ok(valid.map(warning).collect())
 }
 
 /// Programs of earlier versions may set such passwords, so only the console refuses them.
-fn password_warnings(password: &str, email: &str) -> Vec<String> {
-    let warning = "The password is easy to guess. Replace it with several unrelated words.";
-    Vec::from_iter(is_easy_to_guess(password, email).then(|| warning.to_owned()))
+fn password_warnings(password: &str, email: &str) -> Vec<Problem> {
+    Vec::from_iter(is_easy_to_guess(password, email).then_some(problem::password_weak()))
 }
 
 pub(crate) fn show_user(user: User) -> AccountUser {

@@ -3,6 +3,7 @@
 use axum::extract::Query;
 use zajil_actors::directory::DirectoryError;
 use zajil_contract::validate::{ObjectReader, parameters};
+use zajil_model::problem::{self, Problem};
 
 use crate::error::ApiError;
 
@@ -11,17 +12,16 @@ pub(crate) fn query<T>(
     uri: &http::Uri,
     read: impl FnOnce(&mut ObjectReader<'_, '_>) -> T,
 ) -> Result<T, ApiError> {
-    let Query(pairs) = Query::try_from_uri(uri)
-        .map_err(|_| ApiError::Malformed("The query is not well formed.".to_owned()))?;
+    let Query(pairs) = Query::try_from_uri(uri).map_err(|_| problem::query_malformed())?;
     Ok(parameters(pairs, read)?)
 }
 
-/// Returns the path and the sentence of each error that concerns a field.
+/// Returns the problems of those errors that concern a field.
 pub(crate) fn field_errors(
     errors: impl IntoIterator<Item = DirectoryError>,
-) -> impl Iterator<Item = (String, String)> {
+) -> impl Iterator<Item = Problem> {
     errors.into_iter().filter_map(|error| match error {
-        DirectoryError::Field { field, message } => Some((field.to_owned(), message)),
+        DirectoryError::Field(problem) => Some(problem),
         DirectoryError::NotFound(_) | DirectoryError::Busy | DirectoryError::Store(_) => None,
     })
 }

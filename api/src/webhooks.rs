@@ -1,7 +1,7 @@
 //! Routes for webhooks: the URLs to which Zajil posts the events of an account.
 
 use axum::extract::State;
-use zajil_actors::webhooks::{EndpointError, EndpointView};
+use zajil_actors::webhooks::EndpointView;
 use zajil_contract::events::GapData;
 use zajil_contract::page::Paged;
 use zajil_contract::route::Nothing;
@@ -74,7 +74,7 @@ fn show_webhook(view: &EndpointView) -> ShownEndpoint {
 }
 
 fn endpoint_id(text: &str) -> Result<EndpointId, ApiError> {
-    text.parse().map_err(|_| ApiError::NotFound)
+    text.parse().map_err(|_| ApiError::NOT_FOUND)
 }
 
 async fn list_webhooks(
@@ -106,25 +106,4 @@ async fn delete_webhook(
     let id = endpoint_id(&id)?;
     api.engine.webhooks().delete(caller.account, id).await?;
     envelope::message_only("Webhook deleted successfully").answer()
-}
-
-impl From<EndpointError> for ApiError {
-    fn from(error: EndpointError) -> Self {
-        match error {
-            EndpointError::NotFound => Self::NotFound,
-            EndpointError::NoSuchDelivery => Self::field(
-                "delivery_id",
-                "is not the id of a delivery of this webhook within the last 7 days.",
-            ),
-            EndpointError::Field { field, message } => Self::sentence(field, message),
-            EndpointError::Disabled => {
-                Self::WrongState("The webhook is disabled. Enable it first.".into())
-            }
-            EndpointError::Unavailable(why) => Self::unavailable(why),
-            EndpointError::Secrets(error) => {
-                Self::WrongState(format!("The secrets cannot be used: {error}.").into())
-            }
-            EndpointError::Store(error) => error.into(),
-        }
-    }
 }

@@ -6,7 +6,7 @@ use askama::Template;
 use axum::response::Response;
 use http::StatusCode;
 use zajil_client::Refusal;
-use zajil_contract::causes::{Cause, OTHER};
+use zajil_contract::causes::{Cause, code};
 use zajil_contract::route::encoded;
 use zajil_contract::words::ErrorCode;
 
@@ -38,14 +38,9 @@ impl From<Refusal> for Failure {
         }: Refusal,
     ) -> Self {
         let mut causes = failure.causes;
-        // The words for the `error_code` say enough, unless the sentence has words of its own.
-        if causes.is_empty() {
-            causes.push(Cause::of(&failure.message));
-            causes.retain(|cause| cause.code != OTHER);
-        }
         for cause in &mut causes {
             // The API names the parts of a list, and a form has controls for its file and its column.
-            if cause.code == "recipient_column_needed" {
+            if cause.code == code::RECIPIENT_COLUMN_NEEDED {
                 cause.field = Some("recipient_column".to_owned());
             } else if matches!(cause.field.or_empty(), "header" | "row") {
                 cause.field = Some("file".to_owned());

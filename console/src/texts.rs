@@ -1,8 +1,8 @@
 //! Texts in English and Arabic.
 //!
 //! Templates have the English sentence, and `texts/ar.json` translates it. `{}` stands for a value,
-//! and `|` separates plural forms. `texts/words.json` has both languages for the codes of the API,
-//! and `texts/sentences.json` for the causes of its errors and warnings.
+//! and `|` separates plural forms. `texts/words.json` has both languages for the states and other
+//! words of the API. The words for its errors and warnings are in the catalogue of problems.
 
 use std::collections::HashMap;
 use std::fmt::Display;
@@ -18,12 +18,7 @@ static ARABIC: LazyLock<HashMap<String, String>> = LazyLock::new(|| {
 });
 
 pub(crate) static WORDS: LazyLock<HashMap<String, HashMap<String, Word>>> = LazyLock::new(|| {
-    let mut lists: HashMap<_, _> =
-        serde_json::from_str(include_str!("../texts/words.json")).expect("a test reads this file");
-    let sentences = serde_json::from_str(include_str!("../texts/sentences.json"))
-        .expect("a test reads this file");
-    lists.insert("sentence".to_owned(), sentences);
-    lists
+    serde_json::from_str(include_str!("../texts/words.json")).expect("a test reads this file")
 });
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

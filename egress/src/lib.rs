@@ -25,4 +25,4 @@ pub use error::{EgressError, TlsError};
 pub use policy::EgressConfig;
 pub use pool::{Body, Connect, HttpConnection, Pool};
 pub use resolver::{Resolver, SystemResolver};
-pub use target::{InvalidTarget, MAX_URL, Target};
+pub use target::{MAX_URL, Target};

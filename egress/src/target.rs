@@ -6,6 +6,7 @@ use std::str::FromStr;
 use http::Uri;
 use serde::{Deserialize, Serialize};
 use url::Url;
+use zajil_model::problem::{self, Problem};
 
 /// Maximum length of a URL in bytes. Many servers and proxies refuse longer ones.
 pub const MAX_URL: usize = 2_048;
@@ -15,19 +16,6 @@ pub const MAX_URL: usize = 2_048;
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
 pub struct Target(Uri);
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum InvalidTarget {
-    #[error("must be a URL")]
-    Malformed,
-    #[error("must begin with https:// or http://")]
-    Scheme,
-    /// Credentials in a URL would appear in logs and lists. Customers can send them in a header.
-    #[error("must not contain a user name or password")]
-    Credentials,
-    #[error("must have at most {MAX_URL} bytes")]
-    TooLong,
-}
 
 impl Target {
     /// Returns the host. IPv6 addresses are in brackets.
@@ -39,15 +27,15 @@ impl Target {
     ///
     /// # Errors
     /// A customer could not have entered that URL.
-    pub fn join(&self, location: &str) -> Result<Self, InvalidTarget> {
+    pub fn join(&self, location: &str) -> Result<Self, Problem> {
         let url = Url::parse(&self.to_string()).and_then(|base| base.join(location));
-        url.map_err(|_| InvalidTarget::Malformed)?.as_str().parse()
+        url.map_err(|_| problem::not_a_url())?.as_str().parse()
     }
 
     /// Returns the URL with further parameters, unless it becomes too long.
-    pub fn with_query(&self, pairs: &[(&str, &str)]) -> Result<Self, InvalidTarget> {
+    pub fn with_query(&self, pairs: &[(&str, &str)]) -> Result<Self, Problem> {
         let url = Url::parse_with_params(&self.to_string(), pairs);
-        url.map_err(|_| InvalidTarget::Malformed)?.as_str().parse()
+        url.map_err(|_| problem::not_a_url())?.as_str().parse()
     }
 
     pub(crate) const fn uri(&self) -> &Uri {
@@ -56,29 +44,30 @@ impl Target {
 }
 
 impl FromStr for Target {
-    type Err = InvalidTarget;
+    type Err = Problem;
 
-    fn from_str(text: &str) -> Result<Self, InvalidTarget> {
-        let mut url = Url::parse(text).map_err(|_| InvalidTarget::Malformed)?;
+    fn from_str(text: &str) -> Result<Self, Problem> {
+        let mut url = Url::parse(text).map_err(|_| problem::not_a_url())?;
         if !matches!(url.scheme(), "http" | "https") {
-            return Err(InvalidTarget::Scheme);
+            return Err(problem::url_scheme());
         }
+        // Credentials in a URL would appear in logs and lists. Customers can send them in a header.
         if !url.username().is_empty() || url.password().is_some() {
-            return Err(InvalidTarget::Credentials);
+            return Err(problem::url_has_login());
         }
         url.set_fragment(None);
         if url.as_str().len() > MAX_URL {
-            return Err(InvalidTarget::TooLong);
+            return Err(problem::url_too_long(MAX_URL));
         }
         let uri = url.as_str().parse::<Uri>();
-        uri.map(Self).map_err(|_| InvalidTarget::Malformed)
+        uri.map(Self).map_err(|_| problem::not_a_url())
     }
 }
 
 impl TryFrom<String> for Target {
-    type Error = InvalidTarget;
+    type Error = Problem;
 
-    fn try_from(text: String) -> Result<Self, InvalidTarget> {
+    fn try_from(text: String) -> Result<Self, Problem> {
         text.parse()
     }
 }
@@ -126,13 +115,13 @@ mod tests {
     fn invalid_urls_are_refused() {
         let long = format!("https://example.com/{}", "a".repeat(MAX_URL));
         for (text, error) in [
-            ("example.com/hook", InvalidTarget::Malformed),
-            ("https://", InvalidTarget::Malformed),
-            ("http://1.2.3.400/", InvalidTarget::Malformed),
-            ("localhost:5678", InvalidTarget::Scheme),
-            ("file:///etc/passwd", InvalidTarget::Scheme),
-            ("https://me:secret@example.com", InvalidTarget::Credentials),
-            (long.as_str(), InvalidTarget::TooLong),
+            ("example.com/hook", problem::not_a_url()),
+            ("https://", problem::not_a_url()),
+            ("http://1.2.3.400/", problem::not_a_url()),
+            ("localhost:5678", problem::url_scheme()),
+            ("file:///etc/passwd", problem::url_scheme()),
+            ("https://me:secret@example.com", problem::url_has_login()),
+            (long.as_str(), problem::url_too_long(MAX_URL)),
         ] {
             assert_eq!(text.parse::<Target>(), Err(error), "{text}");
         }

@@ -3,6 +3,8 @@
 //! A cell that Zajil cannot show gets an error value, as a failed formula does in a spreadsheet. So
 //! it is still refused after its row has been through `refused.csv`.
 
+use zajil_model::problem::{self, Problem};
+
 /// Results of failed formulas in Excel, LibreOffice and Google Sheets. CSV files have them in the
 /// language of the program.
 #[rustfmt::skip]
@@ -28,35 +30,42 @@ const ZERO_DATES: [&str; 9] = [
     "12/30/1899", "30/12/1899", "30.12.1899", "1899-12-30",
 ];
 
-/// Reason why a cell has no text for a message. Its message completes "The cell …".
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+/// Reason why a cell has no text for a message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CellFault {
     /// A formula has failed.
-    #[error("has an error value: correct its formula, or type the value")]
     ErrorValue,
     /// A library wrote a formula, and no spreadsheet has calculated it.
-    #[error(
-        "has a formula without a result: open the workbook in a spreadsheet, recalculate it, \
-         and save it"
-    )]
     NoResult,
     /// The calendar of a date is not known, or not the same on every computer.
-    #[error(
-        "has a date in a calendar that is unknown or differs between programs: format it as \
-         Gregorian, save it as Umm al-Qura with Excel, or save the list as `CSV UTF-8`"
-    )]
     Calendar,
     /// The number format is not understood, does not fit the value, or may hide its minus sign.
-    #[error(
-        "cannot be shown in its number format: choose another one, or save the list as `CSV UTF-8`"
-    )]
     Format,
     /// A date is 0, as after the lookup of an empty cell.
-    #[error("has the date 0, which stands for an empty cell: type the date, or empty the cell")]
     NoDate,
 }
 
 impl CellFault {
+    /// Returns why a row is refused that needs such a cell from `column`.
+    pub fn problem(self, column: &str) -> Problem {
+        match self {
+            Self::ErrorValue | Self::NoResult => problem::cell_formula(column, self.reason()),
+            Self::Calendar | Self::NoDate => problem::cell_date(column, self.reason()),
+            Self::Format => problem::cell_format(column, self.reason()),
+        }
+    }
+
+    /// Completes a sentence that begins with a cell or a field, without a full stop.
+    pub const fn reason(self) -> Problem {
+        match self {
+            Self::ErrorValue => problem::cell_error_value(),
+            Self::NoResult => problem::cell_without_result(),
+            Self::Calendar => problem::cell_calendar(),
+            Self::Format => problem::cell_not_shown(),
+            Self::NoDate => problem::cell_day_zero(),
+        }
+    }
+
     /// Returns the fault for which the text of a cell stands.
     #[must_use]
     pub fn of(text: &str) -> Option<Self> {

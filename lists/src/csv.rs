@@ -15,6 +15,7 @@ mod scan;
 
 use cells::CellSplitter;
 use scan::{RowScanner, Scanned};
+use zajil_model::problem::{self, Problem};
 
 /// Cells of a row, or the reason why the row cannot be split.
 #[derive(Debug)]
@@ -77,13 +78,13 @@ impl CsvReader {
             }
             let row = match self.scanner.scan(text.rest().as_bytes(), last) {
                 Scanned::Unfinished => return Ok(Next::Unfinished),
-                Scanned::TooLong => return Err(ListError::LongRow { line: text.line() }),
+                Scanned::TooLong => return Err(ListError::long_row(text.line())),
                 Scanned::Row(end) => self.take_row(text, end),
                 Scanned::OpenQuote { quote, resume } => {
-                    Some(self.refuse(text, quote, resume, OPEN_QUOTE)?)
+                    Some(self.refuse(text, quote, resume, problem::quote_never_closed)?)
                 }
                 Scanned::TextAfterQuote { quote, resume } => {
-                    Some(self.refuse(text, quote, resume, TEXT_AFTER_QUOTE)?)
+                    Some(self.refuse(text, quote, resume, problem::quote_closed_in_cell)?)
                 }
             };
             self.scanner.reset();
@@ -133,15 +134,11 @@ impl CsvReader {
     /// Refuses each line up to `end` as a row. The lines may be separate rows or one long text, so
     /// no message is sent for any of them.
     fn refuse_lines(&mut self, text: &mut Text, quote: usize, end: usize) {
-        let problem = format!(
-            "the quote on line {} {}",
-            text.line_at(quote),
-            ROWS_IN_QUOTES.0
-        );
+        let problem = problem::quote_spans_rows(text.line_at(quote));
         let mut start = 0;
         for line in text.rest()[..end].split(['\r', '\n']) {
             if !line.trim().is_empty() {
-                let error = RowError::new("row", &problem, ROWS_IN_QUOTES.1).with_text(line);
+                let error = RowError::new("row", problem.clone()).with_text(line);
                 self.refused.push_back(CsvRow {
                     line: text.line_at(start),
                     cells: Err(error),
@@ -159,16 +156,17 @@ impl CsvReader {
         text: &mut Text,
         quote: usize,
         resume: usize,
-        (problem, remedy): (&str, &str),
+        problem_on_line: fn(u64) -> Problem,
     ) -> Result<CsvRow, ListError> {
         self.reread += self.scanner.position().saturating_sub(resume) as u64;
         let line = text.line();
         let quote_line = text.line_at(quote);
         if self.reread > MAX_REREAD_BYTES {
-            return Err(ListError::OpenQuotes { line: quote_line });
+            return Err(problem::too_many_open_quotes(quote_line).into());
         }
-        let problem = format!("the quote on line {quote_line} {problem}");
-        let error = RowError::new("row", problem, remedy).with_text(&text.rest()[..resume]);
+
+        let error =
+            RowError::new("row", problem_on_line(quote_line)).with_text(&text.rest()[..resume]);
         text.advance(resume);
         Ok(CsvRow {
             line,
@@ -177,26 +175,6 @@ impl CsvReader {
     }
 }
 
-const OPEN_QUOTE: (&str, &str) = (
-    "is never closed",
-    "close it, or delete it if it belongs to the text",
-);
-
-const TEXT_AFTER_QUOTE: (&str, &str) = (
-    "is closed in the middle of a cell",
-    "write each quote inside of a quoted cell twice",
-);
-
-const ROWS_IN_QUOTES: (&str, &str) = (
-    "is closed only behind what may be other rows",
-    "close it on its line, or delete it if it belongs to the text",
-);
-
 pub(crate) fn damaged(row: &str) -> RowError {
-    RowError::new(
-        "row",
-        "the row has damaged characters",
-        "type them again, and save the list as `CSV UTF-8`",
-    )
-    .with_text(row)
+    RowError::new("row", problem::damaged_characters()).with_text(row)
 }

@@ -5,6 +5,7 @@
 //! not depend on the sizes of the pieces in which the bytes arrive.
 
 use encoding_rs::{DecoderResult, Encoding};
+use zajil_model::problem;
 
 use crate::error::ListError;
 use crate::workbook::is_workbook;
@@ -96,7 +97,7 @@ impl Decoder {
             return Stage::Failed(ListError::Workbook);
         }
         if let Some(reason) = judge::other_file(&self.pending) {
-            return Stage::Failed(ListError::NotText { reason });
+            return Stage::Failed(problem::not_a_list(reason).into());
         }
         if let Some((encoding, mark)) = Encoding::for_bom(&self.pending) {
             self.pending.drain(..mark);
@@ -105,9 +106,9 @@ impl Decoder {
         match judge::nul_bytes(&self.pending[..self.pending.len().min(WINDOW)]) {
             judge::NulBytes::Filling => Stage::Ascii,
             judge::NulBytes::Utf16(encoding) => decoding(encoding),
-            judge::NulBytes::Binary => Stage::Failed(ListError::NotText {
-                reason: "it has binary data",
-            }),
+            judge::NulBytes::Binary => {
+                Stage::Failed(problem::not_a_list("it has binary data").into())
+            }
         }
     }
 
@@ -128,10 +129,7 @@ impl Decoder {
         let window = [&[self.before], window].concat();
         self.stage = match judge::encoding(&window, is_complete) {
             Ok(encoding) => decoding(encoding),
-            Err(guess) => Stage::Failed(ListError::AmbiguousEncoding {
-                line: self.lines + 1,
-                guess,
-            }),
+            Err(guess) => Stage::Failed(problem::encoding_unclear(self.lines + 1, guess).into()),
         };
     }
 }

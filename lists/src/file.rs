@@ -1,7 +1,9 @@
 //! Reads a recipient list (CSV, JSON or workbook) from a file or a pipe.
 
-use std::io::{self, ErrorKind, Read};
+use std::io::{ErrorKind, Read};
 use std::ops::ControlFlow;
+
+use zajil_model::problem;
 
 use crate::error::ListError;
 use crate::limits::MAX_WORKBOOK_BYTES;
@@ -45,7 +47,10 @@ pub fn read_list(
     if workbook::is_workbook(&piece[..length]) {
         piece.truncate(length);
         let rest = MAX_WORKBOOK_BYTES + 1 - length as u64;
-        input.take(rest).read_to_end(&mut piece).map_err(broken)?;
+        input
+            .take(rest)
+            .read_to_end(&mut piece)
+            .map_err(problem::list_unreadable)?;
         return workbook::read(piece, options, &mut each);
     }
     let mut list = ListReader::new(options.clone());
@@ -75,13 +80,8 @@ fn fill(input: &mut impl Read, piece: &mut [u8]) -> Result<usize, ListError> {
             Ok(0) => break,
             Ok(read) => length += read,
             Err(error) if error.kind() == ErrorKind::Interrupted => {}
-            Err(error) => return Err(broken(error)),
+            Err(error) => return Err(problem::list_unreadable(error).into()),
         }
     }
     Ok(length)
-}
-
-#[expect(clippy::needless_pass_by_value, reason = "for `map_err`")]
-fn broken(error: io::Error) -> ListError {
-    ListError::Io(error.to_string())
 }

@@ -1,6 +1,8 @@
 //! Streaming reader for rows in JSON: one object per line, objects over several lines, or one array
 //! of objects.
 
+use zajil_model::problem;
+
 use crate::csv::{Next, damaged};
 use crate::decoder::DAMAGED;
 use crate::error::ListError;
@@ -176,15 +178,12 @@ impl JsonReader {
         limit: usize,
     ) -> Result<Option<usize>, ListError> {
         if limit > MAX_ROW_BYTES {
-            return Err(ListError::LongRow { line: text.line() });
+            return Err(ListError::long_row(text.line()));
         }
         Ok((last && limit > 0).then_some(limit))
     }
 
-    fn damage(&self, text: &Text, problem: &'static str) -> ListError {
-        ListError::DamagedJson {
-            line: text.line_at(self.position),
-            problem,
-        }
+    fn damage(&self, text: &Text, reason: &'static str) -> ListError {
+        problem::json_damaged(text.line_at(self.position), reason).into()
     }
 }

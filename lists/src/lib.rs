@@ -12,6 +12,7 @@ mod cell_fault;
 mod corrections;
 mod csv;
 mod decoder;
+mod earlier;
 mod error;
 mod excel;
 mod file;
@@ -40,9 +41,5 @@ pub use number_format::Language;
 pub use reader::{ListOptions, ListReader};
 pub use row::{FlaggedCells, Row, RowContent, RowError};
 pub use summary::{Format, HiddenRows, Summary};
-pub use warnings::{
-    DATED_OPT_INS, DOUBTED_CONSENT, LATE_REFUSAL, NATIONAL_NUMBERS, ONLY_MARKETING,
-    RepeatedWarnings, TWO_MOBILE_NUMBERS, empty_values_warning, ignored_columns_warning,
-    left_out_warning,
-};
+pub use warnings::{RepeatedWarnings, ignored_columns_warning, left_out_warning};
 pub use workbook::is_workbook;

@@ -1,5 +1,7 @@
 //! Streaming reader for recipient lists in CSV or JSON.
 
+use zajil_model::problem;
+
 use crate::csv::{CsvReader, Next};
 use crate::decoder::Decoder;
 use crate::error::ListError;
@@ -155,10 +157,7 @@ impl ListReader {
         self.decoder
             .error()
             .cloned()
-            .or(too_large.then_some(ListError::TooLarge {
-                what: "the file",
-                limit: MAX_FILE_BYTES,
-            }))
+            .or(too_large.then(|| ListError::too_large("the file", MAX_FILE_BYTES)))
     }
 
     fn end_or_error(&self) -> Result<Option<Row>, ListError> {
@@ -173,7 +172,7 @@ pub(crate) fn number_row(
     content: Result<RowContent, RowError>,
 ) -> Result<Row, ListError> {
     if *rows == MAX_ROWS {
-        return Err(ListError::TooManyRows);
+        return Err(problem::too_many_rows(MAX_ROWS).into());
     }
     let number = *rows;
     *rows += 1;

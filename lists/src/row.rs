@@ -4,8 +4,10 @@ use std::io::{self, Write};
 
 use serde::ser::{SerializeMap, Serializer};
 use serde::{Deserialize, Serialize};
+use zajil_model::problem::Problem;
 
 use crate::decoder::DAMAGED;
+use crate::earlier::SentRowError;
 
 /// A row of a list. The header, blank lines and lines of empty cells are not rows.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,29 +60,20 @@ impl FlaggedCells {
 
 /// Reason why a row cannot be read.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
-#[error("{problem}; {remedy}")]
+#[error("{problem}")]
+#[serde(from = "SentRowError", into = "SentRowError")]
 pub struct RowError {
-    /// Name of the column or member, or `row`.
-    pub field: String,
-    /// Description of the problem. Includes the line number if the problem is not on the first line
-    /// of the row.
-    pub problem: String,
-    /// Instruction for correcting the row.
-    pub remedy: String,
+    /// A phrase that says what is wrong and how to correct it. Its field is the name of a column
+    /// or a member, or `row`.
+    pub problem: Problem,
     /// Text of the row in the file, to be shown with the error.
     pub text: String,
 }
 
 impl RowError {
-    pub(crate) fn new(
-        field: impl Into<String>,
-        problem: impl Into<String>,
-        remedy: impl Into<String>,
-    ) -> Self {
+    pub fn new(field: &str, problem: Problem) -> Self {
         Self {
-            field: field.into(),
-            problem: problem.into(),
-            remedy: remedy.into(),
+            problem: problem.at(field),
             text: String::new(),
         }
     }
@@ -122,7 +115,10 @@ impl Row {
                 let variables = variables.map(|(name, text)| name.len() + text.len());
                 row.recipient.len() + fields.chain(variables).sum::<usize>()
             }
-            Err(error) => error.field.len() + error.problem.len() + error.text.len(),
+            Err(error) => {
+                let field = error.problem.field().unwrap_or_default();
+                field.len() + error.problem.to_string().len() + error.text.len()
+            }
         }
     }
 

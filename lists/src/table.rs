@@ -1,6 +1,7 @@
 //! Assigns the cells of a row to the columns of the list, for CSV and worksheets.
 
 use zajil_model::column::are_same;
+use zajil_model::problem;
 
 use crate::cell_fault::CellFault;
 use crate::corrections::{FIELD_COLUMNS, own_columns};
@@ -59,12 +60,9 @@ impl Table {
     pub(crate) fn row(&self, cells: Vec<String>) -> Result<RowContent, RowError> {
         let named = self.width();
         if cells.iter().skip(named).any(|cell| !cell.trim().is_empty()) {
-            return Err(RowError::new(
-                "row",
-                format!("the row has text behind its last column, {named}"),
-                "put cells with separators between quotes, or name the column",
-            )
-            .with_text(&cells.join(" | ")));
+            return Err(
+                RowError::new("row", problem::row_too_wide(named)).with_text(&cells.join(" | "))
+            );
         }
         let mut row = RowContent::default();
         let present = cells.len();
@@ -115,6 +113,8 @@ pub(crate) fn check_length(name: &str, text: &str) -> Result<(), RowError> {
     if text.len() <= MAX_CELL_BYTES {
         return Ok(());
     }
-    let problem = format!("`{name}` is longer than {MAX_CELL_BYTES} bytes");
-    Err(RowError::new(name, problem, "shorten it"))
+    Err(RowError::new(
+        name,
+        problem::cell_too_long(name, MAX_CELL_BYTES),
+    ))
 }

@@ -1,51 +1,32 @@
 //! Warnings about a list that can be read. The API and the command line use the same words.
 
 use zajil_model::phone::Country;
+use zajil_model::problem::{self, Problem, code};
 
-use crate::error::{NAME_THE_COLUMN, quoted};
+use crate::error::quoted;
 use crate::number_format::Language;
 use crate::summary::{Format, HiddenRows, Summary};
 
-/// Beginning of the warning about an ignored column of countries.
-pub const NATIONAL_NUMBERS: &str = "Numbers without a plus are read as those of";
-
-/// Beginning of the warning about digits that are a mobile number at home and abroad.
-pub const TWO_MOBILE_NUMBERS: &str = "Some numbers without a plus also exist abroad";
-
-/// Beginning of the warning about a column that may be one of consent.
-pub const DOUBTED_CONSENT: &str = "A column may say that people want no messages";
-
-/// Beginning of the warning about a person whose refusal comes after a row that was taken.
-pub const LATE_REFUSAL: &str =
-    "Some people want no messages, but an earlier row of theirs is not left out";
-
-/// Warning about an import of opt-outs whose scope is wider than what the list says.
-pub const ONLY_MARKETING: &str = "Some rows refuse only marketing, but their opt-outs stop all \
-    messages. To allow service messages, remove these opt-outs, and import the list with \
-    `scope=marketing` (`--scope marketing` on the command line).";
-
-/// Warning about an import of opt-outs that may be a list of subscribers.
-pub const DATED_OPT_INS: &str = "Rows with the date of an opt-in are imported as opt-outs, too. \
-    If these people still want messages, remove their opt-outs.";
+/// The codes of the warnings that each block of a list can repeat.
+const REPEATED: [&str; 6] = [
+    code::COUNTRY_COLUMN_IGNORED,
+    code::NUMBERS_ALSO_ABROAD,
+    code::CONSENT_DOUBTED,
+    code::CONSENT_REFUSED_LATE,
+    code::OPT_OUTS_TOO_WIDE,
+    code::OPT_INS_AS_OPT_OUTS,
+];
 
 /// Warnings that each block of a list can repeat. A command shows the first of each kind.
 #[derive(Debug, Default)]
-pub struct RepeatedWarnings([Option<String>; 6]);
+pub struct RepeatedWarnings([Option<String>; REPEATED.len()]);
 
 impl RepeatedWarnings {
-    /// Takes the warnings of a block, and drops those of other kinds.
-    pub fn add(&mut self, warnings: &[String]) {
-        let kinds = [
-            NATIONAL_NUMBERS,
-            TWO_MOBILE_NUMBERS,
-            DOUBTED_CONSENT,
-            LATE_REFUSAL,
-            ONLY_MARKETING,
-            DATED_OPT_INS,
-        ];
-        for (first, kind) in self.0.iter_mut().zip(kinds) {
-            if first.is_none() {
-                *first = warnings.iter().find(|text| text.starts_with(kind)).cloned();
+    /// Takes the code and the sentence of each warning of a block. Drops those of other kinds.
+    pub fn add<'w>(&mut self, warnings: impl Iterator<Item = (&'w str, &'w str)>) {
+        for (code, sentence) in warnings {
+            if let Some(kind) = REPEATED.iter().position(|repeated| *repeated == code) {
+                self.0[kind].get_or_insert_with(|| sentence.to_owned());
             }
         }
     }
@@ -64,31 +45,19 @@ impl Summary {
         &self,
         language: Option<&str>,
         country: Option<Country>,
-    ) -> Option<String> {
+    ) -> Option<Problem> {
         let usual = Language::other_than_english(&country?.to_string())?;
         let has_formats =
             matches!(self.format, Format::Xlsx | Format::Xls) && self.columns.len() > 1;
-        (has_formats && language.is_none()).then(|| {
-            format!(
-                "Any amounts and months are written in English, unless their format names a \
-                 language. To choose one, set `list_language` of the batch or account \
-                 (`--list-language {usual}` or `--list-language en` on the command line)."
-            )
-        })
+        (has_formats && language.is_none()).then(|| problem::list_language_needed(usual))
     }
 
-    /// Returns sentences about rows and columns that the sender may not have meant.
+    /// Returns warnings about rows and columns that the sender may not have meant.
     #[must_use]
-    pub fn warnings(&self) -> Vec<String> {
+    pub fn warnings(&self) -> Vec<Problem> {
         let column = &self.recipient;
-        let others = (!column.others.is_empty()).then(|| {
-            format!(
-                "The recipients are taken from `{}`, not from {}. If that is wrong, \
-                 {NAME_THE_COLUMN}.",
-                column.name,
-                quoted(&column.others)
-            )
-        });
+        let others = (!column.others.is_empty())
+            .then(|| problem::recipient_column_guessed(&column.name, quoted(&column.others)));
         hidden_rows(&self.hidden)
             .into_iter()
             .chain(others)
@@ -96,49 +65,27 @@ impl Summary {
     }
 }
 
-/// Returns the warning that a placeholder gets no text in some rows.
-#[must_use]
-pub fn empty_values_warning(column: &str, rows: u64) -> String {
-    format!(
-        "Rows with an empty value in the column `{column}`: {rows}. Fill these cells, or write a \
-         default like {{{{{column}|text}}}}."
-    )
-}
-
 /// Returns the warning that columns of consent have left out rows.
 #[must_use]
-pub fn left_out_warning(rows: u64, columns: &[String]) -> Option<String> {
-    (rows > 0).then(|| {
-        format!(
-            "Rows that are left out because of {}: {rows}. If a column is not about consent to \
-             these messages, rename or remove it.",
-            quoted(columns)
-        )
-    })
+pub fn left_out_warning(rows: u64, columns: &[String]) -> Option<Problem> {
+    (rows > 0).then(|| problem::rows_without_consent(quoted(columns), rows))
 }
 
 /// Returns the warning that an import has no use for some columns.
 #[must_use]
-pub fn ignored_columns_warning(columns: &[String]) -> Option<String> {
-    (!columns.is_empty()).then(|| format!("Columns that are ignored: {}.", quoted(columns)))
+pub fn ignored_columns_warning(columns: &[String]) -> Option<Problem> {
+    (!columns.is_empty()).then(|| problem::columns_ignored(quoted(columns)))
 }
 
-fn hidden_rows(hidden: &HiddenRows) -> Option<String> {
-    let (result, option) = if hidden.are_included {
-        ("included", "skip")
+fn hidden_rows(hidden: &HiddenRows) -> Option<Problem> {
+    let warning = if hidden.are_included {
+        problem::hidden_rows_included
     } else {
-        ("left out", "include")
+        problem::hidden_rows_skipped
     };
     let mut lines: Vec<_> = hidden.first_lines.iter().map(u64::to_string).collect();
     if hidden.count > lines.len() as u64 {
         lines.push("…".to_owned());
     }
-    (hidden.count > 0).then(|| {
-        format!(
-            "Hidden or filtered rows that are {result}: {} (line {}). To {option} them, set \
-             `hidden_rows={option}` (`--hidden-rows {option}` on the command line).",
-            hidden.count,
-            lines.join(", ")
-        )
-    })
+    (hidden.count > 0).then(|| warning(hidden.count, lines.join(", ")))
 }

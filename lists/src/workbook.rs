@@ -33,6 +33,7 @@ use rows::SheetRows;
 use sheet::Workbook;
 use xls::Xls;
 use xlsx::Xlsx;
+use zajil_model::problem;
 
 /// First bytes of a ZIP archive: .xlsx and .ods files are ZIP archives.
 const ZIP: &[u8] = b"PK\x03\x04";
@@ -56,10 +57,7 @@ pub(crate) fn read(
     each: Each<'_>,
 ) -> Result<Summary, ListError> {
     if bytes.len() as u64 > MAX_WORKBOOK_BYTES {
-        return Err(ListError::TooLarge {
-            what: "the workbook",
-            limit: MAX_WORKBOOK_BYTES,
-        });
+        return Err(ListError::too_large("the workbook", MAX_WORKBOOK_BYTES));
     }
     let size = bytes.len();
     let mut read = |format, workbook: &dyn Workbook| {
@@ -78,9 +76,7 @@ pub(crate) fn read(
     read(Format::Xlsx, &Xlsx::open(&archive, options.language)?)
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "for `map_err`")]
-fn damaged(error: impl ToString) -> ListError {
-    ListError::DamagedWorkbook {
-        reason: error.to_string(),
-    }
+/// For `map_err`: the workbook cannot be opened, for the reason that its reader gives.
+fn damaged(reason: impl std::fmt::Display) -> ListError {
+    problem::workbook_locked(reason).into()
 }

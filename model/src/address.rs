@@ -13,6 +13,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::invisible::is_invisible;
 use crate::phone::{Country, InvalidPhone, Phone};
+use crate::problem::{self, Problem};
 
 /// Maximum length of a user id without its country, as Meta documents it.
 pub const MAX_USER_ID: usize = 128;
@@ -44,15 +45,21 @@ pub struct UserId(Arc<str>);
 
 /// The text is neither a phone number nor a user id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{}", Problem::from(*self))]
 pub enum InvalidAddress {
     #[error(transparent)]
     Phone(#[from] InvalidPhone),
     /// The text begins like a user id, but is not a valid one.
-    #[error(
-        "must be a user id of two capital letters, a dot and up to {MAX_USER_ID} letters and \
-         digits, like US.13491208655302741918"
-    )]
     User,
+}
+
+impl From<InvalidAddress> for Problem {
+    fn from(error: InvalidAddress) -> Self {
+        match error {
+            InvalidAddress::Phone(error) => error.into(),
+            InvalidAddress::User => problem::not_a_user_id(MAX_USER_ID),
+        }
+    }
 }
 
 impl Address {

@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
+use crate::problem::{self, Problem};
 use crate::refusal::Reason;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Advice {
     /// The most exact reason.
     pub reason: Reason,
     /// What to do, in a few sentences. `NAME` in a command stands for the instance.
-    pub remedy: &'static str,
+    pub remedy: Problem,
     pub resend: Resend,
     /// Whether the failure concerns one person, and says nothing about messages to others.
     pub is_about_person: bool,
@@ -27,59 +28,24 @@ pub enum Resend {
 }
 
 impl Advice {
-    pub const fn of(reason: Reason) -> Self {
+    pub fn of(reason: Reason) -> Self {
         use Resend::{Never, OnRequest, Yes};
         let (resend, remedy) = match reason {
-            Reason::Throttled => (Yes, "Lower the rate with `zajil instance pace NAME`."),
-            Reason::Temporary | Reason::AttemptsExhausted => (
-                Yes,
-                "Waiting messages are tried again by themselves. Send failed ones again later.",
-            ),
-            Reason::NoSuchRecipient => (Never, "Remove the number from your list."),
-            Reason::InvalidContent => (OnRequest, "Correct the content, its file or its template."),
-            Reason::NotAllowed => (OnRequest, "Reach this person in another way."),
-            Reason::Session => (Yes, "Connect the instance again."),
-            Reason::Poison => (
-                Never,
-                "Report this fault of Zajil, with the log of the node.",
-            ),
-            Reason::NoOpenWindow => (
-                OnRequest,
-                "Send an approved template (`channel_template`, `--channel-template`).",
-            ),
-            Reason::TemplateUnavailable => (
-                Yes,
-                "`zajil template channel --instance NAME --sync` shows its status. Unpause or edit it \
-                 with the subcommands of `zajil template channel`. To use another template, cancel \
-                 the waiting messages.",
-            ),
-            Reason::Restricted => (
-                Yes,
-                "Run `zajil instance check NAME`, and read the notices in WhatsApp Manager.",
-            ),
-            Reason::InvalidToken => (
-                Yes,
-                "Replace it with `zajil instance secrets NAME --secret access_token=-`.",
-            ),
-            Reason::MissingPermission => (
-                Yes,
-                "`zajil instance check NAME` names what is missing. Grant it, and then save the token \
-                 again with `zajil instance secrets NAME`.",
-            ),
-            Reason::PaymentRequired => (
-                Yes,
-                "Add or correct the payment method in WhatsApp Manager. The number can then send \
-                 within ten minutes.",
-            ),
-            Reason::MarketingCap => (
-                OnRequest,
-                "Send it again when the days of the cap have passed. `zajil account show` shows the cap.",
-            ),
-            Reason::Dropped => (
-                Yes,
-                "WhatsApp reviews the account after its first recipients have complained. Wait \
-                 until WhatsApp Manager shows that the review has ended.",
-            ),
+            Reason::Throttled => (Yes, problem::lower_rate()),
+            Reason::Temporary | Reason::AttemptsExhausted => (Yes, problem::wait_for_retry()),
+            Reason::NoSuchRecipient => (Never, problem::remove_recipient()),
+            Reason::InvalidContent => (OnRequest, problem::correct_content()),
+            Reason::NotAllowed => (OnRequest, problem::reach_otherwise()),
+            Reason::Session => (Yes, problem::connect_again()),
+            Reason::Poison => (Never, problem::report_fault()),
+            Reason::NoOpenWindow => (OnRequest, problem::send_template()),
+            Reason::TemplateUnavailable => (Yes, problem::unpause_or_edit()),
+            Reason::Restricted => (Yes, problem::check_and_read_notices()),
+            Reason::InvalidToken => (Yes, problem::replace_access_token()),
+            Reason::MissingPermission => (Yes, problem::grant_permission()),
+            Reason::PaymentRequired => (Yes, problem::correct_payment()),
+            Reason::MarketingCap => (OnRequest, problem::wait_for_cap()),
+            Reason::Dropped => (Yes, problem::wait_for_account_review()),
         };
         Self {
             reason,

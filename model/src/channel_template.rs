@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::message::Purpose;
 use crate::opt_out::button::is_same_label;
+use crate::problem::{self, Problem};
 
 mod changes;
 mod command;
@@ -18,9 +19,9 @@ pub use changes::{MovedToMarketing, TemplateChanges};
 pub use command::TemplateCommand;
 pub use draft::{HeaderFile, TemplateDraft};
 pub use news::{TemplateNews, TemplateState};
-pub use pattern::{ComponentsPattern, MAX_COMPONENTS, PatternError};
+pub use pattern::{ComponentsPattern, MAX_COMPONENTS};
 pub use reads::{ReadCause, TemplateReads};
-pub use slots::{FILE_NAME, HEADER, NOT_A_FILE, ParameterFault, TemplateSlots, check_value};
+pub use slots::{FILE_NAME, HEADER, ParameterFault, TemplateSlots, check_value};
 
 /// Meta's limit for the name of a template.
 pub const MAX_NAME: usize = 512;
@@ -118,32 +119,26 @@ impl ChannelTemplate {
     }
 
     /// Returns what to do about a template that cannot be sent, or is about to be paused.
-    pub fn remedy(&self) -> Option<&'static str> {
+    pub fn remedy(&self) -> Option<Problem> {
         use TemplateStatus::{Approved, Archived, Disabled, Paused, Pending, Rejected};
         Some(
             match (self.status, self.details.rejection_reason.as_deref()) {
                 (Approved, _) if self.details.quality.as_deref() == Some("low") => {
-                    "WhatsApp may soon pause it. Send it only to people who expect it, or edit it."
+                    problem::template_at_risk()
                 }
                 (Approved, _) if self.details.next_category.is_some() => {
-                    "WhatsApp disputes its category. Read the notice in WhatsApp Manager."
+                    problem::template_disputed()
                 }
                 (Approved, _) => return None,
-                (Archived, _) => "Unarchive it in WhatsApp Manager. It is deleted after 28 days.",
-                (Pending, _) => "Wait for WhatsApp's review, which can take a day.",
+                (Archived, _) => problem::unarchive_template(),
+                (Pending, _) => problem::wait_for_template_review(),
                 (Rejected, Some("incorrect_category" | "tag_content_mismatch")) => {
-                    "Edit it: the text does not fit the category. Any offer makes it marketing."
+                    problem::rejected_category()
                 }
-                (Rejected, Some("invalid_format")) => {
-                    "Edit it: check its variables and examples. No two templates share a text."
-                }
-                (Rejected, _) => {
-                    "Edit it to follow WhatsApp's policies, or appeal in WhatsApp Manager."
-                }
-                (Paused, _) => {
-                    "Recipients have complained. Edit it, or unpause it for other people."
-                }
-                (Disabled, _) => "Create another template, with a new name and text.",
+                (Rejected, Some("invalid_format")) => problem::rejected_format(),
+                (Rejected, _) => problem::rejected_policy(),
+                (Paused, _) => problem::template_complaints(),
+                (Disabled, _) => problem::replace_template(),
             },
         )
     }

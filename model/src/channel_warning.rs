@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::problem::{self, Problem, ProblemCode};
 use crate::time::Timestamp;
 
 /// How long a warning is shown. Meta announces no end for most, and repeats a callback this long.
@@ -36,7 +37,11 @@ crate::listed_enum! {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChannelWarning {
     pub kind: WarningKind,
+    /// The English sentence. [`Self::problem`] has its code, too.
     pub text: Box<str>,
+    /// `None` if Zajil 0.4 or earlier has stored the warning.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub code: Option<Box<ProblemCode>>,
     /// When the channel gave it. A repeated callback has the same time.
     pub at: Timestamp,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -57,36 +62,48 @@ pub struct Rejection {
 pub struct RecentWarnings(Vec<ChannelWarning>);
 
 impl WarningKind {
-    pub const fn remedy(self) -> &'static str {
+    pub const fn remedy(self) -> Problem {
         match self {
-            Self::BanScheduled => "Pause your batches, and ask Meta's support for a review now.",
-            Self::PolicyViolation => "Stop such messages, or ask Meta's support for a review.",
-            Self::NumberQuality => "Pause marketing, and write only to people who expect it.",
-            Self::TemplateQuality => "Pause its batches, and check its text and its recipients.",
-            Self::AccountAlert | Self::UnknownNotice => "Read the notice in WhatsApp Manager.",
-            Self::TemplateCategory => {
-                "Its price changes with it. Pause its batches, or ask Meta for a review."
-            }
-            Self::TemplateStopped => "`zajil template channel show` says what to do.",
-            Self::UtilityRestriction => {
-                "Remove all offers from utility templates, or Meta bills them as marketing."
-            }
-            Self::Offboarded => {
-                "Run `zajil instance check`. If it fails, connect the number at Meta again."
-            }
+            Self::BanScheduled => problem::appeal_ban(),
+            Self::PolicyViolation => problem::stop_violation(),
+            Self::NumberQuality => problem::pause_marketing(),
+            Self::TemplateQuality => problem::check_template_quality(),
+            Self::AccountAlert | Self::UnknownNotice => problem::read_notice(),
+            Self::TemplateCategory => problem::accept_new_price(),
+            Self::TemplateStopped => problem::show_template(),
+            Self::UtilityRestriction => problem::remove_offers(),
+            Self::Offboarded => problem::connect_at_meta(),
         }
     }
 }
 
 impl ChannelWarning {
-    pub fn new(kind: WarningKind, text: &str, at: Timestamp) -> Self {
-        let (text, rejection) = (one_line(text), None);
+    pub fn new(kind: WarningKind, problem: &Problem, at: Timestamp) -> Self {
+        let mut code = problem.to_code();
+        for value in code.values.values_mut() {
+            *value = one_line(value).into();
+        }
         Self {
             kind,
-            text,
+            text: one_line(&problem.to_string()),
+            code: Some(Box::new(code)),
             at,
-            rejection,
+            rejection: None,
         }
+    }
+
+    pub fn problem(&self) -> Problem {
+        Problem::received(&*self.text, self.code.as_deref().cloned())
+    }
+
+    /// Whether both come from the same callback. A warning of 0.4 has only its text to tell that.
+    fn is_repeated_by(&self, other: &Self) -> bool {
+        let says_the_same = match (&self.code, &other.code) {
+            (Some(own), Some(other)) => own == other,
+            _ => self.text == other.text,
+        };
+        (self.kind, self.at, &self.rejection) == (other.kind, other.at, &other.rejection)
+            && says_the_same
     }
 
     fn is_recent(&self, now: Timestamp) -> bool {
@@ -97,7 +114,7 @@ impl ChannelWarning {
 impl RecentWarnings {
     /// Returns whether the warning is news.
     pub fn add(&mut self, warning: &ChannelWarning, now: Timestamp) -> bool {
-        if !warning.is_recent(now) || self.0.contains(warning) {
+        if !warning.is_recent(now) || self.0.iter().any(|known| known.is_repeated_by(warning)) {
             return false;
         }
         let place = self.0.partition_point(|other| other.at > warning.at);
@@ -127,7 +144,11 @@ mod tests {
 
     fn hours_ago(hours: u64) -> ChannelWarning {
         let at = NOW - Duration::from_secs(hours * 3_600);
-        ChannelWarning::new(WarningKind::PolicyViolation, "Spam", at)
+        ChannelWarning::new(
+            WarningKind::PolicyViolation,
+            &problem::policy_violated("Spam"),
+            at,
+        )
     }
 
     #[test]

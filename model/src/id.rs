@@ -10,6 +10,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
+use crate::problem::{self, Problem};
 use crate::time::Timestamp;
 
 /// Number of shards, the units of ownership. It can never change: stored ids contain shards.
@@ -210,25 +211,17 @@ macro_rules! ids {
         }
 
         impl FromStr for $name {
-            type Err = InvalidId;
+            type Err = Problem;
 
-            fn from_str(text: &str) -> Result<Self, InvalidId> {
+            fn from_str(text: &str) -> Result<Self, Problem> {
                 // `parse` alone would accept a leading `+`.
                 if text.is_empty() || !text.bytes().all(|byte| byte.is_ascii_digit()) {
-                    return Err(InvalidId::NotANumber);
+                    return Err(problem::id_not_digits());
                 }
-                text.parse().ok().and_then(Self::new).ok_or(InvalidId::TooLarge)
+                text.parse().ok().and_then(Self::new).ok_or(problem::id_too_large())
             }
         }
     )*};
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum InvalidId {
-    #[error("an id must be a whole number, written in digits")]
-    NotANumber,
-    #[error("an id must be less than 2^53")]
-    TooLarge,
 }
 
 ids! {
@@ -338,10 +331,18 @@ mod tests {
     fn only_digits_are_parsed_as_id() {
         assert_eq!("7".parse::<KeyId>(), Ok(KeyId(7)));
         for text in ["", "+7", "-7", " 7", "7.0", "٧", "my-instance"] {
-            assert_eq!(text.parse::<KeyId>(), Err(InvalidId::NotANumber), "{text}");
+            assert_eq!(
+                text.parse::<KeyId>(),
+                Err(problem::id_not_digits()),
+                "{text}"
+            );
         }
         for text in ["9007199254740992", "99999999999999999999999"] {
-            assert_eq!(text.parse::<KeyId>(), Err(InvalidId::TooLarge), "{text}");
+            assert_eq!(
+                text.parse::<KeyId>(),
+                Err(problem::id_too_large()),
+                "{text}"
+            );
         }
     }
 

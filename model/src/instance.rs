@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::id::{AccountId, InstanceId};
 use crate::pace::PaceSpec;
 use crate::phone::Phone;
+use crate::problem::{self, Problem};
 use crate::time::Timestamp;
 
 mod link;
@@ -127,5 +128,16 @@ impl CloseReason {
     /// `queue_while_disconnected` is set for the instance.
     pub const fn is_terminal(self) -> bool {
         matches!(self, Self::LoggedOut | Self::Banned | Self::Unpaired)
+    }
+}
+
+/// Why an instance that is closed for this reason accepts no messages.
+impl From<CloseReason> for Problem {
+    fn from(reason: CloseReason) -> Self {
+        let words = reason.label().replace('_', " ");
+        match reason {
+            CloseReason::Unpaired => problem::instance_unpaired(words),
+            _ => problem::instance_closed(words),
+        }
     }
 }

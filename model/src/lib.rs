@@ -43,6 +43,7 @@ pub mod pace;
 pub mod pairing;
 pub mod phone;
 pub mod placement;
+pub mod problem;
 pub mod quota;
 pub mod refusal;
 pub mod replay_filter;

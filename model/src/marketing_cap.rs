@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::clock_watch::is_ahead;
 use crate::id::MessageId;
 use crate::lifecycle::{MessageState, Status};
+use crate::problem::{self, Problem};
 use crate::time::Timestamp;
 
 /// Highest cap: a message every day of a month. Each place is stored.
@@ -35,10 +36,6 @@ pub struct MarketingCap {
     pub messages: u8,
     pub days: u8,
 }
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("must be like 2/7d: 1 to {MAX_MESSAGES} messages in 1 to {MAX_DAYS} days")]
-pub struct InvalidCap;
 
 /// A message that counts for a person.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,9 +65,9 @@ impl MarketingCap {
 }
 
 impl FromStr for MarketingCap {
-    type Err = InvalidCap;
+    type Err = Problem;
 
-    fn from_str(text: &str) -> Result<Self, InvalidCap> {
+    fn from_str(text: &str) -> Result<Self, Problem> {
         let number = |text: &str, max| {
             text.parse()
                 .ok()
@@ -83,7 +80,7 @@ impl FromStr for MarketingCap {
                 days: number(days, MAX_DAYS)?,
             })
         };
-        read().ok_or(InvalidCap)
+        read().ok_or_else(|| problem::not_a_cap(MAX_MESSAGES, MAX_DAYS))
     }
 }
 
@@ -125,7 +122,11 @@ mod tests {
         for wrong in [
             "2/7", "2", "0/7d", "2/0d", "2/7h", "32/7d", "2/93d", "-1/7d", "1.5/7d", "",
         ] {
-            assert_eq!(wrong.parse::<MarketingCap>(), Err(InvalidCap), "{wrong}");
+            assert_eq!(
+                wrong.parse::<MarketingCap>(),
+                Err(problem::not_a_cap(MAX_MESSAGES, MAX_DAYS)),
+                "{wrong}"
+            );
         }
     }
 

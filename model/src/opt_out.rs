@@ -11,6 +11,7 @@ use unicode_normalization::char::is_combining_mark;
 
 use crate::fold::folded;
 use crate::inbound::InboundMessage;
+use crate::problem::{self, Problem};
 use crate::suppression::{OptOutScope, Wish};
 use sentence::Verdict;
 
@@ -146,16 +147,16 @@ impl StopWords {
 ///
 /// # Errors
 /// A word is not usable. The error completes a sentence that begins with the name of the field.
-pub fn check_words(words: &[String]) -> Result<(), String> {
+pub fn check_words(words: &[String]) -> Result<(), Problem> {
     if words.len() > MAX_ADDED_WORDS {
-        return Err(format!("must not have more than {MAX_ADDED_WORDS} items."));
+        return Err(problem::too_many(MAX_ADDED_WORDS));
     }
     for word in words {
         match normalized(word).as_deref() {
-            None => return Err(format!("has an item of more than {MAX_REPLY} characters.")),
-            Some("") => return Err("has an item without letters or digits.".to_owned()),
+            None => return Err(problem::word_too_long(MAX_REPLY)),
+            Some("") => return Err(problem::word_without_letters()),
             Some(phrase) if BUILT_IN.start.has(phrase) => {
-                return Err(format!("has {word}, which ends an opt-out."));
+                return Err(problem::word_opts_in(word));
             }
             Some(_) => {}
         }

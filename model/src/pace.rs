@@ -4,6 +4,8 @@
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 
+use crate::problem::{self, Problem};
+
 mod callback_brake;
 mod daily_cap;
 mod lost_answers;
@@ -140,40 +142,39 @@ impl PaceSpec {
         self.burst.unwrap_or(default).clamp(1, MAX_BURST)
     }
 
-    /// Returns all errors as pairs of field and message, with the field names of the API.
-    pub fn check(&self) -> Vec<(&'static str, String)> {
+    /// Returns all problems, with the field names of the API.
+    pub fn check(&self) -> Vec<Problem> {
         let mut faults = Vec::new();
-        let mut fault = |field, message: String| faults.push((field, message));
+        let mut fault = |field, rule: Problem| faults.push(rule.in_raw_field(field));
         if !self.count.is_finite() || self.count <= 0.0 {
-            fault("rate.count", "must be a number above 0".to_owned());
+            fault("rate.count", problem::not_positive());
         } else if self.rate_per_second() > MAX_RATE {
-            fault("rate.count", format!("must be at most {MAX_RATE} a second"));
+            fault("rate.count", problem::rate_too_high(MAX_RATE));
         }
         if self
             .burst
             .is_some_and(|burst| !(1..=MAX_BURST).contains(&burst))
         {
-            fault("burst", format!("must be from 1 to {MAX_BURST}"));
+            fault("burst", problem::out_of_span(1, MAX_BURST));
         }
         if !(0.0..=MAX_JITTER).contains(&self.jitter) {
-            fault("jitter", format!("must be from 0 to {MAX_JITTER}"));
+            fault("jitter", problem::out_of_span(0, MAX_JITTER));
         }
         if self.singles_percent > MAX_SINGLES_PERCENT {
-            let message = format!("must be from 0 to {MAX_SINGLES_PERCENT}");
-            fault("singles_percent", message);
+            fault(
+                "singles_percent",
+                problem::out_of_span(0, MAX_SINGLES_PERCENT),
+            );
         }
         if self.daily_cap == Some(0) {
-            fault("daily_cap", "must be at least 1".to_owned());
+            fault("daily_cap", problem::below_one());
         }
         if self
             .time_zone
             .as_deref()
             .is_some_and(|name| TimeZone::get(name).is_err())
         {
-            fault(
-                "time_zone",
-                "must be an IANA time zone, such as Asia/Riyadh".to_owned(),
-            );
+            fault("time_zone", problem::unknown_zone());
         }
         faults
     }

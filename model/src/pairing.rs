@@ -7,6 +7,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::phone::Phone;
+use crate::problem::{self, Problem};
 use crate::time::Timestamp;
 
 /// Pairings of an instance in an hour. A person needs one or two; a program in a loop must not keep
@@ -113,13 +114,10 @@ impl Pairing {
         }
     }
 
-    pub const fn remedy(&self) -> Option<&'static str> {
+    pub const fn remedy(&self) -> Option<Problem> {
         match self {
             Self::Starting | Self::Waiting(_) | Self::Paired(_) => None,
-            Self::Expired => Some(
-                "No code was scanned in time: pair again. If the phone refused the codes, check \
-                 that it has fewer than four linked devices, and that web.client_version is current.",
-            ),
+            Self::Expired => Some(problem::pairing_expired()),
             Self::Failed(failure) => Some(failure.remedy()),
         }
     }
@@ -144,18 +142,12 @@ pub enum SyncState {
 }
 
 impl FirstSync {
-    pub const fn remedy(self) -> Option<&'static str> {
+    pub const fn remedy(self) -> Option<Problem> {
         use SyncState::{Failing, Lost, Waiting};
         Some(match (self.settings, self.history) {
-            (_, Lost) => {
-                "Earlier chats may count as first contacts, and stop words in them are unknown. \
-                 For a new history, log the instance out and pair again."
-            }
-            (Failing, _) | (_, Failing) => {
-                "Zajil tries again. Keep the phone online, and check that the node can reach the \
-                 hosts below whatsapp.net."
-            }
-            (Waiting, _) | (_, Waiting) => "Keep WhatsApp open on the phone.",
+            (_, Lost) => problem::history_lost(),
+            (Failing, _) | (_, Failing) => problem::sync_is_retried(),
+            (Waiting, _) | (_, Waiting) => problem::keep_phone_online(),
             _ => return None,
         })
     }
@@ -174,31 +166,14 @@ impl SyncState {
 }
 
 impl PairingFailure {
-    const fn remedy(self) -> &'static str {
+    const fn remedy(self) -> Problem {
         match self {
-            Self::PasskeyRequired => {
-                "WhatsApp demands a passkey for this account, which Zajil cannot give. Use the \
-                 Cloud API."
-            }
-            Self::AccountNotSupported => {
-                "This is probably a hosted business account, such as a number that also uses the \
-                 Cloud API. Connect it through the Cloud API."
-            }
-            Self::WrongNumber => {
-                "A phone with another number scanned the code, and was unlinked again. Pair again \
-                 with the right phone."
-            }
-            Self::NumberInUse => {
-                "Another instance of this account has this number. Use that one, or log it out first."
-            }
-            Self::ClientOutdated => {
-                "WhatsApp refuses the client version. Set web.client_version to `auto` or to a \
-                 current number."
-            }
-            Self::Interrupted => {
-                "The pairing was cancelled, or its connection failed. Check that the node can reach \
-                 WhatsApp, and pair again. If the phone lists Zajil already, remove it there."
-            }
+            Self::PasskeyRequired => problem::passkey_required(),
+            Self::AccountNotSupported => problem::hosted_account(),
+            Self::WrongNumber => problem::pairing_wrong_phone(),
+            Self::NumberInUse => problem::number_linked_elsewhere(),
+            Self::ClientOutdated => problem::client_outdated(),
+            Self::Interrupted => problem::pairing_interrupted(),
         }
     }
 }

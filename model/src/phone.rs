@@ -20,7 +20,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-pub use country::{Country, InvalidCountry};
+pub use country::Country;
 pub use invalid::InvalidPhone;
 pub use written::MAX_TEXT;
 pub(crate) use written::digit;

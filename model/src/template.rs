@@ -7,6 +7,7 @@ mod bound;
 mod placeholder;
 
 use crate::message::limits::MAX_CONTENT;
+use crate::problem::{self, Problem};
 use placeholder::{Placeholder, Token, tokens};
 
 pub use bound::{BindError, BoundTemplate};
@@ -32,33 +33,26 @@ enum Part {
     Placeholder(Placeholder),
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum InvalidTemplate {
-    /// Double braces are opened and not closed.
-    #[error("{{{{{0} is not closed: write placeholders like {{{{name}}}}")]
-    Unclosed(String),
-    /// There is no name between double braces.
-    #[error("{{{{{0}}}}} has no name: write placeholders like {{{{name}}}}")]
-    Nameless(String),
-    /// The text between double braces is too long.
-    #[error("a placeholder must not have more than {MAX_PLACEHOLDER} characters")]
-    TooLong,
-    #[error("the text must not have more than {MAX_PLACEHOLDERS} placeholders")]
-    TooMany,
-}
-
 /// Reason why a template gives no text for a recipient.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{}", self.problem())]
 pub enum RenderError {
     /// These placeholders have no value, in the order of the text.
-    #[error("no value for {}", .0.join(", "))]
     Missing(Vec<String>),
     /// The text is empty after the values were inserted.
-    #[error("the text is empty after its variables are filled in")]
     Empty,
     /// The text is too long after the values were inserted.
-    #[error("the text has more than {MAX_CONTENT} characters after its variables are filled in")]
     TooLong,
+}
+
+impl RenderError {
+    pub fn problem(&self) -> Problem {
+        match self {
+            Self::Missing(names) => problem::no_value_for(names.join(", ")),
+            Self::Empty => problem::text_empty(),
+            Self::TooLong => problem::filled_text_too_long(MAX_CONTENT),
+        }
+    }
 }
 
 /// How much a text depends on a column.
@@ -88,10 +82,10 @@ impl Template {
     ///
     /// # Errors
     /// The text has an invalid placeholder, or too many placeholders.
-    pub fn strict(text: &str) -> Result<Self, InvalidTemplate> {
+    pub fn strict(text: &str) -> Result<Self, Problem> {
         let parts = tokens(text).map(|token| match token {
             Token::Text(text) => match text.split_once("{{") {
-                Some((_, rest)) => Err(InvalidTemplate::Unclosed(excerpt(rest))),
+                Some((_, rest)) => Err(problem::placeholder_unclosed(excerpt(rest))),
                 None => Ok(Part::Text(text.into())),
             },
             Token::Braces(inner) => Placeholder::read(inner).map(Part::Placeholder),
@@ -99,7 +93,7 @@ impl Template {
         let parts: Vec<Part> = parts.collect::<Result<_, _>>()?;
         let is_placeholder = |part: &&Part| matches!(part, Part::Placeholder(_));
         if parts.iter().filter(is_placeholder).count() > MAX_PLACEHOLDERS {
-            return Err(InvalidTemplate::TooMany);
+            return Err(problem::too_many_placeholders(MAX_PLACEHOLDERS));
         }
         Ok(Self::of(parts))
     }

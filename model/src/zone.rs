@@ -25,9 +25,6 @@ const WITHOUT_AREA: [u64; 3] = [79, 614, 628];
 pub struct Zone(pub u16);
 
 impl Zone {
-    /// Completes a sentence that begins with the name of a field.
-    pub const EXPECTED: &str = "must be an IANA time zone, such as Asia/Riyadh.";
-
     /// Finds an IANA name, in any case and with spaces for underscores. Some exports spell out
     /// the slash: `america_slash_new_york`.
     pub fn named(name: &str) -> Option<Self> {

@@ -5,6 +5,7 @@ use std::fmt::Display;
 
 use serde::{Deserialize, Serialize};
 use zajil_model::id::{Epoch, Shard};
+use zajil_model::problem::{self, Problem};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum StoreError {
@@ -43,6 +44,22 @@ pub enum StoreError {
     /// A bug in the caller.
     #[error("invalid call: {0}")]
     Invalid(Cow<'static, str>),
+}
+
+/// Logs a failure of the store itself, because the problem has none of its details.
+impl From<StoreError> for Problem {
+    fn from(error: StoreError) -> Self {
+        match error {
+            StoreError::Full => problem::disk_full(),
+            StoreError::Overloaded => problem::writes_waiting(),
+            StoreError::Fenced { .. } | StoreError::NotOpen(_) => problem::data_moving(),
+            StoreError::Closed => problem::engine_stopping(),
+            StoreError::Io { .. } | StoreError::Corrupt { .. } | StoreError::Invalid(_) => {
+                tracing::error!(%error, "the store failed a request");
+                problem::outcome_unknown()
+            }
+        }
+    }
 }
 
 impl StoreError {

@@ -1,5 +1,7 @@
 //! Definitions of the settings and secrets of a messaging service (channel), and validation errors.
 
+use zajil_model::problem::Problem;
+
 /// Setting or secret that each WhatsApp number (instance) of a channel can have.
 #[derive(Clone, Copy, Debug)]
 pub struct Field {
@@ -18,8 +20,8 @@ pub struct Field {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FieldFault {
     pub field: &'static str,
-    /// End of a sentence that begins with the name of the field, such as `must be digits.`
-    pub message: String,
+    /// The end of a sentence that begins with the name of the field, such as "is required.".
+    pub rule: Problem,
 }
 
 /// Reason why a channel cannot send a message.
@@ -27,6 +29,6 @@ pub struct FieldFault {
 pub enum Unfit {
     /// The channel does not support this kind of message. Lists the kinds that it supports.
     Kind(&'static [&'static str]),
-    /// Fields exceed limits of the channel. Each entry is the path of a field and a whole sentence.
-    Fields(Vec<(String, String)>),
+    /// Fields exceed limits of the channel. Each problem has its field.
+    Fields(Vec<Problem>),
 }

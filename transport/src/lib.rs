@@ -20,6 +20,7 @@ use zajil_model::message::{Message, MessageRef};
 use zajil_model::pace::PaceSpec;
 use zajil_model::pairing::FirstSync;
 use zajil_model::phone::Phone;
+use zajil_model::problem::Problem;
 use zajil_model::refusal::Failure;
 use zajil_model::suppression::Cleared;
 use zajil_model::wa_id::WaId;
@@ -255,7 +256,7 @@ pub trait TransportFactory: Send + Sync + fmt::Debug {
     }
 
     /// Returns a sentence for the sender if the channel sends a message in another form.
-    fn warning(&self, _message: &Message) -> Option<&'static str> {
+    fn warning(&self, _message: &Message) -> Option<Problem> {
         None
     }
 

@@ -10,20 +10,21 @@ use zajil_model::channel_template::{ChannelTemplate, TemplateCommand};
 use zajil_model::hold::review::Health;
 use zajil_model::instance::TransportSettings;
 use zajil_model::message::MediaFile;
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 
 use crate::{MediaBytes, Secrets, UploadedMedia};
 
 /// Result of one check of an instance's connection.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Check {
     /// Name of the checked property, such as `access_token`.
     pub name: Box<str>,
     pub ok: bool,
-    /// The finding, as text for people.
-    pub message: String,
+    /// What the check has found, whether good or bad.
+    pub finding: Problem,
     /// How to fix the problem; `None` if nothing has to be done.
-    pub remedy: Option<String>,
+    pub remedy: Option<Problem>,
 }
 
 /// Error of a request to the channel.
@@ -39,6 +40,17 @@ pub enum ManagementError {
     /// The channel did not answer in time.
     #[error("the channel cannot be reached: {0}")]
     Unreachable(String),
+}
+
+impl From<ManagementError> for Problem {
+    fn from(error: ManagementError) -> Self {
+        match error {
+            ManagementError::Unreachable(reason) => problem::channel_unreachable(reason),
+            ManagementError::Refused { message, .. } => {
+                problem::channel_refuses(message.trim_end_matches('.'))
+            }
+        }
+    }
 }
 
 /// Functions of a channel other than sending.
@@ -66,7 +78,7 @@ pub trait Management: Send + Sync + fmt::Debug {
         settings: &TransportSettings,
         secrets: &Secrets,
         pin: &str,
-    ) -> Result<(), ManagementError>;
+    ) -> Result<(), Problem>;
 
     /// Subscribes the app to the callbacks of the business account, unless it is subscribed.
     async fn subscribe(

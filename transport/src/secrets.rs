@@ -15,6 +15,7 @@ use chacha20poly1305::aead::{Aead, Payload};
 use chacha20poly1305::{KeyInit, XChaCha20Poly1305, XNonce};
 use sha2::{Digest, Sha256};
 use zajil_model::instance::SealedSecrets;
+use zajil_model::problem::{self, Problem};
 
 pub const KEY_BYTES: usize = 32;
 
@@ -96,6 +97,12 @@ pub enum SecretsError {
     /// The encrypted form was changed, or copied from another owner.
     #[error("the stored secrets are damaged; set them again")]
     Damaged,
+}
+
+impl From<SecretsError> for Problem {
+    fn from(error: SecretsError) -> Self {
+        problem::secrets_unusable(error)
+    }
 }
 
 /// Error in a key file. Contains a line number and never a key.

@@ -13,6 +13,7 @@ use rustc_hash::FxHashMap;
 use zajil_model::admission::{ConcurrencyLimiter, MIN_LIMIT};
 use zajil_model::id::AccountId;
 use zajil_model::message::Chunk;
+use zajil_model::problem;
 use zajil_model::time::{Clock, Mono};
 
 use crate::accept::{ACCEPT_DEADLINE, AcceptError};
@@ -77,7 +78,7 @@ impl AdmissionControl {
     pub fn acquire(&self, account: AccountId, bytes: usize) -> Result<AcceptPermit, AcceptError> {
         let inner = &self.0;
         if self.is_closed() {
-            return Err(AcceptError::unavailable("the node is draining"));
+            return Err(AcceptError::Unavailable(problem::node_draining()));
         }
         let limit = inner.limit.load(Ordering::Acquire);
         {
@@ -148,7 +149,7 @@ impl AdmissionControl {
     }
 }
 
-const TOO_MANY: AcceptError = AcceptError::unavailable("too many requests are being accepted");
+const TOO_MANY: AcceptError = AcceptError::Unavailable(problem::too_many_accepts());
 
 impl AcceptPermit {
     /// Counts messages that are durable.

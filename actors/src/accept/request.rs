@@ -1,6 +1,5 @@
 //! A request to accept messages, and the reasons for which it is refused.
 
-use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,9 +7,10 @@ use serde::{Deserialize, Serialize};
 use zajil_model::id::RequestId;
 use zajil_model::instance::{CloseReason, Instance};
 use zajil_model::message::{Lane, Message};
+use zajil_model::problem::{self, Problem, earlier};
 use zajil_storage::StoreError;
 
-use crate::runtime::OWNER_UNREACHABLE;
+use crate::runtime::shard_router::CarriesProblem;
 use crate::runtime::shard_router::OwnerError;
 
 /// Maximum time for which the API waits until accepted messages are durable. Commits take far less.
@@ -41,7 +41,11 @@ pub enum AcceptError {
     AccountOverloaded,
     /// The node is overloaded or draining, or the owner cannot be reached.
     #[error("{0}")]
-    Unavailable(Cow<'static, str>),
+    #[serde(
+        serialize_with = "earlier::as_sentence",
+        deserialize_with = "earlier::unavailable"
+    )]
+    Unavailable(Problem),
     /// The shard has moved, and nothing was accepted.
     #[error("the instance is moving to another node")]
     Moved,
@@ -57,10 +61,6 @@ pub enum AcceptError {
 }
 
 impl AcceptError {
-    pub(crate) const fn unavailable(reason: &'static str) -> Self {
-        Self::Unavailable(Cow::Borrowed(reason))
-    }
-
     /// Whether it is certain that nothing was accepted.
     pub fn is_certain(&self) -> bool {
         *self != Self::OutcomeUnknown
@@ -71,7 +71,7 @@ impl From<StoreError> for AcceptError {
     fn from(error: StoreError) -> Self {
         match error {
             StoreError::Full => Self::Full,
-            StoreError::Overloaded => Self::unavailable("too many writes are waiting"),
+            StoreError::Overloaded => Self::Unavailable(problem::writes_waiting()),
             StoreError::Fenced { .. } | StoreError::NotOpen(_) => Self::Moved,
             StoreError::Closed
             | StoreError::Io { .. }
@@ -81,11 +81,33 @@ impl From<StoreError> for AcceptError {
     }
 }
 
+impl From<AcceptError> for Problem {
+    fn from(error: AcceptError) -> Self {
+        match error {
+            AcceptError::InstanceUnavailable(reason) => reason.into(),
+            AcceptError::AccountOverloaded => problem::account_overloaded(),
+            AcceptError::Unavailable(reason) => reason,
+            AcceptError::Moved | AcceptError::Sealed => problem::instance_moving(),
+            AcceptError::Full => problem::disk_full(),
+            AcceptError::OutcomeUnknown => problem::outcome_unknown(),
+        }
+    }
+}
+
 impl From<OwnerError> for AcceptError {
     fn from(error: OwnerError) -> Self {
         match error {
-            OwnerError::Unreachable => Self::unavailable(OWNER_UNREACHABLE),
+            OwnerError::Unreachable => Self::Unavailable(problem::owner_unreachable()),
             OwnerError::Unknown => Self::OutcomeUnknown,
+        }
+    }
+}
+
+impl CarriesProblem for AcceptError {
+    fn problem(&mut self) -> Option<&mut Problem> {
+        match self {
+            Self::Unavailable(reason) => Some(reason),
+            _ => None,
         }
     }
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use zajil_cluster::link::{Method, TrafficClass};
+use zajil_model::problem;
 
 use super::{AcceptRoute, AdmittedRequest, AppendReply, MAX_ATTEMPTS, MOVING, NotifyMode};
 use crate::accept::Acceptor;
@@ -96,7 +97,7 @@ impl Acceptor {
             }
             self.node.clocks.ensure_available(shard, ticks).await?;
         }
-        Err(AcceptError::unavailable("too many messages at once"))
+        Err(AcceptError::Unavailable(problem::too_many_messages()))
     }
 
     /// Assigns ids and appends the messages. Both happen under one lock, so that the messages of an

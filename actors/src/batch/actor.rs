@@ -14,6 +14,7 @@ use std::time::Duration;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use zajil_model::batch::auto_pause::PauseCause;
 use zajil_model::batch::{BatchCommand, BatchState, CommandEffect};
+use zajil_model::problem;
 use zajil_model::time::Mono;
 use zajil_storage::{StoreError, Totals, WriteResult};
 
@@ -115,7 +116,7 @@ impl Actor for BatchActor {
                 if state.waiting.len() < MAX_QUEUED_COMMANDS {
                     state.waiting.push_back(job);
                 } else {
-                    let busy = BatchError::unavailable("too many commands for one batch");
+                    let busy = BatchError::Unavailable(problem::too_many_batch_commands());
                     job.answer(Err(busy));
                 }
             }
@@ -292,7 +293,7 @@ impl BatchActor {
             Ok(WriteResult::Conflict {
                 current: Some(_), ..
             }) => {
-                let error = BatchError::unavailable("other requests keep changing the batch");
+                let error = BatchError::Unavailable(problem::batch_contended());
                 self.fail(myself, state, job, error);
             }
             Ok(WriteResult::Conflict { current: None, .. }) => {

@@ -8,10 +8,11 @@ use zajil_cluster::link::Method;
 use zajil_model::batch::{BatchRules, BatchState, CommandEffect};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::message::limits::check_due;
+use zajil_model::problem;
 use zajil_model::time::Timestamp;
 
 use super::command::RunBatchCommand;
-use super::create::{check_end, check_not_past, field};
+use super::create::{check_end, check_not_past};
 use super::job::BatchJob;
 use super::{BatchError, BatchRecord, BatchUpdate, Batches, retry};
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
@@ -104,9 +105,7 @@ impl ChangeBatch {
     ) -> Result<CommandEffect, BatchError> {
         let (new, state) = (self.settings.clone(), record.life.state);
         if state.is_ended() {
-            return Err(BatchError::NotPossible(format!(
-                "A {state} batch cannot be changed."
-            )));
+            return Err(problem::batch_ended(state).into());
         }
         if new != record.settings() && self.after != record.life.commands {
             return Err(BatchError::Outdated);
@@ -148,16 +147,11 @@ impl BatchRecord {
 }
 
 fn zones_are_fixed(record: &BatchRecord) -> BatchError {
-    let message = match record.rules.hours {
-        Some(_) => {
-            "The time zones cannot change once a batch has rows: leave them out, or create a new batch."
-        }
-        None => {
-            "The rows were stored without their time zones: name one zone for all of them, or \
-                 create a new batch with these hours."
-        }
+    let problem = match record.rules.hours {
+        Some(_) => problem::zones_fixed(),
+        None => problem::one_zone_needed(),
     };
-    field("sending_hours.time_zone", message)
+    BatchError::Field(problem.at("sending_hours.time_zone"))
 }
 
 fn check_new_start(
@@ -166,15 +160,11 @@ fn check_new_start(
     now: Timestamp,
 ) -> Result<(), BatchError> {
     if record.life.state != BatchState::Draft {
-        return Err(field(
-            "start_at",
-            "The batch has started already: pause it instead.",
-        ));
+        return Err(problem::batch_started().at("start_at").into());
     }
     check_not_past(at, now)?;
     let Some(at) = at else { return Ok(()) };
     // The batch is cancelled at a fixed age, so the limit counts from its creation.
-    check_due("start_at", at, record.ttl_seconds, record.life.created_at)
-        .map_err(|fault| field("start_at", fault))?;
+    check_due("start_at", at, record.ttl_seconds, record.life.created_at)?;
     retry::check_start(record, at.max(now))
 }

@@ -7,6 +7,7 @@ use tokio::sync::oneshot;
 use zajil_cluster::link::Method;
 use zajil_model::batch::BatchCommand;
 use zajil_model::id::{AccountId, BatchId};
+use zajil_model::problem;
 
 use super::actor::BatchMsg;
 use super::job::{BatchJob, BatchReply};
@@ -119,7 +120,7 @@ impl Batches {
                 Err(_) => break,
             }
         }
-        Err(BatchError::unavailable("the batch does not respond"))
+        Err(problem::batch_silent().into())
     }
 
     pub(super) async fn ask_owner<R>(

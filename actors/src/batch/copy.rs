@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::message::Message;
+use zajil_model::problem;
 use zajil_model::zone::Zone;
 
 use super::record::{BatchRecord, Progress};
@@ -40,9 +41,7 @@ impl OwnerRequest for CopyRows {
     async fn execute(self, batches: &Batches) -> Self::Response {
         match batches.begin_upload(self.account, self.id, 0).await {
             Ok(mut upload) => upload.append_copies(self.rows).await,
-            Err(BatchError::RowGap { .. }) => {
-                Err(BatchError::unavailable("another request copies the rows"))
-            }
+            Err(BatchError::RowGap { .. }) => Err(problem::copy_running().into()),
             Err(error) => Err(error),
         }
     }

@@ -6,6 +6,7 @@ use rustc_hash::FxHashSet;
 use zajil_model::batch::{Batch, DEFAULT_ROW_TTL_SECONDS, MAX_INSTANCES, START_TOLERANCE};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::message::limits::{check_due, check_template, check_ttl};
+use zajil_model::problem;
 use zajil_model::time::Timestamp;
 use zajil_storage::WriteResult;
 
@@ -18,49 +19,36 @@ const MAX_NAME: usize = 255;
 /// Maximum number of variables that a batch sets for all its rows.
 const MAX_VARIABLES: usize = 100;
 
-pub(super) fn field(field: &'static str, message: impl Into<String>) -> BatchError {
-    BatchError::Field {
-        field,
-        message: message.into(),
-    }
-}
-
 pub(super) fn check(new: &NewBatch, now: Timestamp) -> Result<(), BatchError> {
     if new.name.trim().is_empty() {
-        return Err(field("name", "The name field is required."));
+        return Err(problem::required().in_field("name").into());
     }
     if new.name.chars().take(MAX_NAME + 1).count() > MAX_NAME {
-        return Err(field(
-            "name",
-            "The name field must not be greater than 255 characters.",
-        ));
+        return Err(problem::too_long(MAX_NAME).in_field("name").into());
     }
     let mut ids = FxHashSet::default();
     if !new.instances.iter().all(|instance| ids.insert(instance.id)) {
-        return Err(field(
-            "instances",
-            "The instances field has a duplicate value.",
-        ));
+        return Err(problem::duplicate().in_field("instances").into());
     }
     if !(1..=MAX_INSTANCES).contains(&new.instances.len()) {
-        return Err(field(
-            "instances",
-            "The instances field must have between 1 and 100 items.",
-        ));
+        return Err(problem::wrong_count_between(MAX_INSTANCES)
+            .in_field("instances")
+            .into());
     }
     if new.text.channel_template.is_none() && !new.text.is_file_alone() {
-        check_template(&new.text.content).map_err(|fault| field("content", fault))?;
+        check_template(&new.text.content)?;
     }
     if new.text.variables.len() > MAX_VARIABLES {
-        let message = "The template variables field must not have more than 100 items.";
-        return Err(field("template_variables", message));
+        return Err(problem::too_many(MAX_VARIABLES)
+            .in_field("template_variables")
+            .into());
     }
     if let Some(ttl) = new.ttl_seconds {
-        check_ttl(i64::from(ttl)).map_err(|fault| field("ttl", fault))?;
+        check_ttl(i64::from(ttl))?;
     }
     if let Some(at) = new.start_at {
         let ttl = new.ttl_seconds.unwrap_or(DEFAULT_ROW_TTL_SECONDS);
-        check_due("start_at", at, ttl, now).map_err(|fault| field("start_at", fault))?;
+        check_due("start_at", at, ttl, now)?;
     }
     check_end(new.rules.end_at, new.start_at, now)
 }
@@ -71,9 +59,7 @@ pub(super) fn check_not_past(
     now: Timestamp,
 ) -> Result<(), BatchError> {
     if start_at.is_some_and(|at| at + START_TOLERANCE < now) {
-        let message = "The start at field is in the past: check its day and its time zone. To send \
-                       at once, start the batch.";
-        return Err(field("start_at", message));
+        return Err(problem::start_passed().in_field("start_at").into());
     }
     Ok(())
 }
@@ -84,10 +70,7 @@ pub(super) fn check_end(
     now: Timestamp,
 ) -> Result<(), BatchError> {
     if end_at.is_some() && end_at <= start_at.max(Some(now)) {
-        return Err(field(
-            "end_at",
-            "The end at field must be in the future, and after the start: change or remove it.",
-        ));
+        return Err(problem::end_before_start().in_field("end_at").into());
     }
     Ok(())
 }
@@ -137,7 +120,7 @@ impl Batches {
         let id = record.id;
         match self.store().write(store::new_rows(&record)).await? {
             WriteResult::Applied => {}
-            WriteResult::Conflict { .. } => return Err(BatchError::unavailable("the id is taken")),
+            WriteResult::Conflict { .. } => return Err(problem::id_taken().into()),
         }
         notify::upload_file(&self.0.ports, &record);
         let mono = self.0.ports.clock.mono();

@@ -9,6 +9,7 @@ use zajil_cluster::link::Method;
 use zajil_model::batch::CommandEffect;
 use zajil_model::batch::audience::Audience;
 use zajil_model::id::{AccountId, BatchId};
+use zajil_model::problem;
 
 use super::command::RunBatchCommand;
 use super::job::BatchJob;
@@ -71,15 +72,13 @@ impl BatchRecord {
     }
 
     pub(super) fn check_complete(&self) -> Result<(), BatchError> {
-        let remedy = match (self.retry_of, self.duplicates) {
+        let problem = match (self.retry_of, self.duplicates) {
             _ if !self.is_incomplete() => return Ok(()),
-            (Some(retry), _) => format!("repeat the retry: zajil batch retry {}", retry.batch),
-            (None, Duplicates::Skip) => "add the same audience again, or cancel the batch.".into(),
-            (None, Duplicates::Keep) => "cancel the batch, and create another.".into(),
+            (Some(retry), _) => problem::retry_incomplete(retry.batch),
+            (None, Duplicates::Skip) => problem::audience_incomplete(),
+            (None, Duplicates::Keep) => problem::copy_incomplete(),
         };
-        Err(BatchError::NotPossible(format!(
-            "The batch is incomplete: its rows are not all copied. If the copy was interrupted, {remedy}"
-        )))
+        Err(problem.into())
     }
 }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 use ractor::{ActorCell, ActorProcessingErr};
 use zajil_model::batch::BatchState;
 use zajil_model::id::{AccountId, BatchId, Epoch, Shard};
+use zajil_model::problem;
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, StoreError};
 
@@ -166,7 +167,7 @@ impl OwnedActors<BatchKind> {
         };
         served()?;
         let opened = self.open(id, loaded);
-        let (open, _) = opened.ok_or(BatchError::unavailable("the node is stopping"))?;
+        let (open, _) = opened.ok_or(BatchError::Unavailable(problem::node_stopping()))?;
         // Check again: the shard may have been closed before this batch was added to the open ones.
         served().inspect_err(|_| open.actor.stop(None))?;
         Ok(open)

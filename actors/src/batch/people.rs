@@ -6,9 +6,9 @@ use tokio_util::task::AbortOnDropHandle;
 use zajil_model::address::Address;
 use zajil_model::batch::audience::MAX_EXCLUDED;
 use zajil_model::id::AccountId;
+use zajil_model::problem;
 use zajil_storage::StoreError;
 
-use super::create::field;
 use super::{BatchError, BatchRecord, Batches, UploadRow};
 
 /// An address, and the one that stands for its person.
@@ -107,18 +107,13 @@ impl Batches {
         while let Some(rows) = reader.next_block().await? {
             people.add(self.people_of(record.account, &rows).await?);
             if people.0.len() > MAX_EXCLUDED {
-                let message = format!(
-                    "A batch can exclude {MAX_EXCLUDED} addresses: create one that excludes fewer."
-                );
-                return Err(field("exclude", message));
+                return Err(problem::too_many_excluded(MAX_EXCLUDED)
+                    .at("exclude")
+                    .into());
             }
         }
         if let Some(batch) = reader.gaps.deleted.keys().next() {
-            let message = format!(
-                "Rows of batch {batch} are no longer stored, so their people cannot be excluded: \
-                 create a batch that does not name it."
-            );
-            return Err(field("exclude", message));
+            return Err(problem::excluded_rows_gone(batch).at("exclude").into());
         }
         Ok(people)
     }

@@ -19,6 +19,7 @@ use super::create::check;
 use super::forecast::Prospects;
 use super::people::PersonSet;
 use super::record::{BatchRecord, Progress, RefusedRow};
+use super::refusal_counts::RefusalCounts;
 use super::row_conversion::RowConverter;
 use super::source::UploadRow;
 use super::upload::channels;
@@ -30,9 +31,6 @@ use crate::opt_outs::SuppressionSet;
 
 /// Maximum number of messages in a preview.
 const SAMPLES: usize = 10;
-
-/// A list with more kinds of errors has the wrong column.
-const REFUSAL_KINDS: usize = 20;
 
 /// Number of recipients whose windows are looked up for a warning. Each needs up to three reads.
 pub const SAMPLED_PEOPLE: usize = 200;
@@ -63,8 +61,8 @@ pub struct BatchPreview {
     pub people: Vec<(InstanceId, Address)>,
     /// The first rows that would be refused, at most 100.
     pub refused: Vec<RefusedRow>,
-    /// For each kind of error: the number of its rows, and the first of them.
-    pub refusals: BTreeMap<String, (u64, RefusedRow)>,
+    /// All rows that would be refused, counted by their cause.
+    pub refusals: RefusalCounts,
 }
 
 impl Batches {
@@ -101,7 +99,7 @@ impl Batches {
             samples: Vec::new(),
             people: Vec::new(),
             refused: Vec::new(),
-            refusals: BTreeMap::new(),
+            refusals: RefusalCounts::default(),
         })
     }
 }
@@ -187,7 +185,7 @@ impl BatchPreview {
             }
         }
         for row in &converted.refused {
-            self.count_refusal(row);
+            self.refusals.count(row);
         }
         let room = SHOWN_REFUSALS.saturating_sub(self.refused.len());
         self.refused
@@ -205,19 +203,6 @@ impl BatchPreview {
             self.samples.truncate(SAMPLES);
         }
         Ok(())
-    }
-
-    fn count_refusal(&mut self, row: &RefusedRow) {
-        let Some((field, sentences)) = row.errors.first() else {
-            return;
-        };
-        let kind = field.clone() + &sentences.concat().replace(char::is_numeric, "");
-        if self.refusals.len() < REFUSAL_KINDS || self.refusals.contains_key(&kind) {
-            self.refusals
-                .entry(kind)
-                .or_insert_with(|| (0, row.clone()))
-                .0 += 1;
-        }
     }
 
     /// Returns nothing if no cap applies.

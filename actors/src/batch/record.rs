@@ -17,6 +17,8 @@ use zajil_model::phone::Country;
 use zajil_model::refusal::Failure;
 use zajil_model::time::Timestamp;
 
+use super::RowErrors;
+use super::earlier::StoredRefusedRow;
 use super::source::RowSource;
 use crate::channel::Channels;
 
@@ -240,13 +242,13 @@ pub struct Progress {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "StoredRefusedRow", into = "StoredRefusedRow")]
 pub struct RefusedRow {
     /// Number of the row, from 0.
     pub row: u64,
-    /// Error messages by field.
-    pub errors: Vec<(String, Vec<String>)>,
+    /// Why the row is refused. Each problem has its field.
+    pub errors: RowErrors,
     /// Original text of the row, without cells that exceed the size limit. Empty if an earlier
     /// version of Zajil stored the row.
-    #[serde(default)]
     pub source: RowSource,
 }

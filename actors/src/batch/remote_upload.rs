@@ -5,15 +5,14 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::id::{AccountId, BatchId};
+use zajil_model::problem::earlier::{self, FieldSentences};
+use zajil_model::problem::{self, Problem, ProblemCode};
 
-use super::row_conversion::{NewRow, RowErrors};
+use super::row_conversion::NewRow;
 use super::source::{RowSource, UploadRow};
 use super::upload::{LocalUpload, UploadProgress};
 use super::{BatchError, Batches, SHOWN_REFUSALS};
 use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
-
-/// The owner has waited for a while, and wants to be asked again.
-const STILL_READING: BatchError = BatchError::unavailable("the excluded people are being read");
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct AppendBatchRows {
@@ -23,26 +22,47 @@ pub struct AppendBatchRows {
     /// Number of the first row.
     pub from: u64,
     /// Without rows, the request only returns the progress of the upload.
-    pub rows: Vec<Result<NewRow, RowErrors>>,
+    pub rows: Vec<Result<NewRow, FieldSentences>>,
+    /// The code of each sentence in `rows`, in their order. A node of 0.4 sends none.
+    #[serde(default)]
+    pub codes: Vec<ProblemCode>,
     /// Origin of each row.
     pub sources: Vec<RowSource>,
 }
 
 impl AppendBatchRows {
     fn new((account, id): (AccountId, BatchId), from: u64, rows: Vec<UploadRow>) -> Self {
-        let (rows, sources) = rows.into_iter().map(|row| (row.row, row.source)).unzip();
+        let problems = rows
+            .iter()
+            .filter_map(|row| row.row.as_ref().err())
+            .flatten();
+        let codes = problems.map(Problem::to_code).collect();
+        let sent = |UploadRow { row, source }| {
+            (
+                row.map_err(|problems| earlier::field_sentences(&problems)),
+                source,
+            )
+        };
+        let (rows, sources) = rows.into_iter().map(sent).unzip();
         Self {
             account,
             id,
             from,
             rows,
+            codes,
             sources,
         }
     }
 
     fn into_rows(self) -> Vec<UploadRow> {
-        let row = |(row, source)| UploadRow { row, source };
-        self.rows.into_iter().zip(self.sources).map(row).collect()
+        let mut codes = self.codes.into_iter();
+        let rows = self
+            .rows
+            .into_iter()
+            .map(|row| row.map_err(|sentences| earlier::row_problems(sentences, &mut codes)));
+        rows.zip(self.sources)
+            .map(|(row, source)| UploadRow { row, source })
+            .collect()
     }
 }
 
@@ -57,7 +77,7 @@ impl OwnerRequest for AppendBatchRows {
         let begun = batches.begin_upload(self.account, self.id, self.from);
         let mut upload = begun.await?;
         let excluded = tokio::time::timeout(READ_TIMEOUT, upload.read_excluded()).await;
-        excluded.map_err(|_| STILL_READING)??;
+        excluded.map_err(|_| earlier::still_reading())??;
         if self.rows.is_empty() {
             return Ok(upload.progress());
         }
@@ -111,7 +131,8 @@ impl Batches {
         let (router, shard) = (&self.0.ports.shard_router, request.id.shard());
         loop {
             match Box::pin(router.follow(shard, request.clone(), self)).await? {
-                Err(error) if error == STILL_READING => {}
+                // The owner has waited for the excluded people for a while, and wants to be asked again.
+                Err(BatchError::Unavailable(reason)) if earlier::is_still_reading(&reason) => {}
                 answer => return answer,
             }
         }
@@ -125,7 +146,7 @@ impl Batches {
     ) -> Result<LocalUpload, BatchError> {
         self.0.ports.owned_epoch(id.shard())?;
         let permit = Arc::clone(&self.0.uploads).try_acquire_owned();
-        let permit = permit.map_err(|_| BatchError::unavailable("too many uploads at once"))?;
+        let permit = permit.map_err(|_| BatchError::Unavailable(problem::too_many_uploads()))?;
         let open = self.find(account, id).await?;
         LocalUpload::begin(self.clone(), &open, permit, from_row).await
     }

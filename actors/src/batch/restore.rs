@@ -8,6 +8,7 @@ use zajil_cluster::link::Method;
 use zajil_model::batch::hours::LocalHours;
 use zajil_model::batch::{BatchCommand, CommandEffect, MAX_BATCH_AGE};
 use zajil_model::id::{AccountId, BatchId};
+use zajil_model::problem::{self, Problem};
 use zajil_model::restore::{FormerBatch, RestoreHold};
 use zajil_model::time::Timestamp;
 use zajil_model::zone::Zone;
@@ -211,25 +212,14 @@ impl RestoreStep {
 
 impl BatchRecord {
     /// Says why the batch can neither send nor be retried after a restore, and what to do.
-    pub fn why_unconfirmed(&self) -> Option<String> {
-        let (doubt, id) = (self.life.doubt?, self.id);
-        let (since, remedy) = match (doubt.is_retried, self.life.state.is_ended()) {
-            (true, _) => (
-                "was retried",
-                "To allow repeats, the operator runs `zajil restore confirm --resend",
-            ),
-            (_, true) => (
-                "may have been retried",
-                "If not, the operator runs `zajil restore confirm",
-            ),
-            _ => (
-                "may have been sent or cancelled",
-                "If so, cancel it. If not, the operator runs `zajil restore confirm",
-            ),
-        };
-        Some(format!(
-            "The batch comes from a backup, and {since} since. {remedy} {id}`."
-        ))
+    pub fn why_unconfirmed(&self) -> Option<Problem> {
+        Some(
+            match (self.life.doubt?.is_retried, self.life.state.is_ended()) {
+                (true, _) => problem::restored_and_retried(self.id),
+                (false, true) => problem::restored_after_end(self.id),
+                (false, false) => problem::restored_before_end(self.id),
+            },
+        )
     }
 
     /// Whether the rows of a zone may have left by themselves since the backup.

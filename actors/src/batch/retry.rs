@@ -12,11 +12,12 @@ use zajil_model::batch::{Batch, BatchCommand};
 use zajil_model::id::BatchId;
 use zajil_model::instance::Instance;
 use zajil_model::message::Message;
+use zajil_model::problem;
 use zajil_model::time::Timestamp;
 use zajil_storage::{MessageQueries, MessageRecord, Table, WriteResult};
 
 use super::copy::{CopiedRow, CopyRows};
-use super::create::{check_end, check_not_past, field};
+use super::create::{check_end, check_not_past};
 use super::record::{BatchRecord, Duplicates};
 use super::{BLOCK_ROWS, BatchError, BatchView, Batches, notify, store};
 use crate::rows::TypedTable;
@@ -142,11 +143,9 @@ impl Batches {
 /// Refuses the start of a retry outside of its time.
 pub(super) fn check_start(record: &BatchRecord, now: Timestamp) -> Result<(), BatchError> {
     match record.retry_of {
-        Some(retry) if now < retry.not_before => Err(BatchError::NotPossible(format!(
-            "WhatsApp asks for a wait before these people get the message again. Start this retry \
-             at {} or later.",
-            retry.not_before
-        ))),
+        Some(retry) if now < retry.not_before => {
+            Err(problem::retry_too_soon(retry.not_before).into())
+        }
         Some(retry) if now > retry.not_after => Err(too_old()),
         _ => Ok(()),
     }
@@ -160,18 +159,11 @@ fn check(plan: &RetryPlan, now: Timestamp) -> Result<RetryOf, BatchError> {
         let taken = plan
             .earlier
             .iter()
-            .map(|retry| format!(" Batch {} is an earlier retry.", retry.batch));
-        return Err(BatchError::NotPossible(format!(
-            "No row is left to send again.{} Cancelled rows, and failures that stay until you remove \
-             their cause, are taken only if `reasons` (`--reason`) names them. Rows that are \
-             `unknown`, or failed after an attempt whose response was lost, are never taken. Nor \
-             are those of erased people.",
-            String::from_iter(taken)
-        )));
+            .map(|retry| format!(" {}", problem::earlier_retry(retry.batch)));
+        return Err(problem::retry_empty(String::from_iter(taken)).into());
     }
     if plan.earlier.len() >= MAX_RETRIES {
-        let why = format!("A batch can have {MAX_RETRIES} retries. Upload the rows to a new one.");
-        return Err(BatchError::NotPossible(why));
+        return Err(problem::too_many_retries(MAX_RETRIES).into());
     }
     let (not_before, not_after) = (plan.not_before, not_after(&plan.source));
     if not_before > not_after {
@@ -182,10 +174,9 @@ fn check(plan: &RetryPlan, now: Timestamp) -> Result<RetryOf, BatchError> {
         .is_some_and(|at| at.max(now) < not_before || at > not_after)
     {
         let from = not_before.max(now);
-        return Err(field(
-            "start_at",
-            format!("The start at field must be from {from} to {not_after}."),
-        ));
+        return Err(problem::out_of_span(from, not_after)
+            .in_field("start_at")
+            .into());
     }
     Ok(RetryOf {
         batch: plan.source.id,
@@ -202,7 +193,5 @@ fn not_after(source: &BatchRecord) -> Timestamp {
 
 fn too_old() -> BatchError {
     let days = RETRY_WITHIN.as_secs() / 86_400;
-    BatchError::NotPossible(format!(
-        "A retry must start within {days} days of the first batch. Upload the rows to a new one."
-    ))
+    BatchError::NotPossible(problem::retry_too_old(days))
 }

@@ -11,6 +11,7 @@ use zajil_model::id::InstanceId;
 use zajil_model::instance::TransportKind;
 use zajil_model::message::limits::{check_client_ref, check_media, check_text};
 use zajil_model::message::{ListPosition, Message, Payload, Purpose};
+use zajil_model::problem::{self, Problem};
 use zajil_model::template::BindError;
 use zajil_transport::{TransportFactory, Unfit};
 
@@ -39,8 +40,8 @@ pub struct NewRow {
     pub client_ref: Option<String>,
 }
 
-/// Error messages by field.
-pub type RowErrors = Vec<(String, Vec<String>)>;
+/// Why a row is refused. Each problem has its field.
+pub type RowErrors = Vec<Problem>;
 
 #[derive(Debug)]
 pub(super) struct RowConverter<'a> {
@@ -113,10 +114,7 @@ impl RowConverter<'_> {
             .map(drop)
             .map_err(|error| {
                 columns.extend(defaults);
-                BatchError::Field {
-                    field: self.wording.field(),
-                    message: unfilled(self.wording, &error, &columns),
-                }
+                BatchError::Field(unfilled(self.wording, &error, &columns))
             })
     }
 
@@ -152,7 +150,7 @@ impl RowConverter<'_> {
         };
         let assigned = message.and_then(|message| {
             let instance = pick_instance(&message.recipient, self.senders)
-                .ok_or_else(|| fault("recipient", "No instance of the batch can send."))?;
+                .ok_or_else(|| fault("recipient", problem::no_sender()))?;
             if let Some(channel) = self.channels.get(&instance) {
                 channel
                     .accepts(&message)
@@ -220,14 +218,16 @@ impl RowConverter<'_> {
         filler: &mut Filler<'_>,
     ) -> Result<Message, RowErrors> {
         let (text, mut errors) = (&self.record.text, RowErrors::new());
-        if let Some(Err(message)) = row.client_ref.as_deref().map(check_client_ref) {
-            errors.push(("client_ref".to_owned(), vec![message]));
-        }
+        errors.extend(
+            row.client_ref
+                .as_deref()
+                .and_then(|text| check_client_ref(text).err()),
+        );
         let payload = match &row.content {
             Some(content) => match check_text(content) {
                 Ok(()) => Some(Payload::Text(content.as_str().into())),
-                Err(message) => {
-                    errors.push(("content".to_owned(), vec![message]));
+                Err(problem) => {
+                    errors.push(problem);
                     None
                 }
             },
@@ -242,8 +242,7 @@ impl RowConverter<'_> {
         };
         let payload = payload.map(|payload| text.with_file(payload));
         if let Some(Payload::Media(message)) = &payload {
-            let faults = check_media(message).into_iter();
-            errors.extend(faults.map(|(field, sentence)| (field, vec![sentence])));
+            errors.extend(check_media(message));
         }
         match payload {
             Some(payload) if errors.is_empty() => Ok(Message {
@@ -265,46 +264,44 @@ impl RowConverter<'_> {
     }
 }
 
-pub(super) fn fault(field: &str, message: &str) -> RowErrors {
-    vec![(field.to_owned(), vec![message.to_owned()])]
+pub(super) fn fault(field: &str, problem: Problem) -> RowErrors {
+    vec![problem.at(field)]
 }
 
 /// Returns the error for a text whose placeholders cannot be filled. The error names the columns.
-fn unfilled(wording: &Wording, error: &BindError, columns: &[&str]) -> String {
-    let field = wording.field().replace('_', " ");
+fn unfilled(wording: &Wording, error: &BindError, columns: &[&str]) -> Problem {
     let error = match (wording, error) {
         (Wording::Channel { variables, .. }, BindError::Unfilled(names)) => {
             lacking(variables, names)
         }
-        _ => error.to_string(),
+        _ => error.problem(),
     };
     let listed = columns[..columns.len().min(SHOWN_COLUMNS)].join(", ");
     let columns = match columns.len() {
-        0 => "The rows have no column besides the recipient.".to_owned(),
-        1..=SHOWN_COLUMNS => format!("The columns are: {listed}."),
-        all => format!("The first of {all} columns are: {listed}."),
+        0 => problem::no_columns(),
+        1..=SHOWN_COLUMNS => problem::listed_columns(listed),
+        all => problem::first_columns(all, listed),
     };
-    format!("The {field} field cannot be filled in: {error}. {columns}")
+    problem::cannot_be_filled(error, columns).in_field(wording.field())
 }
 
 /// Returns why placeholders of a channel template have no value. A placeholder that the client
 /// wrote may have a wrong name. A variable of the template itself has the right name, but its value
 /// is missing. For such a variable, the returned text asks for a parameter or a column.
-fn lacking(slots: &TemplateSlots, names: &[String]) -> String {
+fn lacking(slots: &TemplateSlots, names: &[String]) -> Problem {
     let is_variable = |name: &String| slots.names().any(|slot| slot == name);
     let (variables, others): (Vec<_>, Vec<_>) = names.iter().cloned().partition(is_variable);
-    let mut reasons = Vec::new();
-    if let Some(first) = variables.first() {
-        reasons.push(format!(
-            "the template needs parameter {}: add it to `parameters` (`--parameter {first}=…`), or \
-             a column of that name",
-            variables.join(", ")
-        ));
+    let has_others = !others.is_empty();
+    let of_others = BindError::Unfilled(others).problem();
+    let Some(first) = variables.first() else {
+        return of_others;
+    };
+    let of_variables = problem::parameter_missing(variables.join(", "), first);
+    if has_others {
+        problem::and_also(of_variables, of_others)
+    } else {
+        of_variables
     }
-    if !others.is_empty() {
-        reasons.push(BindError::Unfilled(others).to_string());
-    }
-    reasons.join("; ")
 }
 
 /// Returns why the channel cannot send a row.
@@ -312,14 +309,8 @@ fn unfit_row(channel: TransportKind, message: &Message, unfit: Unfit) -> RowErro
     match unfit {
         Unfit::Kind(_) => {
             let kind = message.payload.kind();
-            fault(
-                "content",
-                &format!("The channel {channel} cannot send messages of type {kind}."),
-            )
+            fault("content", problem::row_type_unsupported(channel, kind))
         }
-        Unfit::Fields(faults) => {
-            let of_one = |(path, sentence)| (path, vec![sentence]);
-            faults.into_iter().map(of_one).collect()
-        }
+        Unfit::Fields(problems) => problems,
     }
 }

@@ -1,8 +1,8 @@
 //! Finds the message of one of the first rows of a batch, for a test send.
 
+use zajil_model::problem;
 use zajil_storage::MessageRecord;
 
-use super::create::field;
 use super::list_order::row_of;
 use super::{BatchError, BatchRecord, Batches};
 
@@ -27,9 +27,9 @@ impl Batches {
             }
         }
         let message = match row {
-            None => "The batch has no messages yet: upload its rows first.",
-            Some(_) => "The row field must name a row that became a message, counted from 0.",
+            None => problem::batch_empty(),
+            Some(_) => problem::row_without_message().in_field("row"),
         };
-        Err(field("row", message))
+        Err(BatchError::Field(message.at("row")))
     }
 }

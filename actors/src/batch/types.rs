@@ -1,9 +1,8 @@
 //! Request, response and error types for batches.
 
-use std::borrow::Cow;
-
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use zajil_model::problem::{self, ErrorCode, Problem, earlier};
 use zajil_model::refusal::{ChannelError, Failure};
 use zajil_model::wait::WaitStatus;
 
@@ -30,20 +29,17 @@ use crate::metrics::AcceptedMetrics;
 use crate::opt_outs::OptOutList;
 use crate::runtime::Barrier;
 use crate::runtime::ids::{IdGenerator, ShardClocks};
+use crate::runtime::shard_router::CarriesProblem;
 use crate::runtime::shard_router::{OwnerError, ShardRouter};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum BatchError {
     #[error("no such batch")]
     NotFound,
-    #[error("{field}: {message}")]
-    Field {
-        /// Name of the field in the API.
-        #[serde(deserialize_with = "known_field")]
-        field: FieldName,
-        /// A sentence for users.
-        message: String,
-    },
+    /// A field of the request is not valid.
+    #[error(transparent)]
+    #[serde(with = "earlier::as_field_and_message")]
+    Field(Problem),
     /// The upload does not continue where the last one ended, or another upload is running.
     #[error("the next row is {expected}")]
     RowGap {
@@ -55,9 +51,13 @@ pub enum BatchError {
     /// Another command changed the batch after this one was issued.
     #[error("the batch was changed meanwhile")]
     Outdated,
-    /// A retry or a change is not possible now. The sentences say why, and what to do.
+    /// A retry or a change is not possible now. The problem says why, and what to do.
     #[error("{0}")]
-    NotPossible(String),
+    #[serde(
+        serialize_with = "earlier::as_sentence",
+        deserialize_with = "earlier::wrong_state"
+    )]
+    NotPossible(Problem),
     /// The batch is sealed, finished or cancelled.
     #[error("the batch takes no more rows")]
     TakesNoRows,
@@ -66,32 +66,43 @@ pub enum BatchError {
     Moved,
     /// The batch is overloaded, or the node is stopping.
     #[error("{0}")]
-    Unavailable(Cow<'static, str>),
+    #[serde(
+        serialize_with = "earlier::as_sentence",
+        deserialize_with = "earlier::unavailable"
+    )]
+    Unavailable(Problem),
     #[error(transparent)]
     Store(#[from] StoreError),
 }
 
-impl BatchError {
-    pub(crate) const fn unavailable(reason: &'static str) -> Self {
-        Self::Unavailable(Cow::Borrowed(reason))
+/// Chooses the case by which a node of 0.4 knows the status of its response.
+impl From<Problem> for BatchError {
+    fn from(problem: Problem) -> Self {
+        match problem.error_code() {
+            ErrorCode::Validation => Self::Field(problem),
+            ErrorCode::Unavailable => Self::Unavailable(problem),
+            _ => Self::NotPossible(problem),
+        }
     }
 }
 
-/// The alias keeps serde from borrowing the name from its input.
-type FieldName = &'static str;
-
-/// Reads the name of an invalid field in an error of another node. Owners check only these.
-fn known_field<'de, D: serde::Deserializer<'de>>(name: D) -> Result<&'static str, D::Error> {
-    let name = String::deserialize(name)?;
-    let mut known = [
-        "channel_template",
-        "sending_hours.time_zone",
-        "start_at",
-        "end_at",
-        "exclude",
-    ]
-    .into_iter();
-    Ok(known.find(|known| *known == name).unwrap_or("content"))
+impl From<BatchError> for Problem {
+    fn from(error: BatchError) -> Self {
+        match error {
+            BatchError::Field(problem)
+            | BatchError::NotPossible(problem)
+            | BatchError::Unavailable(problem) => problem,
+            BatchError::NotFound => problem::not_found(),
+            BatchError::RowGap { expected } => problem::row_gap(expected),
+            BatchError::WrongState(WrongState { state, command }) => {
+                problem::batch_in_wrong_state(state, command.participle())
+            }
+            BatchError::Outdated => problem::batch_outdated(),
+            BatchError::TakesNoRows => problem::batch_takes_no_rows(),
+            BatchError::Moved => problem::batch_moving(),
+            BatchError::Store(error) => error.into(),
+        }
+    }
 }
 
 impl From<CommandError> for BatchError {
@@ -106,7 +117,7 @@ impl From<CommandError> for BatchError {
 impl From<DirectoryError> for BatchError {
     fn from(error: DirectoryError) -> Self {
         match error {
-            DirectoryError::Field { field, message } => Self::Field { field, message },
+            DirectoryError::Field(problem) => Self::Field(problem),
             DirectoryError::Store(error) => Self::Store(error),
             DirectoryError::NotFound(_) => Self::NotFound,
             DirectoryError::Busy => Self::Store(StoreError::Overloaded),
@@ -117,9 +128,7 @@ impl From<DirectoryError> for BatchError {
 impl From<OwnerError> for BatchError {
     fn from(error: OwnerError) -> Self {
         match error {
-            OwnerError::Unreachable => {
-                Self::unavailable("the node that owns the batch cannot be reached")
-            }
+            OwnerError::Unreachable => Self::Unavailable(problem::batch_owner_unreachable()),
             // Repeating the request is safe, so its outcome need not be known.
             OwnerError::Unknown => Self::Store(StoreError::Closed),
         }
@@ -255,5 +264,16 @@ impl BatchPorts {
     pub(super) fn may_answer(&self, shard: Shard, epoch: Epoch) -> bool {
         let ownership = self.shard_router.ownership();
         ownership.may_answer_for(shard, epoch, self.clock.mono())
+    }
+}
+
+impl CarriesProblem for BatchError {
+    fn problem(&mut self) -> Option<&mut Problem> {
+        match self {
+            Self::Field(problem) | Self::NotPossible(problem) | Self::Unavailable(problem) => {
+                Some(problem)
+            }
+            _ => None,
+        }
     }
 }

@@ -16,6 +16,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit};
 use zajil_model::address::Address;
 use zajil_model::id::{Epoch, InstanceId};
+use zajil_model::problem;
 use zajil_storage::StoreError;
 use zajil_transport::TransportFactory;
 
@@ -176,7 +177,7 @@ impl LocalUpload {
         let block = Arc::new(Arc::clone(&self.shared.block).lock_owned().await);
         if self.shared.closed.load(Ordering::Acquire) {
             return Err(if self.ports.shard_router.ownership().is_alone() {
-                BatchError::unavailable("the batch is being closed")
+                BatchError::Unavailable(problem::batch_closing())
             } else {
                 BatchError::Moved
             });

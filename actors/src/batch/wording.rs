@@ -106,6 +106,7 @@ impl Wording {
 #[cfg(test)]
 mod tests {
     use zajil_model::channel_template::{ChannelTemplate, TemplateCategory, TemplateStatus};
+    use zajil_model::problem;
 
     use super::super::record::ChosenTemplate;
     use super::super::row_conversion::fault;
@@ -158,7 +159,7 @@ mod tests {
 
         assert!(wording.payload(&values(&[("2", "A-7")]), &[]).is_ok());
         let errors = wording.payload(&[], &[]).unwrap_err();
-        assert_eq!(errors, fault("variables.2", "The variable 2 has no value."));
+        assert_eq!(errors, fault("variables.2", problem::value_missing(2)));
     }
 
     #[test]
@@ -168,15 +169,14 @@ mod tests {
             wording
                 .payload(&values(&[("name", name)]), &[])
                 .unwrap_err()[0]
-                .1
-                .concat()
+                .to_string()
         };
 
         let (empty, lines) = (error(""), error("Sara\nRiyadh"));
 
         assert_eq!(
             empty,
-            "The variable 1 has no value. It is filled from the column `name`."
+            problem::filled_from(problem::value_missing(1), "name").to_string()
         );
         assert!(lines.contains("the column `name`"), "{lines}");
         assert!(lines.contains("--replace-line-breaks"), "{lines}");
@@ -215,9 +215,8 @@ mod tests {
 
         let errors = wording.payload(&values(&[("2", &"7".repeat(2_000))]), &[]);
 
-        let sentence = "The parameters.2 field is too long: the body would have 2018 characters, \
-                        and WhatsApp allows 1024.";
-        assert_eq!(errors, Err(fault("parameters.2", sentence)));
+        let expected = problem::too_long_when_filled("body", 2_018, 1_024);
+        assert_eq!(errors, Err(vec![expected.in_field("parameters.2")]));
     }
 
     #[test]

@@ -8,11 +8,11 @@ use serde::{Deserialize, Serialize};
 use zajil_model::batch::hours::LocalHours;
 use zajil_model::column::is_time_zone;
 use zajil_model::id::InstanceId;
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_model::zone::Zone;
 use zajil_storage::Totals;
 
-use super::row_conversion::fault;
 use super::{BatchRecord, NewRow, RowErrors, rate};
 
 /// Zones by the numbers of their rows. Rows without a zone are missing.
@@ -132,7 +132,7 @@ impl BatchRecord {
         if !self.has_zones {
             return Ok(None);
         }
-        let wrong = |rule: &str| fault("time_zone", &format!("The time zone field {rule}"));
+        let wrong = |rule: Problem| vec![rule.in_field("time_zone")];
         let cells = row.variables.iter();
         let cells = cells.filter(|(name, text)| !text.trim().is_empty() && is_time_zone(name));
         let mut cells = cells.peekable();
@@ -141,11 +141,9 @@ impl BatchRecord {
         }
         // Exports can have a label such as `Pacific Time` beside the IANA name.
         let mut zones = cells.filter_map(|(_, text)| Zone::named(text));
-        let zone = zones.next().ok_or_else(|| wrong(Zone::EXPECTED))?;
+        let zone = zones.next().ok_or_else(|| wrong(problem::unknown_zone()))?;
         match zones.find(|other| *other != zone) {
-            Some(other) => Err(wrong(&format!(
-                "is both {zone} and {other}: keep one column."
-            ))),
+            Some(other) => Err(wrong(problem::two_zones(zone, other))),
             None => Ok(Some(zone)),
         }
     }

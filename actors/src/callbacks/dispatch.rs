@@ -8,10 +8,12 @@ use std::time::Duration;
 
 use rustc_hash::FxHashMap;
 use zajil_model::id::{AccountId, InstanceId};
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_transport::{Notice, TransportEvent};
 
-use super::{CallbackError, Callbacks};
+use super::Callbacks;
+use super::not_stored;
 use crate::directory::apps::{App, AppKey, FOR_STRANGERS};
 use crate::directory::routes::{Route, SignerId, signer_id};
 use crate::rows::read_all;
@@ -59,12 +61,16 @@ impl Callbacks {
         &self,
         post: &Post<'_>,
         lifetime: Lifetime,
-    ) -> Result<Verified, CallbackError> {
+    ) -> Result<Verified, Problem> {
         // If no secret matches, one may have been replaced just now.
         for lifetime in [lifetime, FOR_STRANGERS] {
-            let app = self.directory.app(&post.app, lifetime).await?;
+            let app = self
+                .directory
+                .app(&post.app, lifetime)
+                .await
+                .map_err(not_stored)?;
             // Without a warning, because anybody can invent the names of apps.
-            let app = app.ok_or(CallbackError::WrongSignature)?;
+            let app = app.ok_or(problem::wrong_signature())?;
             let found = app
                 .verifiers
                 .iter()
@@ -74,7 +80,7 @@ impl Callbacks {
             }
         }
         self.on_refused(&post.app);
-        Err(CallbackError::WrongSignature)
+        Err(problem::wrong_signature())
     }
 
     pub(super) async fn dispatch(
@@ -82,7 +88,7 @@ impl Callbacks {
         post: &Post<'_>,
         mut verified: Verified,
         notices: &[Notice],
-    ) -> Result<Dispatched, CallbackError> {
+    ) -> Result<Dispatched, Problem> {
         if post.arrived.since(verified.app.read_at) >= Lifetime::SETTINGS.usable {
             // Boxed, like the other rare steps: every post has to carry the size of its future.
             if let Some(found) = Box::pin(self.look_up(&post.app, &verified, notices)).await? {
@@ -109,7 +115,7 @@ impl Callbacks {
         key: &AppKey,
         old: &Verified,
         notices: &[Notice],
-    ) -> Result<Option<Dispatched>, CallbackError> {
+    ) -> Result<Option<Dispatched>, Problem> {
         let mut reads = Vec::new();
         for notice in notices {
             match notice.number.as_deref() {
@@ -119,7 +125,10 @@ impl Callbacks {
                 _ => return Ok(None),
             }
         }
-        let (mut dispatched, current) = (Dispatched::default(), read_all(reads).await?);
+        let (mut dispatched, current) = (
+            Dispatched::default(),
+            read_all(reads).await.map_err(not_stored)?,
+        );
         let is_found = !current.is_empty() && current.iter().all(|routes| old.has_signed(routes));
         for (notice, routes) in notices.iter().zip(current) {
             old.assign(notice, &routes, &mut dispatched);

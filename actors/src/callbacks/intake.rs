@@ -12,6 +12,7 @@ use tokio::sync::oneshot;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
 use zajil_model::intake::IntakeLoad;
+use zajil_model::problem;
 
 use super::Callbacks;
 use super::reply::Reply;
@@ -87,9 +88,7 @@ impl Callbacks {
                     .metrics
                     .refused_replies
                     .increment(replies.len() as u64);
-                return Err(EngineError::unavailable(
-                    "too many replies wait to be stored",
-                ));
+                return Err(EngineError::Unavailable(problem::too_many_replies()));
             }
             intake.waiting.push_back((replies, done));
             is_first

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::instance::Instance;
+use zajil_model::problem;
 use zajil_storage::StoreError;
 use zajil_transport::TransportEvent;
 
@@ -48,7 +49,7 @@ impl OwnerRequest for ReportEvents {
             .directory
             .recent_instance(self.instance.account, self.instance.id);
         if matches!(known.await, Ok(None)) {
-            return Err(EngineError::unavailable("the instance was deleted"));
+            return Err(EngineError::Unavailable(problem::instance_gone()));
         }
         let stored = callbacks.store(&self.instance, self.events).await;
         stored.or_else(|error| {

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use zajil_cluster::link::Method;
 use zajil_model::instance::Instance;
 use zajil_model::phone::Phone;
+use zajil_model::problem;
 use zajil_transport::ManagementError;
 use zajil_transport::proof::{Observation, Probe, ProbeOutcome, ProofRun};
 
@@ -40,7 +41,7 @@ impl ChannelManagement {
         let router = &self.node.shard_router;
         for node in self.node.other_live_nodes().await? {
             let more = router.call_node(node, &request, READ_TIMEOUT).await;
-            let silent = EngineError::unavailable("a node does not record the proof");
+            let silent = EngineError::Unavailable(problem::proof_not_recorded());
             all.extend(more.ok().flatten().ok_or(silent)?);
         }
         Ok(all)

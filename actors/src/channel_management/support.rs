@@ -5,9 +5,11 @@ use zajil_cluster::link::Method;
 use zajil_model::barrier::Confirmations;
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::lease::NodeId;
+use zajil_model::problem::{self, Problem};
 use zajil_transport::SecretsError;
 
 use crate::channel_management::ChannelManagement;
+use crate::runtime::shard_router::CarriesProblem;
 use crate::runtime::shard_router::{OwnerError, OwnerRequest, READ_TIMEOUT, RetryPolicy};
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -43,20 +45,20 @@ impl ChannelManagement {
     /// all requests that list the instances of the account.
     ///
     /// # Errors
-    /// The reason, as a sentence for users.
+    /// A node lacks the channel or the key, or does not respond.
     pub async fn supported_everywhere(
         &self,
         kind: TransportKind,
         settings: &TransportSettings,
-    ) -> Result<(), String> {
+    ) -> Result<(), Problem> {
         let Some(factory) = self.channels.get(kind) else {
-            return Err(format!("This node has no channel {kind}."));
+            return Err(problem::channel_not_here(kind));
         };
         let is_device = factory.capabilities(settings).is_device;
         let has_secrets = is_device || factory.fields().iter().any(|field| field.secret);
         let own_key = self.channels.key_id().map(|id| id.to_string());
         if has_secrets && own_key.is_none() {
-            return Err(SecretsError::NoKey.to_string());
+            return Err(problem::secrets_without_key(SecretsError::NoKey));
         }
         if (kind == TransportKind::SIMULATOR && !is_device) || self.node.ownership.is_alone() {
             return Ok(());
@@ -65,7 +67,7 @@ impl ChannelManagement {
             .node
             .lease_rows()
             .await
-            .map_err(|error| error.to_string())?;
+            .map_err(problem::nodes_unknown)?;
         let me = self.node.ownership.node();
         for (node, _) in Confirmations::required(&rows)
             .missing()
@@ -90,31 +92,28 @@ fn check_response(
     kind: TransportKind,
     own_key: Option<&str>,
     response: Result<Support, OwnerError>,
-) -> Result<(), String> {
+) -> Result<(), Problem> {
     let Ok(support) = response else {
-        return Err(format!(
-            "Node {node} does not respond, so it is unknown whether it has the channel {kind}: \
-             check `zajil cluster status`, and try again."
-        ));
+        return Err(problem::node_silent(node, kind));
     };
     if !support.has_channel {
-        return Err(format!(
-            "Node {node} does not support the channel {kind}: run the full program on all nodes."
-        ));
+        return Err(problem::node_lacks_channel(node, kind));
     }
     if own_key.is_some() && support.key.as_deref() != own_key {
-        return Err(format!(
-            "Node {node} has another key for secrets: give all nodes the same key file."
-        ));
+        return Err(problem::node_has_other_key(node));
     }
     Ok(())
 }
 
+impl CarriesProblem for Support {}
+
 #[cfg(test)]
 mod tests {
+    use zajil_model::problem::code;
+
     use super::*;
 
-    fn check(response: Result<Support, OwnerError>) -> Result<(), String> {
+    fn check(response: Result<Support, OwnerError>) -> Result<(), Problem> {
         check_response(NodeId(2), TransportKind::SIMULATOR, Some("a"), response)
     }
 
@@ -122,7 +121,7 @@ mod tests {
     fn silent_node_is_not_said_to_lack_the_channel() {
         for error in [OwnerError::Unreachable, OwnerError::Unknown] {
             let reason = check(Err(error)).unwrap_err();
-            assert!(reason.starts_with("Node 2 does not respond"), "{reason}");
+            assert!(reason.code() == code::NODE_SILENT, "{reason}");
         }
     }
 
@@ -134,7 +133,7 @@ mod tests {
         };
 
         assert_eq!(with(true, "a"), Ok(()));
-        assert!(with(false, "a").unwrap_err().contains("does not support"));
-        assert!(with(true, "b").unwrap_err().contains("another key"));
+        assert!(with(false, "a").unwrap_err().code() == code::CHANNEL_MISSING);
+        assert!(with(true, "b").unwrap_err().code() == code::SECRETS_UNUSABLE);
     }
 }

@@ -8,6 +8,7 @@ use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 use zajil_model::channel_template::ReadCause;
 use zajil_model::instance::Instance;
+use zajil_model::problem;
 use zajil_transport::ManagementError;
 
 use super::ChannelTemplates;
@@ -54,9 +55,7 @@ impl ChannelTemplates {
             .spawn(self.node.stop.clone().run_until_cancelled_owned(read));
         match timeout(CALLBACK_WAIT, confirmed).await {
             Ok(Ok(true)) | Err(_) => Ok(()),
-            Ok(_) => Err(EngineError::unavailable(
-                "a changed template is not read yet",
-            )),
+            Ok(_) => Err(EngineError::Unavailable(problem::template_not_read())),
         }
     }
 

@@ -8,12 +8,14 @@ use tokio::sync::Mutex;
 use zajil_cluster::link::Method;
 use zajil_model::channel_template::{ChannelTemplate, ReadCause, TemplateChanges, TemplateReads};
 use zajil_model::instance::Instance;
+use zajil_model::problem::Problem;
 use zajil_model::time::{Mono, Timestamp};
 use zajil_transport::ManagementError;
 
 use super::ChannelTemplates;
 use crate::channel_management::ChannelError;
 use crate::runtime::EngineError;
+use crate::runtime::shard_router::CarriesProblem;
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -174,5 +176,14 @@ impl ChannelTemplates {
             .change_channel_templates(instance.id, &changes)
             .await?;
         applied
+    }
+}
+
+impl CarriesProblem for ReadError {
+    fn problem(&mut self) -> Option<&mut Problem> {
+        match self {
+            Self::Engine(error) => error.problem(),
+            Self::Channel(_) => None,
+        }
     }
 }

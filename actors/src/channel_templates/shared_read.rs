@@ -9,6 +9,7 @@ use tokio::sync::OnceCell;
 use zajil_model::channel_template::ChannelTemplate;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::Instance;
+use zajil_model::problem;
 use zajil_model::refusal::{Failure, Reason};
 use zajil_transport::ManagementError;
 
@@ -81,7 +82,7 @@ impl ChannelTemplates {
         let current = self.management.templates(instance, name).await;
         current.map(Arc::from).map_err(|error| match error {
             ChannelError::Channel(error) => ReadError::Channel(error),
-            _ => ReadError::Engine(EngineError::unavailable("the channel cannot be used")),
+            _ => ReadError::Engine(EngineError::Unavailable(problem::channel_unusable())),
         })
     }
 }

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::first_contacts::business::{BusinessCount, Contact};
 use zajil_model::id::{AccountId, InstanceId};
+use zajil_model::problem;
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 
@@ -67,9 +68,7 @@ impl DailyLimits {
                 .await?;
         }
         if !have_ended {
-            return Err(EngineError::unavailable(
-                "a node has not noticed the upgrade yet",
-            ));
+            return Err(EngineError::Unavailable(problem::upgrade_not_noticed()));
         }
         let (mut count, mut reads) = (BusinessCount::default(), Vec::new());
         for id in self.numbers_of(business).await? {

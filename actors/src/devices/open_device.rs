@@ -143,7 +143,7 @@ impl Device for OpenDevice {
         };
         match self.change_instance(link).await {
             Ok(()) => {}
-            Err(DirectoryError::Field { .. }) => return Err(PairingFailure::NumberInUse),
+            Err(DirectoryError::Field(_)) => return Err(PairingFailure::NumberInUse),
             Err(_) => return Err(PairingFailure::Interrupted),
         }
         let (mut record, mut group) = (self.record.clone(), RowGroup::default());

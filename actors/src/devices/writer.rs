@@ -8,6 +8,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 use zajil_model::id::{Epoch, Shard};
+use zajil_model::problem;
 use zajil_storage::{Entry, RowKey, RowWrite};
 use zajil_transport::device::DeviceError;
 
@@ -106,7 +107,7 @@ impl RowWriter {
             return Err(DeviceError::Closed);
         }
         if queue.groups.len() >= MAX_GROUPS {
-            return Err(failed("too many writes are waiting"));
+            return Err(failed(problem::writes_waiting()));
         }
         let (was_idle, mut limit) = (queue.groups.is_empty(), GROUP_BYTES);
         for RowWrite { key, value, .. } in rows.with_periods(&mut queue.known_periods) {

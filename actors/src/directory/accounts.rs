@@ -9,6 +9,7 @@ use zajil_storage::{RowStore, RowWrite, StoreError, Table, WriteResult};
 
 use super::records::{Account, AccountDefaults};
 use super::{Directory, DirectoryError, check_length};
+use crate::directory::already_taken;
 use crate::rows::{Change, TypedTable};
 
 pub(super) const ACCOUNTS: TypedTable<(), AccountId, Account> =
@@ -85,7 +86,7 @@ impl Directory {
     pub async fn add_account(&self, account: Account) -> Result<Account, DirectoryError> {
         match self.store().write(account_rows(&account).into()).await? {
             WriteResult::Applied => Ok(account),
-            WriteResult::Conflict { .. } => Err(DirectoryError::taken("name")),
+            WriteResult::Conflict { .. } => Err(already_taken("name")),
         }
     }
 

@@ -11,6 +11,7 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{RowWrite, StoreError, Table, WriteResult};
 
 use super::{Contact, Directory, DirectoryError, NewContact, check_at_most};
+use crate::directory::already_taken;
 use crate::rows::{MAX_UPDATE_ATTEMPTS, TypedRow, TypedTable};
 
 mod change;
@@ -133,7 +134,7 @@ impl Directory {
             match self.store().write(writes).await? {
                 WriteResult::Applied => return Ok(contact),
                 WriteResult::Conflict { key, .. } if PHONES.matches(&key) => {
-                    return Err(DirectoryError::taken("phone_number"));
+                    return Err(already_taken("phone_number"));
                 }
                 WriteResult::Conflict { .. } => {}
             }
@@ -194,7 +195,7 @@ impl Directory {
             return Ok(());
         };
         match phone_row(account, other).get(self.store()).await? {
-            Some(owner) if owner != id => Err(DirectoryError::taken("phone_number")),
+            Some(owner) if owner != id => Err(already_taken("phone_number")),
             _ => Ok(()),
         }
     }

@@ -9,6 +9,7 @@ use tokio::sync::MutexGuard;
 use tokio_util::task::TaskTracker;
 use zajil_model::id::{AccountId, InstanceId, Shard};
 use zajil_model::instance::{DesiredSession, Instance, PhoneLink, SealedSecrets, TransportKind};
+use zajil_model::problem;
 use zajil_model::time::Clock;
 use zajil_storage::{RowKey, RowStore, RowWrite, StoreError, Table, WriteResult};
 use zajil_transport::{Secrets, SecretsError};
@@ -16,6 +17,7 @@ use zajil_transport::{Secrets, SecretsError};
 use super::instance_count::InstanceCount;
 use super::requests::NewInstance;
 use super::{Directory, DirectoryError, check_length};
+use crate::directory::already_taken;
 use crate::rows::{Change, SCAN_ROWS, TypedRow, TypedTable, UpdateError};
 use crate::runtime::read_cache::{Lifetime, ReadCache};
 use crate::runtime::shard_locks::ShardLocks;
@@ -101,18 +103,15 @@ pub(crate) async fn instance_shards(
 }
 
 fn secrets_fault(error: &SecretsError) -> DirectoryError {
-    DirectoryError::field("secrets", format!("The secrets cannot be stored: {error}."))
+    DirectoryError::Field(problem::secrets_not_stored(error).at("secrets"))
 }
 
 /// Error for a name or a phone number that another instance of the account uses.
 fn taken(conflict: &RowKey) -> DirectoryError {
     if NAMES.matches(conflict) {
-        return DirectoryError::taken("instance_name");
+        return already_taken("instance_name");
     }
-    DirectoryError::field(
-        "transport_settings",
-        "The number is connected to another instance of this account.",
-    )
+    DirectoryError::Field(problem::number_in_use().at("transport_settings"))
 }
 
 /// Checks the syntax of an instance name. Does not check whether the name is already in use.
@@ -122,13 +121,13 @@ fn taken(conflict: &RowKey) -> DirectoryError {
 pub fn check_instance_name(name: &str) -> Result<(), DirectoryError> {
     check_length("instance_name", name, 1, MAX_NAME)?;
     let fault = if name.chars().all(|c| c.is_ascii_digit()) {
-        "The instance name field must have at least one character that is not a digit."
+        problem::name_only_digits().in_field("instance_name")
     } else if name.chars().any(|c| c.is_control() || c == '/') || name.trim() != name {
-        "The instance name field must not have slashes, control characters or spaces around it."
+        problem::name_has_signs().in_field("instance_name")
     } else {
         return Ok(());
     };
-    Err(DirectoryError::field("instance_name", fault))
+    Err(fault.into())
 }
 
 /// Reads the instances of an account from a store on which no node runs.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use zajil_model::id::{AccountId, KeyId, UserId};
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowWrite, StoreError, Table, WriteResult};
 
@@ -73,28 +74,18 @@ pub(super) fn make_key(
 
 fn check_new(new: &NewKey) -> Result<(), DirectoryError> {
     check_length("name", &new.name, 1, MAX_NAME)?;
-    let field = |field, message: &str| Err(DirectoryError::field(field, message));
+    let refuse = |field, rule: Problem| Err(rule.in_field(field).into());
     if new.permissions.is_empty() {
-        return field(
-            "permissions",
-            "The permissions field must have at least 1 items.",
-        );
+        return refuse("permissions", problem::no_items());
     }
     if !(1..=MAX_RATE_LIMIT).contains(&new.rate_limit) {
-        return field(
-            "rate_limit",
-            "The rate limit field must be between 1 and 1000000000.",
-        );
+        return refuse("rate_limit", problem::out_of_range(1, MAX_RATE_LIMIT));
     }
     if new.allowed_ips.len() > MAX_LIMITED_TO {
-        return field(
-            "allowed_ips",
-            "The allowed ips field must not have more than 1000 items.",
-        );
+        return refuse("allowed_ips", problem::too_many(MAX_LIMITED_TO));
     }
     if new.allowed_instances.len() > MAX_LIMITED_TO {
-        let message = "The allowed instances field must not have more than 1000 items.";
-        return field("allowed_instances", message);
+        return refuse("allowed_instances", problem::too_many(MAX_LIMITED_TO));
     }
     Ok(())
 }
@@ -112,13 +103,13 @@ impl Directory {
         check_new(&new)?;
         for instance in &new.allowed_instances {
             if self.instance_of(account, *instance).await?.is_none() {
-                let message = "The selected allowed instances is invalid.";
-                return Err(DirectoryError::field("allowed_instances", message));
+                return Err(problem::allowed_instance_gone()
+                    .at("allowed_instances")
+                    .into());
             }
         }
         if self.keys(account).await?.len() >= MAX_KEYS {
-            let message = format!("An account has at most {MAX_KEYS} keys.");
-            return Err(DirectoryError::field("name", message));
+            return Err(problem::account_full(MAX_KEYS, "keys").at("name").into());
         }
         let (key, text) = make_key(self.inner.ids.allocate().await?, account, new, self.now())?;
         match self.store().write(key_rows(&key).into()).await? {
@@ -175,8 +166,9 @@ impl Directory {
         user: Option<UserId>,
     ) -> Result<(Arc<ApiKey>, KeySecret), DirectoryError> {
         if overlap_s > MAX_OVERLAP_S {
-            let message = format!("The overlap s field must not be greater than {MAX_OVERLAP_S}.");
-            return Err(DirectoryError::field("overlap_s", message));
+            return Err(problem::too_high(MAX_OVERLAP_S)
+                .in_field("overlap_s")
+                .into());
         }
         let text = secret::new_key()?;
         let until = self.now() + Duration::from_secs(u64::from(overlap_s));

@@ -192,7 +192,7 @@ impl From<DirectoryError> for LoginError {
     fn from(error: DirectoryError) -> Self {
         match error {
             DirectoryError::Store(error) => Self::Store(error),
-            DirectoryError::Busy | DirectoryError::Field { .. } | DirectoryError::NotFound(_) => {
+            DirectoryError::Busy | DirectoryError::Field(_) | DirectoryError::NotFound(_) => {
                 Self::Wait(1)
             }
         }

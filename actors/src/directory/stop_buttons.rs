@@ -3,6 +3,7 @@
 
 use zajil_model::id::AccountId;
 use zajil_model::opt_out::button::{ButtonRules, DeclaredButton, label_key};
+use zajil_model::problem;
 use zajil_storage::{StoreError, Table};
 
 use super::{Directory, DirectoryError};
@@ -32,10 +33,9 @@ impl Directory {
         if row.get(store).await?.is_none()
             && BUTTONS.scan(account).count(store, SCAN_ROWS).await? >= MAX_BUTTONS as u64
         {
-            let message = format!(
-                "An account has at most {MAX_BUTTONS} stop buttons: remove those of old templates."
-            );
-            return Err(DirectoryError::field("label", message));
+            return Err(problem::too_many_stop_buttons(MAX_BUTTONS)
+                .at("label")
+                .into());
         }
         Ok(row.set(store, button).await?)
     }

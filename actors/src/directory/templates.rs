@@ -7,10 +7,12 @@ use std::sync::Arc;
 
 use zajil_model::id::{AccountId, TemplateId};
 use zajil_model::message::limits::MAX_CONTENT;
+use zajil_model::problem;
 use zajil_storage::{Table, WriteResult};
 
 use super::records::{Page, PageRequest, StoredTemplate};
 use super::{Directory, DirectoryError, check_length};
+use crate::directory::already_taken;
 use crate::rows::{SCAN_ROWS, TypedTable};
 
 /// Maximum number of cached templates. With texts of usual length, they take a few megabytes.
@@ -41,8 +43,9 @@ impl Directory {
         check_length("name", name, 1, MAX_NAME)?;
         check_length("content", content, 1, MAX_CONTENT)?;
         if self.template_count(account).await? >= MAX_TEMPLATES {
-            let message = format!("An account has at most {MAX_TEMPLATES} templates.");
-            return Err(DirectoryError::field("name", message));
+            return Err(problem::account_full(MAX_TEMPLATES, "templates")
+                .at("name")
+                .into());
         }
         let template = Arc::new(StoredTemplate {
             id: self.inner.ids.allocate().await?,
@@ -58,7 +61,7 @@ impl Directory {
         ];
         match self.store().write(writes).await? {
             WriteResult::Applied => Ok(template),
-            WriteResult::Conflict { .. } => Err(DirectoryError::taken("name")),
+            WriteResult::Conflict { .. } => Err(already_taken("name")),
         }
     }
 

@@ -2,11 +2,13 @@
 
 use zajil_model::access::password::{MAX_PASSWORD, MIN_PASSWORD};
 use zajil_model::id::{AccountId, UserId};
+use zajil_model::problem;
 use zajil_storage::{RowWrite, Table, WriteResult};
 
 use super::accounts::MAX_NAME;
 use super::records::User;
 use super::{Directory, DirectoryError, Role, check_length};
+use crate::directory::already_taken;
 use crate::rows::{Change, TypedTable};
 
 pub(super) const USERS: TypedTable<AccountId, UserId, User> = TypedTable::new(Table::Users, "user");
@@ -64,10 +66,7 @@ fn check_email(email: &str) -> Result<(), DirectoryError> {
     if email.contains('@') && !email.contains(char::is_whitespace) {
         return Ok(());
     }
-    Err(DirectoryError::field(
-        "email",
-        "The email field must be a valid email address.",
-    ))
+    Err(problem::not_an_email().in_field("email").into())
 }
 
 impl Directory {
@@ -91,8 +90,7 @@ impl Directory {
             return Err(DirectoryError::NotFound("account"));
         }
         if self.users(account).await?.len() >= MAX_USERS {
-            let message = format!("An account has at most {MAX_USERS} users. Remove some first.");
-            return Err(DirectoryError::field("email", message));
+            return Err(problem::too_many_users(MAX_USERS).at("email").into());
         }
         let user = User {
             id: self.inner.ids.allocate().await?,
@@ -109,7 +107,7 @@ impl Directory {
         };
         match self.store().write(user_rows(&user).into()).await? {
             WriteResult::Applied => Ok(user),
-            WriteResult::Conflict { .. } => Err(DirectoryError::taken("email")),
+            WriteResult::Conflict { .. } => Err(already_taken("email")),
         }
     }
 

@@ -10,7 +10,8 @@ use bytes::Bytes;
 use zajil_cluster::link::{Method, Reply};
 
 use super::Engine;
-use crate::runtime::shard_router::{OwnerRequest, encode};
+use crate::runtime::shard_router::OwnerRequest;
+use crate::runtime::shard_router::OwnerResponse;
 
 macro_rules! requests {
     ($($($path:ident)::+),* $(,)?) => {
@@ -101,7 +102,7 @@ where
     match rmp_serde::from_slice::<Q>(body) {
         Ok(request) => {
             let owner = <Engine as AsRef<Q::Owner>>::as_ref(engine);
-            Reply::Ok(encode(&request.execute(owner).await))
+            Reply::Ok(request.execute(owner).await.encode())
         }
         Err(error) => Reply::Failed(format!("cannot decode the request: {error}")),
     }

@@ -10,13 +10,13 @@ use tracing::Instrument as _;
 use zajil_model::clock_watch::is_ahead;
 use zajil_model::erasure::SCRUB_INTERVAL;
 use zajil_model::id::{AccountId, EndpointId, Shard};
+use zajil_model::problem::Problem;
 use zajil_model::time::Timestamp;
 use zajil_storage::idempotency::RESPONSE_TTL;
 use zajil_storage::{DatedPartition, FEED_RETENTION, StoreError, Table};
 
 use super::Engine;
 use crate::directory::DirectoryError;
-use crate::instance::ChangeError;
 use crate::rows::TypedTable;
 use crate::{channel, daily_limit, devices, identity, inbound};
 
@@ -89,7 +89,7 @@ impl Engine {
     }
 
     /// The step of the sweep that needs no steady clock, so it also runs while retention pauses.
-    pub async fn finish_erasures(&self) -> Result<(), ChangeError> {
+    pub async fn finish_erasures(&self) -> Result<(), Problem> {
         let mut finished = Ok(());
         for account in self.directory().accounts().await? {
             if self.0.node.ownership.owns(account.id.shard()) {

@@ -4,23 +4,14 @@ use std::sync::Arc;
 
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::{DesiredSession, Instance};
-use zajil_storage::StoreError;
+use zajil_model::problem::Problem;
 use zajil_transport::Secrets;
 
 use crate::channel_management::ChannelError;
-use crate::directory::{DirectoryError, NewInstance};
+use crate::directory::NewInstance;
 use crate::instance::Instances;
 use crate::rows::run_all;
 use crate::runtime::{Barrier, EngineError};
-
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum ChangeError {
-    /// The change was not stored.
-    #[error(transparent)]
-    Directory(#[from] DirectoryError),
-    #[error(transparent)]
-    Engine(#[from] EngineError),
-}
 
 #[derive(Clone, Debug)]
 pub struct ChangedInstance {
@@ -50,7 +41,7 @@ impl Instances {
         &self,
         account: AccountId,
         new: NewInstance,
-    ) -> Result<CreatedInstance, ChangeError> {
+    ) -> Result<CreatedInstance, Problem> {
         let instances = self.clone();
         let create = async move {
             let directory = &instances.context.directory;
@@ -63,7 +54,7 @@ impl Instances {
                 let changed = instances.change_instance(account, instance.id, change);
                 instance = changed.await.map_err(EngineError::midway)?.instance;
             }
-            Ok::<_, ChangeError>(CreatedInstance {
+            Ok::<_, Problem>(CreatedInstance {
                 connected: instances.connect(&instance).await,
                 subscribed: instances.management.subscribe(&instance).await,
                 instance,
@@ -81,17 +72,13 @@ impl Instances {
         account: AccountId,
         id: InstanceId,
         change: impl Fn(&mut Instance) + Send + Sync + 'static,
-    ) -> Result<ChangedInstance, ChangeError> {
+    ) -> Result<ChangedInstance, Problem> {
         self.change_instance_and_secrets(account, id, change, None)
             .await
     }
 
     /// Stops or resumes all instances of an account, independently of their own pauses.
-    pub async fn hold_account(
-        &self,
-        account: AccountId,
-        held: bool,
-    ) -> Result<Barrier, ChangeError> {
+    pub async fn hold_account(&self, account: AccountId, held: bool) -> Result<Barrier, Problem> {
         let instances = self.clone();
         let store_and_apply = async move {
             let stored = instances.context.directory.set_held(account, held).await?;
@@ -101,7 +88,7 @@ impl Instances {
                     Ok(instance) => instances
                         .apply_instance(instance)
                         .await
-                        .map_err(ChangeError::from),
+                        .map_err(Problem::from),
                     Err(id) => {
                         let change = move |instance: &mut Instance| instance.held = held;
                         Ok(instances
@@ -115,7 +102,7 @@ impl Instances {
             for barrier in run_all(applied.collect()).await {
                 missing.extend(barrier?.missing);
             }
-            Ok::<_, ChangeError>(Barrier { missing })
+            Ok::<_, Problem>(Barrier { missing })
         };
         self.node.run_to_end(store_and_apply).await?
     }
@@ -130,7 +117,7 @@ impl Instances {
         id: InstanceId,
         change: impl Fn(&mut Instance) + Send + Sync + 'static,
         secrets: Option<Secrets>,
-    ) -> Result<ChangedInstance, ChangeError> {
+    ) -> Result<ChangedInstance, Problem> {
         let instances = self.clone();
         let store_and_apply = async move {
             let directory = &instances.context.directory;
@@ -138,7 +125,7 @@ impl Instances {
                 .update_instance_and_secrets(account, id, change, secrets)
                 .await?;
             let barrier = instances.apply_instance(Arc::clone(&instance)).await?;
-            Ok::<_, ChangeError>(ChangedInstance { instance, barrier })
+            Ok::<_, Problem>(ChangedInstance { instance, barrier })
         };
         self.node.run_to_end(store_and_apply).await?
     }
@@ -148,7 +135,7 @@ impl Instances {
     ///
     /// # Errors
     /// The channel refused the registration, or has none.
-    pub async fn register(&self, instance: &Instance, pin: &str) -> Result<Barrier, ChannelError> {
+    pub async fn register(&self, instance: &Instance, pin: &str) -> Result<Barrier, Problem> {
         self.management.register(instance, pin).await?;
         // Secrets that are saved again end the holds of the instance, and open its session anew.
         let (account, id, same) = (instance.account, instance.id, Some(Secrets::default()));
@@ -170,7 +157,7 @@ impl Instances {
         account: AccountId,
         id: InstanceId,
         desired: DesiredSession,
-    ) -> Result<(ChangedInstance, Result<(), EngineError>), ChangeError> {
+    ) -> Result<(ChangedInstance, Result<(), EngineError>), Problem> {
         let instances = self.clone();
         let change_and_connect = async move {
             let set = move |instance: &mut Instance| instance.wanted = desired;
@@ -190,7 +177,7 @@ impl Instances {
                 }
                 DesiredSession::Disconnected | DesiredSession::LoggedOut => Ok(()),
             };
-            Ok::<_, ChangeError>((changed, connected))
+            Ok::<_, Problem>((changed, connected))
         };
         self.node.run_to_end(change_and_connect).await?
     }
@@ -203,7 +190,7 @@ impl Instances {
         &self,
         account: AccountId,
         id: InstanceId,
-    ) -> Result<ChangedInstance, ChangeError> {
+    ) -> Result<ChangedInstance, Problem> {
         let instances = self.clone();
         let delete = async move {
             let instance = instances
@@ -215,14 +202,8 @@ impl Instances {
                 .remove_instance(&instance)
                 .await
                 .map_err(EngineError::midway)?;
-            Ok::<_, ChangeError>(ChangedInstance { instance, barrier })
+            Ok::<_, Problem>(ChangedInstance { instance, barrier })
         };
         self.node.run_to_end(delete).await?
-    }
-}
-
-impl From<StoreError> for ChangeError {
-    fn from(error: StoreError) -> Self {
-        Self::Engine(error.into())
     }
 }

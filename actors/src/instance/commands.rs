@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use tokio::sync::oneshot;
 use tokio::time::timeout;
+use zajil_model::problem;
 
 use super::actor::InstanceMsg;
 use super::actor::handle::InstanceHandle;
@@ -28,7 +29,7 @@ pub(crate) mod unlink;
 pub(crate) mod view;
 pub(crate) mod wait_reason;
 
-const NO_ANSWER: EngineError = EngineError::unavailable("the instance does not respond");
+const NO_ANSWER: EngineError = EngineError::Unavailable(problem::instance_silent());
 
 /// Delay before another call to an actor that is still starting.
 const CALL_RETRY_DELAY: Duration = Duration::from_millis(10);

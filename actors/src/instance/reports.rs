@@ -6,6 +6,7 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 use zajil_model::instance::Instance;
+use zajil_model::problem;
 use zajil_transport::TransportEvent;
 
 use super::Instances;
@@ -57,6 +58,6 @@ impl Instances {
                 );
             }
         }
-        stored.ok_or(EngineError::unavailable("the events are not stored yet"))
+        stored.ok_or(EngineError::Unavailable(problem::events_not_stored()))
     }
 }

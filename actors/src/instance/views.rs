@@ -1,5 +1,6 @@
 //! What an instance reports about itself: its state, its figures, and why a message waits.
 
+use crate::runtime::shard_router::CarriesProblem;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -92,3 +93,5 @@ impl InstanceFigures {
         }
     }
 }
+
+impl CarriesProblem for InstanceView {}

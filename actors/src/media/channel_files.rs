@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::{Semaphore, watch};
 use zajil_model::id::InstanceId;
 use zajil_model::message::MediaFile;
+use zajil_model::problem;
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::{StoreError, Table};
 use zajil_transport::{MediaIdError, MediaIds};
@@ -151,7 +152,7 @@ impl MediaIds for MediaLibrary {
         };
         let ended = upload.wait_for(Option::is_some).await;
         let result = ended.ok().and_then(|result| result.clone());
-        let stopped = || MediaIdError::Temporary("the node is stopping".to_owned());
+        let stopped = || MediaIdError::Temporary(problem::node_stopping().to_string());
         result.unwrap_or_else(|| Err(stopped()))
     }
 }

@@ -11,6 +11,7 @@ use tokio::time::Instant;
 use zajil_egress::{Download, EgressError, Limits, Target};
 use zajil_model::id::AccountId;
 use zajil_model::message::{file_name, link};
+use zajil_model::problem::{self, Problem};
 
 use super::disposition::stated_file_name;
 use super::save::NewFile;
@@ -66,9 +67,7 @@ impl MediaLibrary {
                 Some("csv" | "txt")
             )
         {
-            return Err(MediaError::WrongContent(
-                "its server calls it a web page".to_owned(),
-            ));
+            return Err(MediaError::WrongContent(problem::served_as_page()));
         }
         let pieces = stream::unfold(download, |mut download| async move {
             let piece = download.next().await?;
@@ -97,25 +96,23 @@ impl MediaLibrary {
                     .await
                     .map_err(|reason| match redirects {
                         0 => failed(reason),
-                        _ => failed(format!("it redirects to {}: {reason}", link.host())),
+                        _ => failed(problem::redirect_failed(link.host(), reason)),
                     })?;
             let location = match (download.status, download.headers.get(LOCATION)) {
                 (StatusCode::OK, _) => return Ok((download, link)),
                 (status, Some(location)) if status.is_redirection() => location.as_bytes(),
                 (status, _) => {
-                    return Err(failed(format!("the server answered with status {status}")));
+                    return Err(failed(problem::link_status(status)));
                 }
             };
             let next = link.join(&String::from_utf8_lossy(location));
-            link = next.map_err(|error| failed(format!("the address of its redirect {error}")))?;
+            link = next.map_err(|error| failed(problem::redirect_malformed(error)))?;
         }
-        Err(failed(format!(
-            "it redirects more than {MAX_REDIRECTS} times; use the address of the file itself"
-        )))
+        Err(failed(problem::too_many_redirects(MAX_REDIRECTS)))
     }
 
-    async fn open_link(&self, link: &Target, deadline: Instant) -> Result<Download, String> {
-        let settings = self.0.settings.get().ok_or("the node is starting")?;
+    async fn open_link(&self, link: &Target, deadline: Instant) -> Result<Download, Problem> {
+        let settings = self.0.settings.get().ok_or(problem::node_starting())?;
         let headers = HeaderMap::from_iter([(USER_AGENT, HeaderValue::from_static(PROGRAM))]);
         let limits = Limits {
             timeout: deadline.saturating_duration_since(Instant::now()),
@@ -135,16 +132,10 @@ fn is_page(headers: &HeaderMap) -> bool {
 
 /// Describes why a link fails, and what its sender can do instead. The texts of `zajil_egress` lack
 /// such advice, because they are also for webhooks.
-fn reason(error: &EgressError) -> String {
-    let text = match error {
-        EgressError::Refused(_) => {
-            "the host is not at a public address; upload the file with POST /media instead, or let \
-             an operator allow the address with the setting webhooks.allow_networks"
-        }
-        EgressError::OwnListener => {
-            "the link leads to this Zajil node itself; for a file that it has, use media_id instead"
-        }
-        other => return other.to_string(),
-    };
-    text.to_owned()
+fn reason(error: &EgressError) -> Problem {
+    match error {
+        EgressError::Refused(_) => problem::link_private(),
+        EgressError::OwnListener => problem::link_to_own_listener(),
+        other => other.problem(),
+    }
 }

@@ -9,6 +9,7 @@ use futures_util::stream::{Stream, StreamExt as _};
 use sha2::{Digest, Sha256};
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::message::{FileOrigin, MediaFile, file_name};
+use zajil_model::problem::{self, Problem};
 use zajil_transport::Unfit;
 
 use super::container::Container;
@@ -75,18 +76,18 @@ impl MediaSource {
 
 impl NewFile<'_> {
     /// Refuses what an account cannot have meant. What people send is kept as it is.
-    fn check_content(&self, mime_type: &str, first: &[u8]) -> Result<(), String> {
+    fn check_content(&self, mime_type: &str, first: &[u8]) -> Result<(), Problem> {
         let name = self.name.unwrap_or_default();
         let is_meant = match (self.source, file_name::extension(name).as_deref()) {
             (MediaSource::Inbound | MediaSource::List, _) => return Ok(()),
             (MediaSource::Link, None) if mime_type.starts_with("text/") => {
-                return Err("it is a text, and its name does not say so".to_owned());
+                return Err(problem::unnamed_text());
             }
             (_, None) | (MediaSource::Link, Some("txt" | "csv" | "tsv" | "ics" | "vcf")) => false,
             _ => true,
         };
         if !is_meant && mime_type.starts_with("text/") && file_type::is_web_response(first) {
-            return Err("it is a web page, JSON or XML, and its name does not say so".to_owned());
+            return Err(problem::unnamed_web_response());
         }
         file_name::check(name, mime_type)
     }

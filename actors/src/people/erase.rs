@@ -9,6 +9,7 @@ use zajil_model::address::Address;
 use zajil_model::clock_watch::MAX_STEP;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::lifecycle::Status;
+use zajil_model::problem::{self, Problem};
 use zajil_model::suppression::{OptOutRequest, Wish};
 use zajil_model::time::Timestamp;
 use zajil_storage::Table;
@@ -17,7 +18,7 @@ use super::People;
 use super::messages::PAGE;
 use crate::directory::DirectoryError;
 use crate::inbound;
-use crate::instance::{CancelError, ChangeError};
+use crate::instance::CancelError;
 use crate::rows::{SCAN_ROWS, TypedTable, run_all};
 use crate::runtime::shard_router::CALL_TIMEOUT;
 use crate::runtime::{Barrier, EngineError};
@@ -79,7 +80,7 @@ impl People {
         address: &Address,
         source: &str,
         until: Option<Timestamp>,
-    ) -> Result<Erased, ChangeError> {
+    ) -> Result<Erased, Problem> {
         self.ensure_indexed(account).await?;
         let set = self.opt_outs.list().suppressions(account).await?;
         let mut erasure = Erasure {
@@ -118,7 +119,7 @@ impl People {
         self.node.run_to_end(erase).await?
     }
 
-    pub(crate) async fn check_erasures(&self, account: AccountId) -> Result<(), ChangeError> {
+    pub(crate) async fn check_erasures(&self, account: AccountId) -> Result<(), Problem> {
         let (store, mut scan) = (&*self.node.store, UNCHECKED.scan(account));
         let mut checked = Ok(());
         while let Some(rows) = scan.next(store, SCAN_ROWS).await? {
@@ -127,7 +128,7 @@ impl People {
                 let (_, is_complete) =
                     Box::pin(self.carry_out(account, key, &mut erasure, None)).await;
                 if !is_complete {
-                    checked = Err(EngineError::unavailable("an erasure is unfinished").into());
+                    checked = Err(problem::erasure_unfinished());
                     continue;
                 }
                 // Only now, so that a repeated request still finds the waiting messages.
@@ -246,7 +247,7 @@ impl People {
         account: AccountId,
         erasure: &Erasure,
         count: &mut usize,
-    ) -> Result<(), ChangeError> {
+    ) -> Result<(), Problem> {
         let (store, mut before) = (&*self.node.store, None);
         loop {
             let mut page =
@@ -313,7 +314,7 @@ async fn within<T, E: From<EngineError>>(
     let Some(deadline) = deadline else {
         return step.await;
     };
-    let too_late = |_| EngineError::unavailable("the owner of a shard does not answer in time");
+    let too_late = |_| EngineError::Unavailable(problem::owner_too_slow());
     timeout_at(deadline, step).await.map_err(too_late)?
 }
 

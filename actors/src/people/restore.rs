@@ -1,10 +1,10 @@
 //! Carries opt-outs and erasures over to a restored store.
 
 use zajil_model::id::AccountId;
+use zajil_model::problem::Problem;
 use zajil_model::suppression::{OptOutRequest, Wish};
 
 use super::People;
-use crate::instance::ChangeError;
 use crate::runtime::EngineError;
 
 /// Requests that the store did not know. A person counts once for each of their addresses.
@@ -21,7 +21,7 @@ impl People {
         &self,
         account: AccountId,
         mut requests: Vec<OptOutRequest>,
-    ) -> Result<CarriedOver, ChangeError> {
+    ) -> Result<CarriedOver, Problem> {
         self.ensure_indexed(account).await?;
         let set = self.opt_outs.list().suppressions(account).await?;
         requests.retain(|request| set.is_changed_by(request));

@@ -3,6 +3,7 @@
 use zajil_model::clock_watch::{MAX_STEP, is_ahead};
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::lifecycle::Status;
+use zajil_model::problem::Problem;
 use zajil_model::time::Timestamp;
 use zajil_storage::ListFilter;
 
@@ -10,7 +11,6 @@ use super::People;
 use super::erase::{Erasure, Request};
 use super::messages::PAGE;
 use crate::inbound;
-use crate::instance::ChangeError;
 
 pub(super) struct Survey {
     /// The time of the erasure, moved behind all data, because a clock may be or have been ahead.
@@ -26,7 +26,7 @@ impl People {
         account: AccountId,
         erasure: &Erasure,
         request: Option<&Request>,
-    ) -> Result<Survey, ChangeError> {
+    ) -> Result<Survey, Problem> {
         let instances = self.batches.instances_with_rows(account).await?;
         // After the request, later data is new, unless the clock has not even reached it.
         let is_new = |stored_at: Timestamp| {
@@ -89,7 +89,7 @@ impl People {
         account: AccountId,
         erasure: &Erasure,
         since: Timestamp,
-    ) -> Result<Vec<Timestamp>, ChangeError> {
+    ) -> Result<Vec<Timestamp>, Problem> {
         let (store, person) = (&*self.node.store, &erasure.addresses);
         let replies = inbound::of_person(store, (account, None), person, None, PAGE).await?;
         let contacts = self.directory.contacts_of(account, person).await?;

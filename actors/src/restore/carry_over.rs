@@ -4,14 +4,13 @@
 
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::lifecycle::{MessageEvent, MessageState, Outcome, Status};
+use zajil_model::problem;
 use zajil_model::restore::{RestoreHold, Waiting, WaitingPage, carried_outcomes};
 use zajil_model::time::Timestamp;
 use zajil_storage::Entry;
 
 use super::{Restore, RestoreError};
 use crate::instance::settle::Unsettled;
-
-const NOT_HELD: &str = "The hold has ended, so only opt-outs and erasures can be carried over.";
 
 impl Restore {
     /// Without a page, returns only the pages to begin with.
@@ -85,6 +84,6 @@ impl Restore {
     async fn hold_to_carry_over(&self) -> Result<RestoreHold, RestoreError> {
         self.require_alone()?;
         let hold = self.instances.restore_hold().await?;
-        hold.ok_or(RestoreError::Refused(NOT_HELD))
+        hold.ok_or(RestoreError::Refused(problem::hold_ended()))
     }
 }

@@ -7,6 +7,7 @@ use zajil_model::batch::retry::RETRY_WITHIN;
 use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::lifecycle::{MessageEvent, MessageState, Status};
 use zajil_model::message::{Purpose, Queue};
+use zajil_model::problem;
 use zajil_model::restore::{Fate, RestoreHold, Tally};
 use zajil_model::time::Timestamp;
 use zajil_storage::{Entry, MessageRecord};
@@ -17,15 +18,6 @@ use crate::batch::restore::RestoreStep;
 use crate::instance::settle::Unsettled;
 use crate::opt_outs::SuppressionSet;
 use crate::runtime::EngineError;
-
-const WAS_DUE: &str = "The batch was sending after the backup. Run `zajil restore release` first, \
-    which settles these rows as unknown, or send them again with `resend` (`--resend`).";
-
-const WAS_STARTED: &str = "WhatsApp has reported rows of this draft, so it was started after the \
-    backup. Cancel it, or send its other rows, perhaps twice, with `resend` (`--resend`).";
-
-const WAS_RETRIED: &str = "The batch was retried after the backup, so another retry would repeat \
-    these rows. Allow that with `resend` (`--resend`).";
 
 /// What a release does.
 #[derive(Debug, Default)]
@@ -77,9 +69,9 @@ impl Restore {
         let doubt = record.life.doubt.unwrap_or_default();
         if !resend && (doubt.is_retried || doubt.due.is_some()) {
             return Err(RestoreError::Refused(if doubt.is_retried {
-                WAS_RETRIED
+                problem::retried_after_backup()
             } else {
-                WAS_DUE
+                problem::sent_after_backup()
             }));
         }
         // The channel repeats the callbacks that nobody took during the outage.
@@ -87,7 +79,7 @@ impl Restore {
         let reported = [Status::Sent, Status::Delivered, Status::Read];
         let has_receipts = reported.iter().any(|status| counts[*status as usize] > 0);
         if !resend && has_receipts && record.life.started_at.is_none() {
-            return Err(RestoreError::Refused(WAS_STARTED));
+            return Err(RestoreError::Refused(problem::started_after_backup()));
         }
         if doubt.due.is_some() {
             self.require_alone()?;

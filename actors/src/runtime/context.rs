@@ -15,6 +15,7 @@ use zajil_cluster::{Cluster, Ownership};
 use zajil_model::barrier::Confirmations;
 use zajil_model::id::{InstanceId, Shard};
 use zajil_model::lease::{LeaseRow, NodeId};
+use zajil_model::problem;
 use zajil_model::time::Clock;
 use zajil_model::wa_id::WaIdKey;
 use zajil_storage::{MessageQueries, Store, StoreError};
@@ -126,7 +127,7 @@ impl NodeContext {
             })
         });
         async move {
-            let busy = |_| EngineError::unavailable("too many changes are in progress");
+            let busy = |_| EngineError::Unavailable(problem::changes_in_progress());
             let ended = task.map_err(busy)?.await;
             ended.map_err(|_| EngineError::OutcomeUnknown)
         }
@@ -159,7 +160,7 @@ impl NodeContext {
         let Some(cluster) = self.cluster.get() else {
             return Ok(BTreeMap::new());
         };
-        let unreadable = |_| EngineError::unavailable("the leases of the nodes cannot be read");
+        let unreadable = |_| EngineError::Unavailable(problem::leases_unreadable());
         cluster.lease_rows().await.map_err(unreadable)
     }
 }

@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use tokio::sync::oneshot;
 use tokio_util::task::TaskTracker;
+use zajil_model::problem;
 
 use super::EngineError;
 
@@ -62,9 +63,7 @@ where
                 VecDeque::new()
             });
             if queue.len() >= MAX_WAITING {
-                return Err(EngineError::unavailable(
-                    "too many messages wait to be counted",
-                ));
+                return Err(EngineError::Unavailable(problem::counts_waiting()));
             }
             queue.push_back(Waiting {
                 request,

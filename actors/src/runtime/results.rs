@@ -1,8 +1,7 @@
 //! Results and errors that the requests of several features share.
 
-use std::borrow::Cow;
-
 use serde::{Deserialize, Serialize};
+use zajil_model::problem::{self, Problem, earlier};
 use zajil_storage::StoreError;
 
 use super::shard_router::OwnerError;
@@ -38,7 +37,11 @@ impl Barrier {
 pub enum EngineError {
     /// The node is draining, or the owner did not respond in time.
     #[error("{0}")]
-    Unavailable(Cow<'static, str>),
+    #[serde(
+        serialize_with = "earlier::as_sentence",
+        deserialize_with = "earlier::unavailable"
+    )]
+    Unavailable(Problem),
     /// The owner may have executed the request.
     #[error("the outcome is unknown: the owning node did not respond")]
     OutcomeUnknown,
@@ -52,18 +55,22 @@ impl EngineError {
         tracing::warn!(?error, "a change is stored only in part");
         Self::OutcomeUnknown
     }
-
-    pub(crate) const fn unavailable(reason: &'static str) -> Self {
-        Self::Unavailable(Cow::Borrowed(reason))
-    }
 }
 
-pub(crate) const OWNER_UNREACHABLE: &str = "the owning node cannot be reached";
+impl From<EngineError> for Problem {
+    fn from(error: EngineError) -> Self {
+        match error {
+            EngineError::Unavailable(reason) => reason,
+            EngineError::OutcomeUnknown => problem::outcome_unknown(),
+            EngineError::Store(error) => error.into(),
+        }
+    }
+}
 
 impl From<OwnerError> for EngineError {
     fn from(error: OwnerError) -> Self {
         match error {
-            OwnerError::Unreachable => Self::unavailable(OWNER_UNREACHABLE),
+            OwnerError::Unreachable => Self::Unavailable(problem::owner_unreachable()),
             OwnerError::Unknown => Self::OutcomeUnknown,
         }
     }
@@ -76,10 +83,13 @@ mod tests {
 
     #[test]
     fn reason_of_another_node_reaches_the_caller() {
-        let sent = encode(&EngineError::unavailable("too many replies wait"));
+        let sent = encode(&EngineError::Unavailable(problem::too_many_replies()));
 
         let received: EngineError = rmp_serde::from_slice(&sent).unwrap();
 
-        assert_eq!(received.to_string(), "too many replies wait");
+        assert_eq!(
+            received,
+            EngineError::Unavailable(problem::too_many_replies())
+        );
     }
 }

@@ -24,6 +24,7 @@ use crate::runtime::ids::OpenMode;
 mod ownership_store;
 pub(crate) mod routed_store;
 
+pub use super::response::{CarriesProblem, OwnerResponse};
 pub use ownership_store::{StoredOwnership, free_shards};
 pub use routed_store::RoutedStore;
 
@@ -54,7 +55,7 @@ pub trait OwnerRequest: Serialize + DeserializeOwned + Send + Sync {
     const RETRY: RetryPolicy;
     /// Time limit for all attempts together.
     const TIMEOUT: Duration = CALL_TIMEOUT;
-    type Response: Serialize + DeserializeOwned + Send;
+    type Response: OwnerResponse;
     /// The part of the engine that executes the request.
     type Owner: Sync;
 
@@ -313,7 +314,7 @@ impl ShardRouter {
             return CallOutcome::Retry;
         };
         match link.call(node, call).await {
-            Ok(reply) => match rmp_serde::from_slice::<Q::Response>(&reply) {
+            Ok(reply) => match Q::Response::decode(&reply) {
                 Ok(response) if Q::is_redirect(&response) => CallOutcome::Retry,
                 Ok(response) => CallOutcome::Answered(response),
                 Err(error) => {
@@ -353,7 +354,7 @@ impl ShardRouter {
             RequestOutcome::NotExecuted => OwnerError::Unreachable,
             RequestOutcome::Unknown => OwnerError::Unknown,
         })?;
-        rmp_serde::from_slice(&reply).map_err(|_| OwnerError::Unknown)
+        Q::Response::decode(&reply).map_err(|_| OwnerError::Unknown)
     }
 
     /// Like [`Self::call_node`], but returns the encoded response, or the exact error.

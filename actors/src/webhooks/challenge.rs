@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use zajil_egress::Limits;
+use zajil_model::problem::{self, Problem};
 use zajil_model::webhook::WebhookFormat;
 
-use super::input::invalid;
 use super::receiver::Receiver;
-use super::{EndpointError, EndpointRecord, Webhooks};
+use super::{EndpointRecord, Webhooks};
 
 /// A person waits for the result, and the right answer has at most ten digits.
 const LIMITS: Limits = Limits {
@@ -20,12 +20,9 @@ impl Webhooks {
         &self,
         record: &EndpointRecord,
         token: &str,
-    ) -> Result<(), EndpointError> {
-        let refused = |message: String| invalid("verify_token", message);
+    ) -> Result<(), Problem> {
         if record.format != WebhookFormat::Meta {
-            return Err(refused(
-                "The verify_token field needs the format meta.".to_owned(),
-            ));
+            return Err(problem::token_needs_meta().in_raw_field("verify_token"));
         }
         // Some receivers read it as a signed number of 32 bits.
         let challenge = rand::random_range(1..i32::MAX).to_string();
@@ -37,7 +34,7 @@ impl Webhooks {
         let url = record
             .url
             .with_query(&query)
-            .map_err(|error| refused(format!("With the verify token, the URL {error}.")))?;
+            .map_err(|error| problem::url_with_token(error).at("verify_token"))?;
         let (context, client) = (&self.0.context, &self.ports()?.client);
         let headers = Receiver::open(record, &context.channels)?.into_unsigned_headers();
         let _slot = context.slots.wait_for_test().await;
@@ -47,9 +44,6 @@ impl Webhooks {
             Ok(_) => "its answer is not the value of hub.challenge".to_owned(),
             Err(error) => error.to_string(),
         };
-        Err(refused(format!(
-            "The URL failed the challenge: {fault}. Start the receiver with the same verify token, \
-             or leave the token out."
-        )))
+        Err(problem::challenge_failed(fault).at("verify_token"))
     }
 }

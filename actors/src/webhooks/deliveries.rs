@@ -4,6 +4,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use zajil_model::problem;
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::DisabledReason;
 use zajil_model::webhook::{Delivery, DeliveryOutcome};
@@ -39,8 +40,7 @@ impl EndpointState {
             node.tasks.spawn(Box::pin(async move {
                 let result = {
                     let post = pin!(work.deliver(&delivery, fresh, delivered, is_failing));
-                    let failed =
-                        || PostResult::none("the delivery failed within Zajil", Duration::ZERO);
+                    let failed = || PostResult::none(&problem::delivery_crashed(), Duration::ZERO);
                     work.guard(&stop, post, failed).await
                 };
                 if let Some(result) = result {

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 
 use zajil_egress::Target;
 use zajil_model::id::{AccountId, InstanceId};
+use zajil_model::problem::{self, Problem};
 use zajil_model::webhook::{EventKind, Selection, StatusEvents, WebhookFormat};
 use zajil_transport::Secrets;
 
 use super::receiver::read_header;
-use super::{EndpointError, EndpointRecord, Webhooks};
+use super::{EndpointRecord, Webhooks};
 use crate::directory::DirectoryError;
 
 /// Maximum number of endpoints of an account. Each reads the whole change feed of the account.
@@ -75,36 +76,23 @@ pub struct EndpointChange {
     pub enabled: Option<bool>,
 }
 
-pub(super) fn invalid(field: &'static str, message: impl Into<String>) -> EndpointError {
-    EndpointError::Field {
-        field,
-        message: message.into(),
-    }
-}
-
 /// Checks headers, and returns them with their names in lower case.
 ///
 /// # Errors
-/// `Field` if there are too many, or one is invalid or belongs to Zajil.
-pub fn read_headers(headers: &Secrets) -> Result<Secrets, EndpointError> {
+/// `validation` if there are too many, or one is invalid or belongs to Zajil.
+pub fn read_headers(headers: &Secrets) -> Result<Secrets, Problem> {
     let sizes = headers.iter().map(|(name, value)| name.len() + value.len());
     if headers.iter().count() > MAX_HEADERS || sizes.sum::<usize>() > MAX_HEADER_BYTES {
-        let message = format!(
-            "The headers field must not have more than {MAX_HEADERS} items or {MAX_HEADER_BYTES} \
-             bytes."
-        );
-        return Err(invalid("headers", message));
+        return Err(problem::too_many_headers(MAX_HEADERS, MAX_HEADER_BYTES).in_field("headers"));
     }
     let mut valid_headers = Secrets::default();
     for (name, value) in headers.iter() {
         let Some((header, _)) = read_header(name, value) else {
-            let message = format!("The header {name:?} has an invalid name or value.");
-            return Err(invalid("headers", message));
+            return Err(problem::header_malformed(format_args!("{name:?}")).at("headers"));
         };
         let name = header.as_str();
         if OWN_HEADERS.contains(&name) || name.starts_with(SIGNED_PREFIX) {
-            let message = format!("The header {name} is set by Zajil.");
-            return Err(invalid("headers", message));
+            return Err(problem::header_reserved(name).at("headers"));
         }
         valid_headers.set(name, value);
     }
@@ -113,10 +101,9 @@ pub fn read_headers(headers: &Secrets) -> Result<Secrets, EndpointError> {
 
 impl EndpointRecord {
     /// Refuses settings that the format cannot follow.
-    pub(super) fn check_format(&self) -> Result<(), EndpointError> {
+    pub(super) fn check_format(&self) -> Result<(), Problem> {
         if self.format == WebhookFormat::Meta && self.events_per_post > 1 {
-            let message = "The events_per_post field must be 1 for the format meta.";
-            return Err(invalid("events_per_post", message));
+            return Err(problem::one_event_per_post().in_raw_field("events_per_post"));
         }
         self.selection
             .events
@@ -124,17 +111,12 @@ impl EndpointRecord {
             .try_for_each(|kind| self.check_kind("events", *kind))
     }
 
-    pub(super) fn check_kind(
-        &self,
-        field: &'static str,
-        kind: EventKind,
-    ) -> Result<(), EndpointError> {
+    pub(super) fn check_kind(&self, field: &'static str, kind: EventKind) -> Result<(), Problem> {
         if self.format.has(kind) {
             return Ok(());
         }
         let (format, kind) = (self.format.label(), kind.label());
-        let message = format!("The format {format} has no {kind}. Use the format zajil for it.");
-        Err(invalid(field, message))
+        Err(problem::event_not_in_format(format, kind).at(field))
     }
 }
 
@@ -162,25 +144,24 @@ impl Webhooks {
     /// Checks whether this node may post to a URL. Does not connect to the server.
     ///
     /// # Errors
-    /// `Field` if the URL is not allowed, `Unavailable` while the node is starting.
-    pub async fn check_url(&self, url: &Target) -> Result<(), EndpointError> {
+    /// `validation` if the URL is not allowed, `unavailable` while the node is starting.
+    pub async fn check_url(&self, url: &Target) -> Result<(), Problem> {
         let checked = self.ports()?.client.check(url).await;
-        checked.map_err(|error| invalid("url", format!("The url field cannot be used: {error}.")))
+        checked.map_err(|error| problem::url_unusable(error.problem()).in_field("url"))
     }
 
     pub(super) async fn check_instances(
         &self,
         account: AccountId,
         instances: &BTreeSet<InstanceId>,
-    ) -> Result<(), EndpointError> {
+    ) -> Result<(), Problem> {
         let directory = &self.0.context.directory;
         for id in instances {
             match directory.instance_of(account, *id).await {
                 Ok(Some(_)) => {}
                 Err(DirectoryError::Store(error)) => return Err(error.into()),
                 Ok(None) | Err(_) => {
-                    let message = format!("The account has no instance {id}.");
-                    return Err(invalid("instances", message));
+                    return Err(problem::no_such_instance(id).at("instances"));
                 }
             }
         }
@@ -192,7 +173,7 @@ impl Webhooks {
 mod tests {
     use super::*;
 
-    fn read(name: &str, value: &str) -> Result<Secrets, EndpointError> {
+    fn read(name: &str, value: &str) -> Result<Secrets, Problem> {
         let mut headers = Secrets::default();
         headers.set(name, value);
         read_headers(&headers)

@@ -6,11 +6,11 @@
 //! read for the check. The write fails if another request has replaced that version meanwhile.
 
 use zajil_model::id::AccountId;
+use zajil_model::problem::{self, Problem};
 use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
-use super::input::invalid;
 use super::record::ENDPOINTS;
-use super::{EndpointError, EndpointRecord, MAX_ENDPOINTS};
+use super::{EndpointRecord, MAX_ENDPOINTS};
 use crate::rows::{SCAN_ROWS, TypedTable, Version};
 
 pub(super) struct EndpointList {
@@ -48,14 +48,13 @@ impl EndpointList {
     /// write that must be stored together with the endpoint.
     ///
     /// # Errors
-    /// `Field` if the account has too many endpoints, or another one with the same URL and events.
+    /// `validation` if the account has too many endpoints, or another one with the same URL and events.
     /// Such a duplicate is a mistake, for example a repeated request: the receiver would get every
     /// event twice, with different signatures.
-    pub(super) fn admit(&self, new: &EndpointRecord) -> Result<RowWrite, EndpointError> {
+    pub(super) fn admit(&self, new: &EndpointRecord) -> Result<RowWrite, Problem> {
         let mut others = self.records.iter().filter(|other| other.id != new.id);
         if others.clone().count() >= MAX_ENDPOINTS {
-            let message = format!("An account has at most {MAX_ENDPOINTS} webhooks.");
-            return Err(invalid("url", message));
+            return Err(problem::account_full(MAX_ENDPOINTS, "webhooks").at("url"));
         }
         let same = others.find(|other| {
             other.url == new.url
@@ -63,15 +62,12 @@ impl EndpointList {
                 && other.selection.is_equivalent(&new.selection)
         });
         if let Some(other) = same {
-            let advice = if other.is_enabled() {
-                "Change that one, or select other events or instances."
+            let problem = if other.is_enabled() {
+                problem::webhook_exists(other.id)
             } else {
-                "It is disabled: enable it instead."
+                problem::disabled_webhook_exists(other.id)
             };
-            let id = other.id;
-            let message =
-                format!("Webhook {id} already has this URL and the same events. {advice}");
-            return Err(invalid("url", message));
+            return Err(problem.at("url"));
         }
         Ok(self.replace_version())
     }

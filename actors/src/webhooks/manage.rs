@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use zajil_model::id::{AccountId, EndpointId};
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::{Day, Timestamp};
 use zajil_model::webhook::DisabledReason;
 use zajil_storage::{Condition, FEED_RETENTION, StoreError, WriteResult};
@@ -13,8 +14,7 @@ use super::list::EndpointList;
 use super::progress::{EndpointProgress, PROGRESS};
 use super::record::{BY_SHARD, ENDPOINTS, FormerSecret};
 use super::{
-    EndpointChange, EndpointError, EndpointRecord, EndpointSecret, NewEndpoint, Webhooks,
-    delivery_log, parked,
+    EndpointChange, EndpointRecord, EndpointSecret, NewEndpoint, Webhooks, delivery_log, parked,
 };
 use crate::rows::MAX_UPDATE_ATTEMPTS;
 use crate::runtime::EngineError;
@@ -23,9 +23,6 @@ use crate::runtime::EngineError;
 /// the new secret in this time.
 const ROTATION_OVERLAP: Duration = Duration::from_secs(86_400);
 
-/// Error if other requests caused a conflict in every attempt.
-const BUSY: EndpointError = EndpointError::unavailable("others keep changing it");
-
 impl Webhooks {
     /// Creates an endpoint, which gets all events from now on. Also returns the secret that signs
     /// its posts.
@@ -33,7 +30,7 @@ impl Webhooks {
         &self,
         account: AccountId,
         new: NewEndpoint,
-    ) -> Result<(EndpointRecord, EndpointSecret), EndpointError> {
+    ) -> Result<(EndpointRecord, EndpointSecret), Problem> {
         let headers = read_headers(&new.headers)?;
         let instances = &new.selection.instances;
         self.check_instances(account, instances).await?;
@@ -73,7 +70,7 @@ impl Webhooks {
         &self,
         record: &EndpointRecord,
         progress: &EndpointProgress,
-    ) -> Result<(), EndpointError> {
+    ) -> Result<(), Problem> {
         let (store, account, id) = (&*self.0.context.node.store, record.account, record.id);
         let _turn = self.0.list_locks.lock(account.shard()).await;
         for _ in 0..MAX_UPDATE_ATTEMPTS {
@@ -88,19 +85,19 @@ impl Webhooks {
                 return Ok(());
             }
         }
-        Err(BUSY)
+        Err(problem::webhook_contended())
     }
 
     /// Changes an endpoint.
     ///
     /// # Errors
-    /// `NotFound` if the account has no such endpoint, `Field` if a value is invalid.
+    /// `not_found` if the account has no such endpoint, `validation` if a value is invalid.
     pub async fn change(
         &self,
         account: AccountId,
         id: EndpointId,
         mut change: EndpointChange,
-    ) -> Result<EndpointRecord, EndpointError> {
+    ) -> Result<EndpointRecord, Problem> {
         if let Some(url) = &change.url {
             self.check_url(url).await?;
         }
@@ -147,12 +144,12 @@ impl Webhooks {
     /// Gives an endpoint a new secret. For 24 hours, the former one signs as well.
     ///
     /// # Errors
-    /// `NotFound` if the account has no such endpoint.
+    /// `not_found` if the account has no such endpoint.
     pub async fn rotate_secret(
         &self,
         account: AccountId,
         id: EndpointId,
-    ) -> Result<(EndpointRecord, EndpointSecret), EndpointError> {
+    ) -> Result<(EndpointRecord, EndpointSecret), Problem> {
         let (channels, secret) = (&self.0.context.channels, EndpointSecret::random()?);
         let sealed = channels.seal(id.get(), &secret.secrets())?;
         let until = self.0.context.now() + ROTATION_OVERLAP;
@@ -169,15 +166,15 @@ impl Webhooks {
     /// Deletes an endpoint and its log.
     ///
     /// # Errors
-    /// `NotFound` if the account has no such endpoint.
-    pub async fn delete(&self, account: AccountId, id: EndpointId) -> Result<(), EndpointError> {
+    /// `not_found` if the account has no such endpoint.
+    pub async fn delete(&self, account: AccountId, id: EndpointId) -> Result<(), Problem> {
         let endpoints = self.clone();
         self.run_to_end(async move {
             let node = Arc::clone(&endpoints.0.context.node);
             let row = ENDPOINTS.row(account, id).delete().when(Condition::Present);
             let rows = vec![row, BY_SHARD.row(id.shard(), id).delete()];
             if node.store.write(rows).await? != WriteResult::Applied {
-                return Err(EndpointError::NotFound);
+                return Err(problem::not_found());
             }
             // The caller need not wait for the posts in flight.
             node.tasks.spawn(async move {
@@ -198,7 +195,7 @@ impl Webhooks {
         account: AccountId,
         id: EndpointId,
         change: impl Fn(&mut EndpointRecord) + Send + Sync + 'static,
-    ) -> Result<EndpointRecord, EndpointError> {
+    ) -> Result<EndpointRecord, Problem> {
         let endpoints = self.clone();
         self.run_to_end(async move {
             let record = endpoints.replace(account, id, change).await?;
@@ -214,13 +211,13 @@ impl Webhooks {
         account: AccountId,
         id: EndpointId,
         change: impl Fn(&mut EndpointRecord) + Send + Sync,
-    ) -> Result<EndpointRecord, EndpointError> {
+    ) -> Result<EndpointRecord, Problem> {
         let store = &*self.0.context.node.store;
         let row = ENDPOINTS.row(account, id);
         let _turn = self.0.list_locks.lock(account.shard()).await;
         for _ in 0..MAX_UPDATE_ATTEMPTS {
             let (before, version) = row.get_with_version(store).await?;
-            let before = before.ok_or(EndpointError::NotFound)?;
+            let before = before.ok_or(problem::not_found())?;
             let mut record = before.clone();
             change(&mut record);
             record.check_format()?;
@@ -233,18 +230,18 @@ impl Webhooks {
                 return Ok(record);
             }
         }
-        Err(BUSY)
+        Err(problem::webhook_contended())
     }
 
     /// Runs a change in a task of its own, which continues if the caller disconnects. Otherwise an
     /// endpoint could be deleted, while its actor continues to post.
     async fn run_to_end<T: Send + 'static>(
         &self,
-        change: impl Future<Output = Result<T, EndpointError>> + Send + 'static,
-    ) -> Result<T, EndpointError> {
+        change: impl Future<Output = Result<T, Problem>> + Send + 'static,
+    ) -> Result<T, Problem> {
         match self.0.context.node.run_to_end(change).await {
             Ok(result) => result,
-            Err(EngineError::Unavailable(reason)) => Err(EndpointError::Unavailable(reason)),
+            Err(EngineError::Unavailable(reason)) => Err(reason),
             Err(error) => Err(StoreError::io("change a webhook endpoint", error).into()),
         }
     }

@@ -7,6 +7,7 @@ use http::header::{LOCATION, RETRY_AFTER};
 use http::{HeaderMap, StatusCode};
 use serde::{Deserialize, Serialize};
 use zajil_egress::{Limits, PostResponse};
+use zajil_model::problem::{Problem, ProblemCode};
 use zajil_model::time::{Clock, Timestamp};
 use zajil_model::webhook::ReceiverResponse;
 
@@ -30,6 +31,9 @@ pub struct ResponseSummary {
     /// out for successes.
     #[serde(default, skip_serializing_if = "str::is_empty")]
     pub text: Box<str>,
+    /// The code of the reason why there was no response. Zajil 0.4 has stored none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub code: Option<Box<ProblemCode>>,
     pub duration_ms: u32,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_accepted_redirect: bool,
@@ -52,11 +56,12 @@ pub(super) struct PostResult {
 
 impl PostResult {
     /// Creates the result of a post that got no response. `reason` says why.
-    pub(super) fn none(reason: &str, took: Duration) -> Self {
+    pub(super) fn none(reason: &Problem, took: Duration) -> Self {
         Self {
             summary: ResponseSummary {
                 status: None,
-                text: reason.into(),
+                text: reason.to_string().into(),
+                code: Some(Box::new(reason.to_code())),
                 is_accepted_redirect: false,
                 duration_ms: millis(took),
             },
@@ -75,6 +80,7 @@ impl PostResult {
         let summary = ResponseSummary {
             status: Some(posted.status.as_u16()),
             text: text.into(),
+            code: None,
             duration_ms: millis(took),
             is_accepted_redirect,
         };
@@ -103,7 +109,7 @@ pub(super) async fn post(
     let took = clock.mono().since(begun);
     match posted {
         Ok(response) => PostResult::of(&response, receiver.accept_redirects, took, clock.now()),
-        Err(error) => PostResult::none(&error.to_string(), took),
+        Err(error) => PostResult::none(&error.problem(), took),
     }
 }
 

@@ -113,6 +113,7 @@ mod tests {
     use zajil_model::batch::BatchState;
     use zajil_model::id::{BatchId, MessageId};
     use zajil_model::lifecycle::Status;
+    use zajil_model::problem;
     use zajil_model::webhook::{EventKind, QueuedEvent, Selection};
     use zajil_storage::{Cursor, StatusChange};
 
@@ -158,7 +159,7 @@ mod tests {
         let resend = ResendJob::new(NOW - Duration::from_secs(60), NOW);
         let failure = FailedAttempt {
             at: NOW,
-            response: PostResult::none("no response in time", Duration::ZERO).summary,
+            response: PostResult::none(&problem::server_slow(), Duration::ZERO).summary,
         };
         EndpointProgress {
             deliveries: queue.progress(),

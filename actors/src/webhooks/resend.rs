@@ -7,11 +7,12 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 use zajil_cluster::link::Method;
 use zajil_model::id::{AccountId, EndpointId};
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_storage::{FEED_RETENTION, StoreError};
 
 use super::actor::EndpointMsg;
-use super::{DeliveryRef, EndpointError, EndpointEvent, Webhooks, delivery_log};
+use super::{DeliveryRef, EndpointEvent, Webhooks, delivery_log};
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -81,17 +82,17 @@ impl Webhooks {
     /// Sends the event of a logged delivery again, under the same `webhook-id`.
     ///
     /// # Errors
-    /// `NotFound`, `NoSuchDelivery`, `Disabled`, or `Unavailable` if too many events wait already.
+    /// The endpoint or the delivery is unknown, the endpoint is disabled, or too many events wait.
     pub async fn resend(
         &self,
         account: AccountId,
         id: EndpointId,
         delivery: DeliveryRef,
-    ) -> Result<(), EndpointError> {
+    ) -> Result<(), Problem> {
         let store = &*self.0.context.node.store;
         self.check_enabled(account, id).await?;
         let logged = delivery_log::find(store, id, delivery).await?;
-        let logged = logged.ok_or(EndpointError::NoSuchDelivery)?;
+        let logged = logged.ok_or_else(|| problem::unknown_delivery().in_field("delivery_id"))?;
         let events = EventsToResend::One(Box::new(logged.event));
         self.request_resend(account, id, events).await
     }
@@ -101,24 +102,24 @@ impl Webhooks {
     /// running, the new job replaces it.
     ///
     /// # Errors
-    /// `NotFound`, `Disabled`, or `Unavailable` while the endpoint moves to another node.
+    /// The endpoint is unknown, disabled, or moving to another node.
     pub async fn resend_since(
         &self,
         account: AccountId,
         id: EndpointId,
         since: Timestamp,
-    ) -> Result<(), EndpointError> {
+    ) -> Result<(), Problem> {
         self.check_enabled(account, id).await?;
         let since = since.max(self.0.context.now() - FEED_RETENTION);
         let events = EventsToResend::Since(since);
         self.request_resend(account, id, events).await
     }
 
-    async fn check_enabled(&self, account: AccountId, id: EndpointId) -> Result<(), EndpointError> {
+    async fn check_enabled(&self, account: AccountId, id: EndpointId) -> Result<(), Problem> {
         if self.record(account, id).await?.is_enabled() {
             Ok(())
         } else {
-            Err(EndpointError::Disabled)
+            Err(problem::webhook_disabled())
         }
     }
 
@@ -127,19 +128,19 @@ impl Webhooks {
         account: AccountId,
         id: EndpointId,
         events: EventsToResend,
-    ) -> Result<(), EndpointError> {
+    ) -> Result<(), Problem> {
         let request = ResendEvents {
             account,
             id,
             events,
         };
-        let unavailable = |reason| Err(EndpointError::unavailable(reason));
+
         match self.0.shard_router.follow(id.shard(), request, self).await {
             Ok(Ok(ResendResponse::Accepted)) => Ok(()),
-            Ok(Ok(ResendResponse::Full)) => unavailable("too many events wait to be sent again"),
-            Ok(Ok(ResendResponse::NotRunning)) => unavailable("the webhook is starting"),
+            Ok(Ok(ResendResponse::Full)) => Err(problem::too_many_resends()),
+            Ok(Ok(ResendResponse::NotRunning)) => Err(problem::webhook_starting()),
             Ok(Err(error)) => Err(error.into()),
-            Err(_) => unavailable("the owning node cannot be reached"),
+            Err(_) => Err(problem::owner_unreachable()),
         }
     }
 }

@@ -1,24 +1,25 @@
 //! Posts an example event to a webhook endpoint, so that people can test their receiver.
 
 use zajil_model::id::{AccountId, EndpointId};
+use zajil_model::problem::Problem;
 use zajil_model::webhook::EventKind;
 
 use super::post::post;
 use super::receiver::Receiver;
-use super::{EndpointError, ResponseSummary, Webhooks};
+use super::{ResponseSummary, Webhooks};
 
 impl Webhooks {
     /// Posts an event of this kind with made-up data, and returns the response. Also works for
     /// disabled endpoints, and changes nothing.
     ///
     /// # Errors
-    /// `NotFound` if the account has no such endpoint.
+    /// `not_found` if the account has no such endpoint.
     pub async fn test(
         &self,
         account: AccountId,
         id: EndpointId,
         kind: EventKind,
-    ) -> Result<ResponseSummary, EndpointError> {
+    ) -> Result<ResponseSummary, Problem> {
         let (context, ports) = (&self.0.context, self.ports()?);
         let record = self.record(account, id).await?;
         record.check_kind("event", kind)?;

@@ -2,6 +2,7 @@
 
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use zajil_model::id::{AccountId, EndpointId};
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{DeliveryOutcome, DeliveryQueue, Gap};
 use zajil_storage::StoreError;
@@ -9,8 +10,8 @@ use zajil_storage::StoreError;
 use super::list::EndpointList;
 use super::record::ENDPOINTS;
 use super::{
-    Backlog, DeliveryRef, EndpointError, EndpointRecord, EndpointSecret, FailedAttempt,
-    LoggedDelivery, ResponseSummary, Webhooks, delivery_log,
+    Backlog, DeliveryRef, EndpointRecord, EndpointSecret, FailedAttempt, LoggedDelivery,
+    ResponseSummary, Webhooks, delivery_log,
 };
 
 /// Maximum number of endpoints that a list reads at once. Each read can take some seconds while a
@@ -61,7 +62,7 @@ impl EndpointView {
 
 impl Webhooks {
     /// Returns the endpoints of an account, oldest first.
-    pub async fn list(&self, account: AccountId) -> Result<Vec<EndpointView>, EndpointError> {
+    pub async fn list(&self, account: AccountId) -> Result<Vec<EndpointView>, Problem> {
         let list = EndpointList::read(&*self.0.context.node.store, account).await?;
         let views: Vec<_> = list
             .records
@@ -73,12 +74,8 @@ impl Webhooks {
     }
 
     /// # Errors
-    /// `NotFound` if the account has no such endpoint.
-    pub async fn get(
-        &self,
-        account: AccountId,
-        id: EndpointId,
-    ) -> Result<EndpointView, EndpointError> {
+    /// `not_found` if the account has no such endpoint.
+    pub async fn get(&self, account: AccountId, id: EndpointId) -> Result<EndpointView, Problem> {
         let record = self.record(account, id).await?;
         Ok(self.view(record).await?)
     }
@@ -86,12 +83,12 @@ impl Webhooks {
     /// Returns the secret that signs the posts to an endpoint.
     ///
     /// # Errors
-    /// `NotFound` if the account has no such endpoint, `Secrets` if this node cannot decrypt it.
+    /// `not_found` if the account has no such endpoint, `wrong_state` if its secret is unreadable.
     pub async fn secret(
         &self,
         account: AccountId,
         id: EndpointId,
-    ) -> Result<EndpointSecret, EndpointError> {
+    ) -> Result<EndpointSecret, Problem> {
         let record = self.record(account, id).await?;
         let channels = &self.0.context.channels;
         Ok(EndpointSecret::open(id, &record.secret, channels)?)
@@ -101,14 +98,14 @@ impl Webhooks {
     /// first. Attempts are kept for seven days. An event has an entry for each attempt.
     ///
     /// # Errors
-    /// `NotFound` if the account has no such endpoint.
+    /// `not_found` if the account has no such endpoint.
     pub async fn deliveries(
         &self,
         account: AccountId,
         id: EndpointId,
         before: Option<DeliveryRef>,
         limit: usize,
-    ) -> Result<Vec<DeliveryView>, EndpointError> {
+    ) -> Result<Vec<DeliveryView>, Problem> {
         let record = self.record(account, id).await?;
         let (store, now) = (&*self.0.context.node.store, self.0.context.now());
         let mut attempts = delivery_log::read(store, id, before, now, limit).await?;
@@ -142,9 +139,9 @@ impl Webhooks {
         &self,
         account: AccountId,
         id: EndpointId,
-    ) -> Result<EndpointRecord, EndpointError> {
+    ) -> Result<EndpointRecord, Problem> {
         let (store, row) = (&*self.0.context.node.store, ENDPOINTS.row(account, id));
-        row.get(store).await?.ok_or(EndpointError::NotFound)
+        row.get(store).await?.ok_or(problem::not_found())
     }
 
     /// An error page may repeat any event of its post, also one about a person who was erased since.

@@ -7,11 +7,12 @@ use async_trait::async_trait;
 use futures_util::future::join_all;
 use parking_lot::Mutex;
 use tokio::time::{sleep, timeout};
-use zajil_actors::callbacks::{CallbackError, STORE_TIMEOUT};
+use zajil_actors::callbacks::STORE_TIMEOUT;
 use zajil_actors::directory::NewInstance;
 use zajil_actors::engine::{Engine, EnginePorts};
 use zajil_model::id::{AccountId, InstanceId, MessageId};
 use zajil_model::instance::{TransportKind, TransportSettings};
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::{Clock, Timestamp};
 use zajil_model::wa_id::WaIdKey;
 use zajil_transport::{
@@ -153,7 +154,7 @@ impl Sender {
             .id
     }
 
-    async fn post(&self, app: &str, secret: &str, number: usize) -> Result<(), CallbackError> {
+    async fn post(&self, app: &str, secret: &str, number: usize) -> Result<(), Problem> {
         let (signature, body) = (|_| Some(secret.to_owned()), number.to_string());
         let posted = self.engine.callbacks().process(
             TransportKind::SIMULATOR,
@@ -182,7 +183,7 @@ impl Sender {
 async fn posts_of_every_kind_share_one_read_of_their_app() {
     for count in [100, 1_000] {
         let sender = Sender::with_numbers(count).await;
-        let (refused, one_read) = (Err(CallbackError::WrongSignature), count..count + 10);
+        let (refused, one_read) = (Err(problem::wrong_signature()), count..count + 10);
         let known = async |number| sender.post("app", "right", number % 5).await;
         let unknown = async |number| sender.post("app", "right", count + number).await;
         let unsigned = async |number| sender.post("app", "wrong", number).await;
@@ -252,7 +253,7 @@ async fn replaced_secret_is_refused_after_five_seconds() {
 
     assert_eq!(
         sender.post("app", "right", 1).await,
-        Err(CallbackError::WrongSignature)
+        Err(problem::wrong_signature())
     );
     assert_eq!(sender.post("app", "new", 1).await, Ok(()));
 }
@@ -332,7 +333,7 @@ async fn number_that_is_added_again_loses_no_event() {
 
     assert_eq!(
         sender.post("app", "right", 1).await,
-        Err(CallbackError::NotStored)
+        Err(problem::events_not_stored())
     );
     sleep(SECOND * 5).await;
     sender.post("app", "right", 1).await.unwrap();

@@ -13,7 +13,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use ring::hmac::{self, HMAC_SHA256, Key};
 use serde_json::json;
-use zajil_actors::webhooks::{EndpointError, EndpointSecret};
+use zajil_actors::webhooks::EndpointSecret;
 use zajil_model::webhook::DisabledReason;
 use zajil_model::webhook::{EventKind, OUTAGE_AFTER};
 use zajil_storage::MemoryStore;
@@ -198,7 +198,7 @@ async fn two_nodes_create_one_of_two_equal_endpoints() {
     let (one, other) = tokio::join!(create(1), create(2));
 
     let refused: Vec<_> = [one, other].into_iter().filter_map(Result::err).collect();
-    let is_expected = matches!(&refused[..], [EndpointError::Field { field: "url", .. }]);
+    let is_expected = matches!(&refused[..], [problem] if problem.field() == Some("url"));
     assert!(is_expected, "{refused:?}");
     let listed = cluster.engine(1).webhooks().list(account).await.unwrap();
     assert_eq!(listed.len(), 1);

@@ -9,6 +9,7 @@ use http::{Response, StatusCode};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, de};
 use serde_json::Value;
+use zajil_contract::causes::Cause;
 use zajil_contract::envelope::Failure;
 use zajil_contract::page::PageOf;
 
@@ -23,6 +24,8 @@ pub struct Reply<T> {
     pub message: Option<String>,
     pub data: T,
     pub warnings: Vec<String>,
+    /// Each of the warnings with its code.
+    pub causes: Vec<Cause>,
     source: Source,
 }
 
@@ -63,6 +66,8 @@ struct Envelope<T> {
     data: Option<T>,
     #[serde(default)]
     warnings: Vec<String>,
+    #[serde(default)]
+    causes: Vec<Cause>,
 }
 
 impl<T: DeserializeOwned> Reply<T> {
@@ -78,6 +83,7 @@ impl<T: DeserializeOwned> Reply<T> {
             status,
             message: envelope.message,
             data: envelope.data.map_or_else(absent, Ok)?,
+            causes: Cause::of_received_warnings(&envelope.warnings, envelope.causes),
             warnings: envelope.warnings,
             source: Source::Body(body),
         })
@@ -109,6 +115,7 @@ impl<T> Reply<Vec<T>> {
             message: None,
             data: Vec::new(),
             warnings: Vec::new(),
+            causes: Vec::new(),
             source: Source::Pages(Vec::new(), ""),
         }
     }
@@ -122,6 +129,7 @@ impl<T> Reply<Vec<T>> {
         let (entries, cursor) = page.data.into_entries();
         self.data.extend(entries);
         self.warnings.extend(page.warnings);
+        self.causes.extend(page.causes);
         cursor
     }
 }

@@ -21,7 +21,7 @@ pub struct Data<T> {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Option<Vec<String>>)]
     pub warnings: Vec<String>,
-    /// The first 50 warnings, with codes. Absent for requests that send messages.
+    /// The first 50 warnings, with codes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub causes: Vec<Cause>,
 }
@@ -37,6 +37,9 @@ pub struct Done {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(ignore)]
     pub warnings: Vec<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(ignore)]
+    pub causes: Vec<Cause>,
 }
 
 /// An error response.
@@ -54,7 +57,7 @@ pub struct Failure {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<BTreeMap<String, Vec<String>>>)]
     pub errors: Option<FieldErrors>,
-    /// The causes of `validation` and `wrong_state`, with codes. At most 50.
+    /// The causes with codes, at most 50. `validation` and `wrong_state` always have them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub causes: Vec<Cause>,
     /// Number of the row at which an upload must continue, after `row_gap`.

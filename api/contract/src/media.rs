@@ -6,13 +6,14 @@ use zajil_egress::Target;
 use zajil_model::access::Role::{Sender, Viewer};
 use zajil_model::id::MediaId;
 use zajil_model::message::MediaKind;
+use zajil_model::problem::Problem;
 
 use crate::json::JsonValue;
 use crate::route::Access::KeyOrUser;
 use crate::route::{Content, File, Grant, Nothing, routes};
 use crate::time::ApiTime;
+use crate::validate::field;
 use crate::validate::typed::{FromValue, request_body};
-use crate::validate::{FieldError, field};
 
 routes! {
     /// Describes a file.
@@ -120,19 +121,19 @@ request_body! {
 }
 
 impl FromValue for MediaKind {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::choice(KINDS)(value)
     }
 }
 
 impl FromValue for MediaId {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::id(value)
     }
 }
 
 impl FromValue for Target {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::url("https://shop.example/menu.pdf")(value)
     }
 }

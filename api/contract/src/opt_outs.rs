@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use zajil_model::access::Role::{Admin, Sender, Viewer};
 use zajil_model::phone::Country;
+use zajil_model::problem::Problem;
 use zajil_model::suppression::OptOutScope;
 
 use crate::json::JsonValue;
@@ -12,9 +13,9 @@ use crate::page::Paged;
 use crate::route::Access::{KeyOrUser, User};
 use crate::route::{Content, Grant, Nothing, about, routes};
 use crate::time::ApiTime;
+use crate::validate::field;
 use crate::validate::typed::{FromValue, request_body};
 use crate::validate::values::{Text, WrittenAddress};
-use crate::validate::{FieldError, field};
 use crate::words::{self, HiddenRows, OptOutSource};
 
 pub mod possible;
@@ -169,7 +170,7 @@ request_body! {
 }
 
 impl FromValue for OptOutScope {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::choice(words::OptOutScope::CHOICES)(value)
     }
 }

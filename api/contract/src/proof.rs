@@ -3,14 +3,15 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use zajil_model::access::Role::Admin;
+use zajil_model::problem::Problem;
 use zajil_transport::proof::Probe;
 
 use crate::json::JsonValue;
 use crate::route::Access::User;
 use crate::route::{about, routes};
+use crate::validate::field;
 use crate::validate::typed::{FromValue, request_body};
 use crate::validate::values::WrittenAddress;
-use crate::validate::{FieldError, field};
 
 routes! {
     /// Records the shapes of a channel's answers.
@@ -101,7 +102,7 @@ pub struct ProbeResult {
 }
 
 impl FromValue for Probe {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::choice(&[
             ("callback_url", Self::CallbackUrl),
             ("template_pages", Self::TemplatePages),

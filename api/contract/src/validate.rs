@@ -1,13 +1,14 @@
 //! Validation of request bodies and queries, which reports all invalid fields at once.
 //!
 //! An [`ObjectReader`] takes the fields out of an object one by one and checks them with the
-//! parsers in [`field`]. A [`ValidationReport`] collects the errors by path, such as
+//! parsers in [`field`]. A parser returns the rule that a value breaks, such as
+//! `problem::too_long(255)`. A [`ValidationReport`] gives each rule the path of its field, such as
 //! `messages.3.recipient`. The fields that remain are reported as ignored.
 
-use std::borrow::Cow;
 use std::cell::RefCell;
 
 use zajil_lists::is_time_of_sending;
+use zajil_model::problem::{self, Problem};
 
 use crate::json::{self, JsonValue, Member};
 
@@ -18,7 +19,7 @@ pub mod typed;
 pub mod unread;
 pub mod values;
 
-pub use report::{FieldErrors, FieldPath, ValidationReport};
+pub use report::{FieldErrors, FieldPath, ValidationReport, sentences_by_field};
 
 /// Fields of other WhatsApp APIs that change what is sent. They are refused because a message
 /// without their effect would be wrong.
@@ -30,15 +31,13 @@ const UNSUPPORTED_FIELDS: [&str; 5] = [
     "link_preview",
 ];
 
-/// Error as the end of a sentence that begins with the field, such as "must be a string."
-pub type FieldError = Cow<'static, str>;
-
 /// Why a request is refused before anything is looked up.
 #[derive(Debug)]
 pub enum InvalidRequest {
-    /// The body is not JSON, for this reason.
-    Json(String),
-    Fields(FieldErrors),
+    /// The body is not JSON.
+    Json(Problem),
+    /// Each problem has its field.
+    Fields(Vec<Problem>),
 }
 
 /// Fields of an object that were not read yet.
@@ -59,8 +58,9 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
         let members = match value.or_empty_object() {
             JsonValue::Object(members) => members,
             other => {
-                let error = format!("must be an object, not {}.", other.kind());
-                report.borrow_mut().add_error(path, error);
+                report
+                    .borrow_mut()
+                    .add_error(path, problem::object_expected(other.kind()));
                 Vec::new()
             }
         };
@@ -94,7 +94,7 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
     pub fn optional<T>(
         &mut self,
         name: &str,
-        parse: impl FnOnce(JsonValue<'a>) -> Result<T, FieldError>,
+        parse: impl FnOnce(JsonValue<'a>) -> Result<T, Problem>,
     ) -> Option<T> {
         let value = self.take_member(name)?.present()?;
         parse(value).map_err(|error| self.error(name, error)).ok()
@@ -103,12 +103,12 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
     pub fn required<T>(
         &mut self,
         name: &str,
-        parse: impl FnOnce(JsonValue<'a>) -> Result<T, FieldError>,
+        parse: impl FnOnce(JsonValue<'a>) -> Result<T, Problem>,
     ) -> Option<T> {
         match self.take(name) {
             Some(value) => parse(value).map_err(|error| self.error(name, error)).ok(),
             None => {
-                self.error(name, "is required.");
+                self.error(name, problem::required());
                 None
             }
         }
@@ -122,7 +122,7 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
     ) -> Option<T> {
         let value = self.take(name)?.or_empty_object();
         if !matches!(value, JsonValue::Object(_)) {
-            self.error(name, "must be an object.");
+            self.error(name, problem::not_an_object());
             return None;
         }
         let mut form = ObjectReader::new(value, FieldPath::Member(&self.path, name), self.report);
@@ -144,7 +144,8 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
         Some(items.into_iter().enumerate().map(read_one).collect())
     }
 
-    pub fn error(&self, name: &str, error: impl Into<FieldError>) {
+    /// Reports a rule that a field breaks, such as "is required.".
+    pub fn error(&self, name: &str, error: Problem) {
         self.report
             .borrow_mut()
             .add_error(FieldPath::Member(&self.path, name), error);
@@ -159,7 +160,7 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
                 .take(name)
                 .is_some_and(|value| value != JsonValue::List(Vec::new()))
             {
-                self.error(name, "is not supported yet.");
+                self.error(name, problem::not_supported_yet());
             }
         }
     }
@@ -178,10 +179,7 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
             .extract_if(.., |member| is_other(member))
             .collect();
         for (other, _) in times {
-            self.error(
-                &other,
-                format!("is not known: the time of sending is {name}."),
-            );
+            self.error(&other, problem::other_time_field(name));
         }
     }
 
@@ -189,19 +187,16 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
     pub fn refuse_similar(&mut self, meant: impl Fn(&str) -> Option<&'static str>) {
         for (name, value) in std::mem::take(&mut self.members) {
             match meant(&name).filter(|_| !value.is_blank()) {
-                Some(right) => self.error(
-                    &name,
-                    format!("is not known: the field for this is {right}."),
-                ),
+                Some(right) => self.error(&name, problem::other_field_meant(right)),
                 None => self.members.push((name, value)),
             }
         }
     }
 
     /// Refuses the remaining fields, where ignoring one would do harm.
-    pub fn refuse_others(&mut self, error: &'static str) {
+    pub fn refuse_others(&mut self, error: &Problem) {
         for (name, _) in std::mem::take(&mut self.members) {
-            self.error(&name, error);
+            self.error(&name, error.clone());
         }
     }
 
@@ -219,7 +214,7 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
         for (name, _) in self.members.iter().filter(|(_, value)| !value.is_blank()) {
             self.report.borrow_mut().add_error(
                 FieldPath::Member(&self.path, name),
-                "is not a known filter.",
+                problem::unknown_filter(),
             );
         }
     }
@@ -230,7 +225,8 @@ pub fn body<'a, T>(
     bytes: &'a [u8],
     read: impl FnOnce(&mut ObjectReader<'_, 'a>) -> T,
 ) -> Result<(T, ValidationReport), InvalidRequest> {
-    let value = json::parse(bytes).map_err(InvalidRequest::Json)?;
+    let value =
+        json::parse(bytes).map_err(|reason| InvalidRequest::Json(problem::not_json(reason)))?;
     let report = RefCell::new(ValidationReport::default());
     let mut form = ObjectReader::new(value, FieldPath::Root, &report);
     let result = read(&mut form);
@@ -277,18 +273,19 @@ mod tests {
         })
         .unwrap();
 
-        let errors = report.field_errors();
-        let paths: Vec<&str> = errors.keys().map(String::as_str).collect();
+        let found = report.problems().into_iter();
+        let mut found =
+            Vec::from_iter(found.map(|it| format!("{}: {}", it.field().unwrap(), it.code())));
+        found.sort();
         let expected = [
-            "delay",
-            "instance",
-            "name",
-            "sections.1.title",
-            "sections.2",
-            "sections.2.title",
+            "delay: unknown_field",
+            "instance: required",
+            "name: wrong_type",
+            "sections.1.title: required",
+            "sections.2.title: required",
+            "sections.2: wrong_type",
         ];
-        assert_eq!(paths, expected);
-        assert_eq!(errors["name"], ["The name field must be a string."]);
+        assert_eq!(found, expected);
     }
 
     #[test]
@@ -299,7 +296,10 @@ mod tests {
         .unwrap();
 
         assert_eq!(name, None);
-        assert_eq!(report.into_warnings().unwrap(), ["ignored: sendAt"]);
+        assert_eq!(
+            report.into_warnings().unwrap(),
+            [problem::ignored("sendAt")]
+        );
     }
 
     #[test]
@@ -315,9 +315,6 @@ mod tests {
         let InvalidRequest::Fields(errors) = error else {
             panic!("a validation error")
         };
-        assert_eq!(
-            errors["stauts"],
-            ["The stauts field is not a known filter."]
-        );
+        assert_eq!(errors, [problem::unknown_filter().in_field("stauts")]);
     }
 }

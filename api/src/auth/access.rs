@@ -9,6 +9,7 @@ use axum::extract::{FromRef, FromRequestParts};
 use http::request::Parts;
 use zajil_contract::route::{Access, Grant, Route};
 use zajil_model::id::AccountId;
+use zajil_model::problem;
 
 use super::trail::{Trail, subject_of_path};
 use super::{Caller, Identity, bearer};
@@ -120,10 +121,10 @@ impl<R: Route> ForRoute for Anybody<R> {
 /// Only API keys have permissions.
 fn authorize(parts: &Parts, grant: Option<Grant>) -> Result<Arc<Caller>, ApiError> {
     let caller = parts.extensions.get::<Arc<Caller>>();
-    let caller = caller.ok_or(ApiError::InvalidKey)?;
+    let caller = caller.ok_or(problem::invalid_key())?;
     if let Identity::Key(key, _) = &caller.identity {
-        let grant = grant.ok_or(ApiError::InvalidSession)?;
-        let lacks = |permission: &str| Err(ApiError::MissingPermission(permission.to_owned()));
+        let grant = grant.ok_or(ApiError::NO_SESSION)?;
+        let lacks = |permission: &str| Err(problem::missing_permission(permission).into());
         if let Some(first) = grant.any_of.first() {
             if !grant.any_of.iter().any(|permission| key.may(*permission)) {
                 return lacks(first.label());
@@ -143,6 +144,6 @@ fn operator_address(parts: &Parts, api: &ApiState) -> Result<IpAddr, ApiError> {
     let address = api.address(&parts.extensions, &parts.headers);
     match (bearer(&parts.headers), &api.config.operator) {
         (Some(token), Some(operator)) if operator.matches(token) => Ok(address),
-        _ => Err(api.auth_failures.record(address, ApiError::InvalidSession)),
+        _ => Err(api.auth_failures.record(address, ApiError::NO_SESSION)),
     }
 }

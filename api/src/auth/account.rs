@@ -1,6 +1,7 @@
 //! Lookup of an account by id or name, for operators.
 
 use zajil_actors::directory::Account;
+use zajil_model::problem;
 
 use crate::error::ApiError;
 use crate::state::ApiState;
@@ -20,15 +21,9 @@ pub(crate) async fn find_account(
     let names = accounts.iter().map(|account| account.name.as_str());
     let names: Vec<&str> = names.take(SHOWN_ACCOUNTS).collect();
     let error = match (named, accounts.len()) {
-        (_, 0) => "cannot be found: there is no account yet.".to_owned(),
-        (Some(_), _) => format!(
-            "is not the id or name of an account: there is {}.",
-            names.join(", ")
-        ),
-        (None, count) => format!(
-            "is required: there are {count} accounts, {}.",
-            names.join(", ")
-        ),
+        (_, 0) => problem::no_account_yet(),
+        (Some(_), _) => problem::unknown_account(names.join(", ")),
+        (None, count) => problem::account_needed(count, names.join(", ")),
     };
     let account = match named {
         Some(named) => accounts

@@ -15,6 +15,7 @@ use zajil_actors::audit::{AuditLine, Unconfirmed};
 use zajil_contract::route::{Audit, RouteInfo};
 use zajil_contract::words::{AuditAction, ErrorCode};
 use zajil_model::id::AccountId;
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 
 use super::{Caller, Identity};
@@ -87,7 +88,7 @@ impl Trail {
             }
         }
         match error.and(note) {
-            Some(note) => after_change(response, &note).await,
+            Some(note) => after_change(response, &note),
             None => response,
         }
     }
@@ -109,8 +110,10 @@ impl Caller {
             return Ok(());
         };
         let begun = api.engine.audit_log().begin(self.account, earlier, line);
-        let begun = begun.await.map_err(|error| match ApiError::from(error) {
-            ApiError::OutcomeUnknown => ApiError::unavailable("the audit log cannot be written"),
+        let begun = begun.await.map_err(|error| match Problem::from(error) {
+            refusal if refusal.error_code() == problem::ErrorCode::OutcomeUnknown => {
+                problem::audit_log_unwritable()
+            }
             refusal => refusal,
         })?;
         self.edit(|entry| entry.begun = Some(begun));
@@ -199,10 +202,9 @@ pub(super) async fn subject_of_path(
 
 impl Entry {
     /// Returns the sentence for an error response, unless nothing was changed.
-    fn note(&self) -> Option<String> {
+    fn note(&self) -> Option<Problem> {
         let Some(change) = self.stored.iter().flatten().next() else {
-            let doubt = "The change, or a part of it, may have been stored.";
-            return self.is_doubtful.then(|| doubt.to_owned());
+            return self.is_doubtful.then_some(problem::may_be_stored());
         };
         let (action, subject) = (&change.action, &change.subject);
         let detail = String::from_iter(change.detail.iter().map(|text| format!(" ({text})")));
@@ -211,9 +213,9 @@ impl Entry {
         } else {
             ""
         };
-        Some(format!(
-            "Stored before that: {action} {subject}{detail}{more}."
-        ))
+        Some(problem::stored_before(format_args!(
+            "{action} {subject}{detail}{more}"
+        )))
     }
 }
 

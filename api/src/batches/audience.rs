@@ -12,12 +12,13 @@ use zajil_contract::lists::UploadResult;
 use zajil_contract::validate::typed::read_strictly;
 use zajil_contract::words::ListFormat;
 use zajil_model::batch::audience::Audience;
+use zajil_model::problem::{self, Problem};
 
 use super::create::complete_batch;
 use super::find_record;
-use super::list_columns::{ListColumns, NOT_STORED};
+use super::list_columns::ListColumns;
 use super::preview::{Extent, PreviewedList, Trial};
-use super::sources::{EMPTY_GROUP, SourceLookup};
+use super::sources::SourceLookup;
 use super::upload::{show_upload_result, upload_message};
 use crate::auth::{Authorized, Caller};
 use crate::body::MAX_BODY;
@@ -37,7 +38,7 @@ pub(super) async fn add_batch_audience(
     let record = find_record(&api, &caller, &id).await?;
     let (body, report) = request.read(|form| {
         if form.take("exclude").is_some() {
-            form.error("exclude", "belongs to the batch: give it in POST /batches.");
+            form.error("exclude", problem::exclude_belongs_to_batch());
         }
         read_strictly(form)
     })?;
@@ -65,7 +66,7 @@ pub(super) async fn try_audience(
     api: &ApiState,
     caller: &Caller,
     new: NewBatch,
-    mut warnings: Vec<String>,
+    mut warnings: Vec<Problem>,
     named: contract::Audience,
     extent: Extent,
 ) -> Result<Trial, ApiError> {
@@ -136,7 +137,10 @@ async fn copy(
     let before = upload.progress().progress.rows_received;
     let mut next = rows.next_block().await?;
     if next.is_none() && audience.batches.is_empty() {
-        return Err(ApiError::field("group_id", EMPTY_GROUP));
+        return Err(ApiError::field(
+            "group_id",
+            problem::group_without_contacts(),
+        ));
     }
     let batches = api.engine.batches();
     let taken = upload.progress().progress.accepted;
@@ -175,14 +179,11 @@ async fn continue_upload(api: &ApiState, record: &BatchRecord) -> Result<Upload,
     let begin = |from| api.engine.batches().upload(record.account, record.id, from);
     let first = begin(0).await?.progress().progress.rows_received;
     if first > 0 && record.duplicates == Duplicates::Keep {
-        let why = "The batch keeps duplicates and has rows, so people could get it twice: use a new batch.";
-        return Err(ApiError::WrongState(why.into()));
+        return Err(problem::duplicates_with_rows().into());
     }
     let upload = begin(first).await?;
     if upload.progress().progress.rows_received != first {
-        return Err(ApiError::WrongState(
-            "Another upload is running: repeat the request after it.".into(),
-        ));
+        return Err(problem::upload_running().into());
     }
     Ok(upload)
 }
@@ -200,15 +201,10 @@ impl<'a> AudienceRows<'a> {
         audience: &'a Audience,
     ) -> Result<Self, ApiError> {
         if audience.batches.iter().any(|rows| rows.batch == record.id) {
-            return Err(ApiError::field(
-                "batches",
-                "must name other batches than this one.",
-            ));
+            return Err(ApiError::field("batches", problem::audience_is_own_batch()));
         }
         if audience.sources() > 1 && record.duplicates == Duplicates::Keep {
-            let why = "The batch keeps duplicates, so people who are in two sources would get it \
-                       twice: name one group or batch, or skip duplicates.";
-            return Err(ApiError::WrongState(why.into()));
+            return Err(problem::duplicates_in_sources().into());
         }
         Ok(Self {
             reader: api.engine.batches().read_audience(record.account, audience),
@@ -224,11 +220,14 @@ impl<'a> AudienceRows<'a> {
         Ok(block)
     }
 
-    fn warnings(&self) -> Vec<String> {
-        let deleted = self.reader.gaps.deleted.iter().map(|(batch, rows)| {
-            format!("Rows of batch {batch} that are no longer stored, and cannot be taken: {rows}.")
-        });
-        let nobody = (self.reader.rows() == 0).then(|| "Nobody is in this audience.".to_owned());
+    fn warnings(&self) -> Vec<Problem> {
+        let deleted = self
+            .reader
+            .gaps
+            .deleted
+            .iter()
+            .map(|(batch, rows)| problem::source_rows_gone(batch, rows));
+        let nobody = (self.reader.rows() == 0).then_some(problem::audience_empty());
         self.missing_columns()
             .chain(deleted)
             .chain(nobody)
@@ -237,18 +236,20 @@ impl<'a> AudienceRows<'a> {
     }
 
     /// Adds to the error about a placeholder why its column is missing.
-    fn explained(&self, mut error: BatchError) -> BatchError {
-        if let BatchError::Field { message, .. } = &mut error {
-            message.extend(self.missing_columns().map(|why| format!(" {why}")));
+    fn explained(&self, error: BatchError) -> BatchError {
+        match error {
+            BatchError::Field(problem) => {
+                BatchError::Field(self.missing_columns().fold(problem, problem::followed_by))
+            }
+            error => error,
         }
-        error
     }
 
-    fn missing_columns(&self) -> impl Iterator<Item = String> {
+    fn missing_columns(&self) -> impl Iterator<Item = Problem> {
         self.reader
             .gaps
             .without_cells
             .iter()
-            .map(|batch| format!("Rows of batch {batch} come without their columns. {NOT_STORED}"))
+            .map(problem::columns_gone)
     }
 }

@@ -4,13 +4,14 @@ use zajil_actors::batch::{BatchRecord, BatchView, ZoneRows};
 use zajil_model::address::Address;
 use zajil_model::batch::hours::SendingHours;
 use zajil_model::id::InstanceId;
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_model::zone::Zone;
 
 use super::warnings::last_people;
 use crate::state::ApiState;
 
-pub(super) async fn of_batch(api: &ApiState, view: &BatchView) -> Vec<String> {
+pub(super) async fn of_batch(api: &ApiState, view: &BatchView) -> Vec<Problem> {
     if view.record.rules.hours.is_none() {
         return Vec::new();
     }
@@ -24,7 +25,7 @@ pub(super) fn of_rows(
     zones: &[ZoneRows],
     people: &[(InstanceId, Address)],
     now: Timestamp,
-) -> Vec<String> {
+) -> Vec<Problem> {
     let Some(hours) = &record.rules.hours else {
         return Vec::new();
     };
@@ -38,47 +39,30 @@ pub(super) fn of_rows(
     warnings.flatten().chain(without_area(people)).collect()
 }
 
-fn without_zone(rows: &ZoneRows) -> Option<String> {
-    (rows.without_zone > 0).then(|| {
-        format!(
-            "Rows without a time zone, which follow the clock of {}: {}. To choose another, add a \
-             column `time_zone`, or set `fallback_time_zone` (`--fallback-time-zone`).",
-            rows.zone, rows.without_zone
-        )
-    })
+fn without_zone(rows: &ZoneRows) -> Option<Problem> {
+    (rows.without_zone > 0).then(|| problem::zone_missing(rows.zone, rows.without_zone))
 }
 
-fn never_together(hours: &SendingHours, rows: &ZoneRows, start: Timestamp) -> Option<String> {
+fn never_together(hours: &SendingHours, rows: &ZoneRows, start: Timestamp) -> Option<Problem> {
     let followed = hours.zone_for(Some(rows.zone), start);
-    (followed != rows.zone).then(|| {
-        format!(
-            "Rows that follow the clock of {followed}, but may be in any of {}: {}. These zones are \
-             never open together: allow longer hours, or add a column `time_zone`.",
-            rows.zone, rows.rows
-        )
-    })
+    (followed != rows.zone).then(|| problem::zones_never_open(followed, rows.zone, rows.rows))
 }
 
-fn without_area(people: &[(InstanceId, Address)]) -> Option<String> {
+fn without_area(people: &[(InstanceId, Address)]) -> Option<Problem> {
     let mut phones = people.iter().filter_map(|(_, person)| person.phone());
     let zone = Zone::of(phones.find(|phone| Zone::is_assumed_for(*phone))?)?;
-    Some(format!(
-        "Some mobile numbers do not show where in their country a person lives. Unless a column \
-         `time_zone` says it, they follow its main clock, such as that of {}.",
-        zone.main()
-    ))
+    Some(problem::zone_guessed(zone.main()))
 }
 
-fn elsewhere(named: Zone, people: &[(InstanceId, Address)], at: Timestamp) -> Option<String> {
+fn elsewhere(named: Zone, people: &[(InstanceId, Address)], at: Timestamp) -> Option<Problem> {
     let zones = people
         .iter()
         .filter_map(|(_, person)| Zone::of(person.phone()?));
     let others: Vec<_> = zones.filter(|zone| !zone.agrees_with(named, at)).collect();
-    Some(format!(
-        "All rows follow the clock of {named}, but {} of {} checked numbers have another, such as \
-         that of {}. For local hours, set `time_zone` (`--time-zone`) to `recipient`.",
+    Some(problem::zone_differs(
+        named,
         others.len(),
         people.len(),
-        others.first()?.main()
+        others.first()?.main(),
     ))
 }

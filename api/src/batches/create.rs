@@ -13,6 +13,7 @@ use zajil_model::batch::audience::Audience;
 use zajil_model::batch::{BatchRules, MAX_BATCH_AGE, START_TOLERANCE};
 use zajil_model::id::TemplateId;
 use zajil_model::instance::Instance;
+use zajil_model::problem::{self, Problem};
 use zajil_model::template::Template;
 use zajil_model::time::Timestamp;
 
@@ -23,7 +24,7 @@ use crate::body::MAX_BODY;
 use crate::channel_templates::shared;
 use crate::envelope::{self, HandlerResult};
 use crate::error::ApiError;
-use crate::instances::lookup::{find_optional, unknown_instance};
+use crate::instances::lookup::find_optional;
 use crate::media::choice::file_choice;
 use crate::request::WriteRequest;
 use crate::state::ApiState;
@@ -66,7 +67,7 @@ pub(super) async fn complete_batch(
     caller: &Caller,
     mut report: ValidationReport,
     last_attempt: Option<Timestamp>,
-) -> Result<(batch::NewBatch, Vec<String>), ApiError> {
+) -> Result<(batch::NewBatch, Vec<Problem>), ApiError> {
     let several = body.instances.unwrap_or_default().0;
     let named: Vec<IdOrName> = body.instance.into_iter().chain(several).collect();
     let senders = find_senders(api, caller, &named, &mut report).await?;
@@ -118,9 +119,7 @@ pub(super) async fn complete_batch(
         .start_at
         .is_some_and(|at| at + START_TOLERANCE < api.now())
     {
-        warnings.push(
-            "start_at is in the past: rows are sent as soon as they are uploaded.".to_owned(),
-        );
+        warnings.push(problem::starts_at_once());
     }
     let mut exclude = Audience::default();
     if let Some(named) = body.exclude.0.flatten() {
@@ -133,13 +132,12 @@ pub(super) async fn complete_batch(
         exclude = Box::pin(lookup.find(named)).await?;
     }
     let text = text.or_else(|| file.as_ref().map(|_| BatchText::default()));
-    let mut text = text.ok_or(ApiError::Internal)?;
+    let mut text = text.ok_or(ApiError::INTERNAL)?;
     if let Some(file) = file {
         let file = Box::pin(file.take(api, caller, &senders, last_attempt)).await?;
         if !file.kind.has_caption() && !text.content.is_empty() {
             let kind = file.kind.label();
-            let error = format!("must be empty: WhatsApp shows no text with the type {kind}.");
-            return Err(ApiError::field("content", error));
+            return Err(ApiError::field("content", problem::caption_not_shown(kind)));
         }
         text.media = Some(Box::new(file));
     }
@@ -176,10 +174,13 @@ pub(super) async fn find_senders(
     for (index, IdOrName(name)) in named.iter().enumerate() {
         match find_optional(api, caller, name).await? {
             None => {
-                report.add_error(format_args!("instances.{index}"), unknown_instance(name));
+                report.add_error(
+                    format_args!("instances.{index}"),
+                    problem::named_instance_unknown(name),
+                );
             }
             Some(instance) if senders.iter().any(|sender| sender.id == instance.id) => {
-                report.add_error(format_args!("instances.{index}"), "has a duplicate value.");
+                report.add_error(format_args!("instances.{index}"), problem::duplicate());
             }
             Some(instance) => senders.push(instance),
         }
@@ -190,8 +191,7 @@ pub(super) async fn find_senders(
         .count()
         > 1
     {
-        let error = "must not have more than one linked phone: use the Cloud API for campaigns.";
-        report.add_error("instances", error);
+        report.add_error("instances", problem::one_linked_phone());
     }
     Ok(senders)
 }
@@ -210,10 +210,9 @@ async fn find_template(
     {
         Some(Ok(_)) => {}
         Some(Err(error)) => {
-            let error = format!("names a template that is not valid: {error}.");
-            report.add_error("template_id", error);
+            report.add_error("template_id", problem::template_not_valid(error));
         }
-        None => report.add_error("template_id", "is not the id of one of your templates."),
+        None => report.add_error("template_id", problem::unknown_stored_template()),
     }
     Ok(template.map(|template| BatchText {
         content: template.content.clone(),

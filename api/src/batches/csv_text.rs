@@ -5,6 +5,7 @@ use bytes::Bytes;
 use http::Uri;
 use serde::Deserialize;
 use zajil_lists::ExcelCsv;
+use zajil_model::problem;
 
 use crate::error::ApiError;
 use crate::response::StreamError;
@@ -26,12 +27,12 @@ struct FormatQuery {
 impl CsvText {
     /// Begins a text in the format that the query names.
     pub(super) fn from_query(uri: &Uri) -> Result<Self, ApiError> {
-        let query = Query::<FormatQuery>::try_from_uri(uri)
-            .map_err(|_| ApiError::Malformed("The query is not well formed.".to_owned()))?;
+        let query =
+            Query::<FormatQuery>::try_from_uri(uri).map_err(|_| problem::query_malformed())?;
         match query.0.format.as_deref() {
             None => Ok(Self::Plain(plain())),
             Some("excel") => Ok(Self::Excel(ExcelCsv::new())),
-            Some(_) => Err(ApiError::field("format", "must be excel, or left out.")),
+            Some(_) => Err(ApiError::field("format", problem::format_not_excel())),
         }
     }
 

@@ -86,7 +86,7 @@ async fn update_draft(
     request: Request,
 ) -> HandlerResult<Draft> {
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let id = id.parse().map_err(|_| ApiError::NotFound)?;
+    let id = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
     let (body, report) = request.read(read_strictly::<DraftChange>)?;
     report.into_warnings()?;
     let batch = match body.batch_id {
@@ -109,7 +109,7 @@ async fn delete_draft(
 }
 
 async fn find(api: &ApiState, caller: &Caller, id: &str) -> Result<DraftRecord, ApiError> {
-    let id = id.parse().map_err(|_| ApiError::NotFound)?;
+    let id = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
     Ok(api.engine.drafts().get(caller.account, id).await?)
 }
 

@@ -3,9 +3,6 @@
 use zajil_actors::batch::Cells;
 use zajil_lists::limits::MAX_COLUMNS;
 
-pub(super) const NOT_STORED: &str = "Zajil has no columns of lists that were uploaded while a node \
-    of version 0.3 or earlier was running, or that are older than the retention.";
-
 #[derive(Debug, Default)]
 pub(super) struct ListColumns {
     /// At most [`MAX_COLUMNS`]. A name that a list repeats is repeated.

@@ -13,6 +13,7 @@ use zajil_contract::words::ListFormat;
 use zajil_lists::{Language, ListOptions, Row, Summary, read_list};
 use zajil_model::batch::Forecast;
 use zajil_model::message::Message;
+use zajil_model::problem::{self, Problem};
 use zajil_model::results::{Charge, PriceCategory};
 use zajil_model::time::Timestamp;
 
@@ -41,7 +42,7 @@ pub(super) struct Trial {
     pub(super) list: PreviewedList,
     pub(super) consent: ConsentCheck,
     pub(super) preview: BatchPreview,
-    pub(super) warnings: Vec<String>,
+    pub(super) warnings: Vec<Problem>,
     pub(super) is_partial: bool,
 }
 
@@ -171,7 +172,7 @@ pub(super) async fn try_list(
     api: &ApiState,
     caller: &Caller,
     new: NewBatch,
-    mut warnings: Vec<String>,
+    mut warnings: Vec<Problem>,
     file: impl Deref<Target = [u8]> + Send + 'static,
     mut reading: Reading,
 ) -> Result<Trial, ApiError> {
@@ -193,18 +194,13 @@ impl Trial {
     }
 
     /// Also returns all warnings.
-    pub(super) async fn show(self, api: &ApiState) -> Result<(Preview, Vec<String>), ApiError> {
+    pub(super) async fn show(self, api: &ApiState) -> Result<(Preview, Vec<Problem>), ApiError> {
         let (preview, mut warnings) = (self.preview, self.warnings);
         let (people, rows) = (&preview.people, preview.progress.accepted);
         warnings.extend(closed_windows(api, preview.record(), people, rows).await);
         let zones = preview.zones(api.now());
         warnings.extend(clocks::of_rows(preview.record(), &zones, people, api.now()));
-        warnings.extend((preview.capped > 0).then(|| {
-            format!(
-                "The marketing cap of the account would skip {} of {rows} messages.",
-                preview.capped
-            )
-        }));
+        warnings.extend((preview.capped > 0).then(|| problem::rows_capped(preview.capped, rows)));
         let forecast = Box::pin(preview.forecast(api.now())).await?;
         warnings.extend(of_forecast(preview.record(), forecast, api.now()));
         let eta = forecast.map(|forecast| forecast.ends_at);
@@ -285,6 +281,6 @@ async fn try_out(
     });
     converting.await.map_err(|error| {
         tracing::error!(%error, "a list could not be read");
-        ApiError::Internal
+        ApiError::INTERNAL
     })?
 }

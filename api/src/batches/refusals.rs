@@ -1,17 +1,16 @@
 //! Route that downloads the refused rows of a batch, as CSV that can be corrected and uploaded
 //! again.
 
-use std::collections::BTreeMap;
-
 use axum::extract::{Request, State};
 use futures_util::stream;
 use zajil_actors::batch::RefusedRow;
 use zajil_contract::batches::GetBatchRefusals;
-use zajil_contract::causes::Translator;
+use zajil_contract::causes::{Cause, Translator};
 use zajil_contract::route::File;
 use zajil_lists::limits::MAX_COLUMNS;
 use zajil_lists::{FIELD_COLUMNS, LINE_COLUMN};
 use zajil_model::id::{AccountId, BatchId};
+use zajil_model::problem::Problem;
 
 use super::csv_text::CsvText;
 use crate::auth::Authorized;
@@ -56,20 +55,6 @@ impl RefusedRows {
             .await
             .map_err(|error| StreamError(error.to_string()))?;
         self.after = rows.last().map(|row| row.row).or(self.after);
-        Ok(rows)
-    }
-
-    async fn next_translated(&mut self) -> Result<Vec<RefusedRow>, StreamError> {
-        let mut rows = self.next().await?;
-        if let Some(Translator(translate)) = &self.translator {
-            // Most rows have the same few errors.
-            let mut known = BTreeMap::<String, String>::new();
-            let errors = rows.iter_mut().flat_map(|row| &mut row.errors);
-            for sentence in errors.flat_map(|(_, sentences)| sentences) {
-                let entry = known.entry(sentence.clone());
-                sentence.clone_from(entry.or_insert_with_key(|english| translate(english)));
-            }
-        }
         Ok(rows)
     }
 
@@ -133,8 +118,8 @@ pub(super) async fn get_batch_refusals(
                 columns
             }
         };
-        for row in rows.next_translated().await? {
-            write(&mut csv, &row, &columns)?;
+        for row in rows.next().await? {
+            write(&mut csv, &row, &columns, rows.translator.as_ref())?;
         }
         let text = csv.take()?;
         Ok((!text.is_empty()).then_some((text, (rows, csv, Some(columns)))))
@@ -150,18 +135,32 @@ pub(super) async fn get_batch_refusals(
 /// Writes a line for each invalid field of a row. The format for Excel has a single line for the
 /// whole row. If a row has several lines, only the first contains its values. Otherwise, the row
 /// would become several messages when the file is uploaded again.
-fn write(csv: &mut CsvText, row: &RefusedRow, columns: &Columns) -> Result<(), StreamError> {
-    let mut errors = row.errors.clone();
+fn write(
+    csv: &mut CsvText,
+    row: &RefusedRow,
+    columns: &Columns,
+    translator: Option<&Translator>,
+) -> Result<(), StreamError> {
+    let words = |problem: &Problem| match translator {
+        Some(Translator(translate)) => translate(&Cause::from(problem)),
+        None => problem.to_string(),
+    };
+    let line = |problem: &Problem| {
+        (
+            problem.field().unwrap_or_default().to_owned(),
+            words(problem),
+        )
+    };
+    let mut errors = Vec::from_iter(row.errors.iter().map(line));
     if csv.is_excel() {
         let (fields, sentences): (Vec<_>, Vec<_>) = errors.into_iter().unzip();
-        errors = vec![(fields.join(", "), sentences.concat())];
+        errors = vec![(fields.join(", "), sentences.join(" "))];
     }
     let number = row.row.to_string();
     let line = row.source.line.map(|line| line.to_string());
     let line = line.unwrap_or_default();
-    for (index, (field, sentences)) in errors.iter().enumerate() {
-        let error = sentences.join(" ");
-        let own = [number.as_str(), field, &error];
+    for (index, (field, error)) in errors.iter().enumerate() {
+        let own = [number.as_str(), field, error];
         let is_first = index == 0;
         let cell = |cells, name| text(cells, name).filter(|_| is_first).unwrap_or_default();
         let fields = columns.fields.iter();

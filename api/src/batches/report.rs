@@ -11,12 +11,13 @@ use zajil_contract::json::JsonValue;
 use zajil_contract::route::File;
 use zajil_model::column::are_same;
 use zajil_model::lifecycle::Status;
+use zajil_model::problem;
 use zajil_model::zone::Zone;
 
 use super::csv_text::{CsvText, broken};
 use super::downloads::{MessageStream, STEP};
 use super::find_record;
-use super::list_columns::{ListColumns, NOT_STORED};
+use super::list_columns::ListColumns;
 use crate::auth::Authorized;
 use crate::envelope::{HandlerResult, Reply};
 use crate::error::ApiError;
@@ -77,24 +78,25 @@ impl ReportQuery {
     /// Unlike other queries, that of a report may have unknown parameters.
     fn read(uri: &Uri) -> Result<Self, ApiError> {
         let Query(pairs) = Query::<Vec<(String, String)>>::try_from_uri(uri)
-            .map_err(|_| ApiError::Malformed("The query is not well formed.".to_owned()))?;
+            .map_err(|_| problem::query_malformed())?;
         let word = |name: &str| {
             let mut given = pairs.iter().filter(|(given, _)| given == name);
             match (given.next(), given.next()) {
                 (first, None) => Ok(first
                     .map(|(_, word)| word.as_str())
                     .filter(|word| !word.is_empty())),
-                _ => Err(ApiError::field(name, "must be given only once.")),
+                _ => Err(ApiError::field(name, problem::given_twice())),
             }
         };
         let is_list = |name: &str| match word(name)? {
             None => Ok(false),
             Some("list") => Ok(true),
-            Some(_) => Err(ApiError::field(name, "must be list, or left out.")),
+            Some(_) => Err(ApiError::field(name, problem::not_list_order())),
         };
         let status = word("status")?.map(|word| messages::status(JsonValue::Text(word.into())));
-        let zone =
-            |name| Zone::named(name).ok_or_else(|| ApiError::field("time_zone", Zone::EXPECTED));
+        let zone = |name| {
+            Zone::named(name).ok_or_else(|| ApiError::field("time_zone", problem::unknown_zone()))
+        };
         Ok(Self {
             status: status
                 .transpose()
@@ -123,10 +125,7 @@ impl Report {
                     .await?
                     .is_none()
             {
-                let why = format!(
-                    "{NOT_STORED} Ask only for the order of the list: order=list (--list-order)."
-                );
-                return Err(ApiError::sentence("columns", why));
+                return Err(problem::list_order_only().at("columns").into());
             }
             cells = Some(batches.cells(batch).await?);
         }

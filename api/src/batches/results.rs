@@ -7,6 +7,7 @@ use serde_json::Value;
 use zajil_actors::batch::BatchText;
 use zajil_contract::batches::{ButtonTaps, Cost, CostItem};
 use zajil_model::id::AccountId;
+use zajil_model::problem::{self, Problem};
 use zajil_model::results::{Amount, ButtonKey, Charge, ResultCounts};
 
 use crate::state::ApiState;
@@ -69,16 +70,14 @@ impl ButtonLabels {
     }
 
     /// Returns a label as the template writes it. The error ends a sentence about its field.
-    pub(super) fn find(&self, typed: &str) -> Result<String, String> {
+    pub(super) fn find(&self, typed: &str) -> Result<String, Problem> {
         let labels: Vec<_> = self.0.values().map(|label| label.trim()).collect();
         let (typed, lower) = (typed.trim(), typed.trim().to_lowercase());
         let exact = labels.iter().find(|label| **label == typed);
         match exact.or_else(|| labels.iter().find(|label| label.to_lowercase() == lower)) {
             Some(label) => Ok((*label).to_owned()),
-            None if labels.is_empty() => {
-                Err("must be left out: that batch has no buttons.".to_owned())
-            }
-            None => Err(format!("must be one of: {}.", labels.join(", "))),
+            None if labels.is_empty() => Err(problem::no_buttons()),
+            None => Err(problem::not_a_choice(labels.join(", "))),
         }
     }
 

@@ -6,6 +6,7 @@ use zajil_actors::batch::{RetryPlan, RetryRequest};
 use zajil_contract::batches::{BatchDetail, NewRetry, PreviewBatchRetry, RetryBatch, RetryPreview};
 use zajil_contract::time::{ApiTime, optional_time};
 use zajil_contract::validate::typed::FromObject;
+use zajil_model::problem::{self, Problem};
 
 use super::create::find_senders;
 use super::view::show_batch_detail;
@@ -74,7 +75,7 @@ async fn plan(
     if !request.body.is_empty() {
         let (body, mut report) = request.read(|form| {
             let body = NewRetry::read(form);
-            form.refuse_others("is not known: a retry has reasons, start_at and instances.");
+            form.refuse_others(&problem::unknown_in_retry());
             body
         })?;
         if let Some(named) = body.instances {
@@ -86,28 +87,21 @@ async fn plan(
     let batch = (caller.account, find(api, caller, id).await?);
     let plan = api.engine.batches().plan_retry(batch, wanted).await?;
     match &plan.interrupted {
-        Some(retry) if !may_use(caller, retry) => Err(ApiError::NotFound),
+        Some(retry) if !may_use(caller, retry) => Err(ApiError::NOT_FOUND),
         _ => Ok(plan),
     }
 }
 
-fn warnings(api: &ApiState, plan: &RetryPlan, source: &str) -> Vec<String> {
-    let continued = plan.interrupted.as_ref().map(|retry| {
-        format!(
-            "This continues the incomplete retry {}, with its reasons, start and instances.",
-            retry.id
-        )
-    });
+fn warnings(api: &ApiState, plan: &RetryPlan, source: &str) -> Vec<Problem> {
+    let continued = plan
+        .interrupted
+        .as_ref()
+        .map(|retry| problem::retry_continues(retry.id));
     let start = ApiTime(plan.not_before);
-    let start = (plan.not_before > api.now())
-        .then(|| format!("WhatsApp asks for a wait, so the retry cannot start before {start}."));
-    let left = plan.waiting.map(|(rows, until)| {
-        format!(
-            "Rows that are left out, because WhatsApp asks for a wait until {}: {rows}. Start this \
-             retry, and then make another: zajil batch retry {source}",
-            ApiTime(until)
-        )
-    });
+    let start = (plan.not_before > api.now()).then(|| problem::retry_waits(start));
+    let left = plan
+        .waiting
+        .map(|(rows, until)| problem::retry_leaves_out(ApiTime(until), rows, source));
     [continued, start, left, plan.why_left_to_follow_up()]
         .into_iter()
         .flatten()

@@ -4,6 +4,7 @@ use zajil_actors::batch::BatchRecord;
 use zajil_contract::batches as contract;
 use zajil_model::access::Permission;
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome};
+use zajil_model::problem::{self, Problem};
 
 use super::find_record;
 use super::results::ButtonLabels;
@@ -11,14 +12,12 @@ use crate::auth::{Caller, Identity};
 use crate::error::ApiError;
 use crate::state::ApiState;
 
-pub(super) const EMPTY_GROUP: &str = "must name a group that has contacts.";
-
 pub(super) struct SourceLookup<'a> {
     pub(super) api: &'a ApiState,
     pub(super) caller: &'a Caller,
     /// What stands before the names of the fields in errors, such as `exclude.`.
     pub(super) path: &'static str,
-    pub(super) warnings: &'a mut Vec<String>,
+    pub(super) warnings: &'a mut Vec<Problem>,
 }
 
 impl SourceLookup<'_> {
@@ -41,7 +40,10 @@ impl SourceLookup<'_> {
                 .push(self.find_rows(rows, index, &named).await?);
         }
         if audience.is_empty() {
-            return Err(self.wrong("group_id", "is required without group_ids and batches."));
+            return Err(self.wrong(
+                "group_id",
+                problem::required_unless("group_ids and batches"),
+            ));
         }
         Ok(audience)
     }
@@ -50,16 +52,16 @@ impl SourceLookup<'_> {
     async fn check_group(&mut self, id: i64, field: &str) -> Result<(), ApiError> {
         let needed = Permission::ManageContacts;
         if matches!(&self.caller.identity, Identity::Key(key, _) if !key.may(needed)) {
-            return Err(ApiError::MissingPermission(needed.label().to_owned()));
+            return Err(problem::missing_permission(needed.label()).into());
         }
         let (directory, account) = (self.api.engine.directory(), self.caller.account);
         let mut members = directory.group_members(account, id).await?;
         if members.next_page(1).await?.is_empty() {
             let named = directory.contact_groups(account).await?;
             if !named.iter().any(|group| group.id == id) {
-                return Err(self.wrong(field, EMPTY_GROUP));
+                return Err(self.wrong(field, problem::group_without_contacts()));
             }
-            self.warnings.push(format!("Group {id} has no contacts."));
+            self.warnings.push(problem::group_empty(id));
         }
         Ok(())
     }
@@ -70,26 +72,24 @@ impl SourceLookup<'_> {
         index: usize,
         named: &[u64],
     ) -> Result<EarlierRows, ApiError> {
-        let wrong = |field, error: &str| self.wrong(&format!("batches.{index}.{field}"), error);
+        let wrong = |field, error| self.wrong(&format!("batches.{index}.{field}"), error);
         let record = match find_record(self.api, self.caller, &rows.batch_id.to_string()).await {
-            Err(ApiError::NotFound) => {
-                return Err(wrong("batch_id", "is not the id of one of your batches."));
+            Err(error) if error.is_not_found() => {
+                return Err(wrong("batch_id", problem::unknown_batch()));
             }
             found => found?,
         };
         if rows.button.is_some() && rows.outcome != RowOutcome::Tapped {
-            return Err(wrong("button", "needs the outcome tapped."));
+            return Err(wrong("button", problem::button_needs_tapped()));
         }
         let button = rows
             .button
             .map(|label| ButtonLabels::of(&record.text).find(&label.0));
-        let button = button
-            .transpose()
-            .map_err(|error| wrong("button", &error))?;
+        let button = button.transpose().map_err(|error| wrong("button", error))?;
         match record.why_unconfirmed() {
             // Taking these rows is a retry by another way.
             Some(why) if rows.outcome == RowOutcome::Cancelled => {
-                return Err(ApiError::WrongState(why.into()));
+                return Err(why.into());
             }
             why => self.warnings.extend(why),
         }
@@ -110,23 +110,18 @@ impl SourceLookup<'_> {
     ) -> Result<(), ApiError> {
         let id = record.id;
         if !record.life.state.is_ended() {
-            self.warnings.push(format!(
-                "Batch {id} has not ended: only the outcomes that its rows have so far count."
-            ));
+            self.warnings.push(problem::source_running(id));
         }
         for retry in self.api.engine.batches().retries_of(record).await? {
             if named.contains(&retry.get()) {
                 continue;
             }
-            self.warnings.push(format!(
-                "Batch {retry} is a retry of batch {id}. Its outcomes count only if you take or \
-                 exclude it, too."
-            ));
+            self.warnings.push(problem::source_retried(retry, id));
         }
         Ok(())
     }
 
-    fn wrong(&self, field: &str, error: &str) -> ApiError {
-        ApiError::field(&format!("{}{field}", self.path), error.to_owned())
+    fn wrong(&self, field: &str, error: Problem) -> ApiError {
+        ApiError::field(&format!("{}{field}", self.path), error)
     }
 }

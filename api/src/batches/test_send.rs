@@ -10,13 +10,14 @@ use zajil_contract::validate::{ValidationReport, field};
 use zajil_model::address::Address;
 use zajil_model::id::InstanceId;
 use zajil_model::message::{Lane, Message};
+use zajil_model::problem;
 
 use super::find_record;
 use crate::auth::Authorized;
 use crate::body::MAX_BODY;
 use crate::envelope;
 use crate::envelope::HandlerResult;
-use crate::error::{ApiError, UNDECIDED};
+use crate::error::ApiError;
 use crate::outgoing::channel_rules::ChannelRules;
 use crate::outgoing::{self, DeliveryOptions, SendPlan};
 use crate::request::{IdempotencyCheck, PathParam, WriteRequest};
@@ -81,9 +82,9 @@ pub(super) async fn read_recipients(
         let address = field::read_address(text, record.country).and_then(|to| {
             let purpose = record.text.purpose();
             if opt_outs.has_opted_out(&to, purpose) {
-                Err("has opted out: test with another number.".into())
+                Err(problem::test_recipient_opted_out())
             } else if opt_outs.suppresses(&to, purpose) {
-                Err(UNDECIDED.into())
+                Err(problem::possibly_opted_out())
             } else {
                 Ok(to)
             }
@@ -106,8 +107,8 @@ async fn plan(
         .directory()
         .instance_of(record.account, sender)
         .await?;
-    let instance = instance
-        .ok_or_else(|| ApiError::field("row", "belongs to a deleted instance: name another."))?;
+    let instance =
+        instance.ok_or_else(|| ApiError::field("row", problem::row_of_deleted_instance()))?;
     let mut messages = Vec::new();
     for to in recipients {
         let delivery = DeliveryOptions {

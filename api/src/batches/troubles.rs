@@ -2,11 +2,13 @@
 
 use zajil_actors::batch::{BatchFailure, BatchRecord, PartWait};
 use zajil_contract::batches::{BatchPause, BatchWait, FailedRows};
+use zajil_contract::causes::Cause;
 use zajil_contract::instances::InstanceName;
 use zajil_contract::time::ApiTime;
 use zajil_contract::words::PausedBy;
 use zajil_model::advice::{Advice, Resend};
 use zajil_model::batch::auto_pause::{PauseCause, PauseRule};
+use zajil_model::problem::{self, Problem};
 use zajil_model::refusal::Failure;
 
 use crate::instances::faults::show_faults;
@@ -19,6 +21,11 @@ pub(crate) fn show_batch_pause(
     let cause = record.pause_cause;
     let failure = cause.and_then(|cause| cause.failure);
     let counted = cause.filter(|cause| cause.of > 0);
+    let why = cause.map(sentence).or_else(|| {
+        let doubt = record.life.doubt.filter(|doubt| doubt.resumes);
+        doubt.and_then(|_| record.why_unconfirmed())
+    });
+    let why = why.unwrap_or(problem::paused_by_client());
     Some(BatchPause {
         by: cause.map_or(PausedBy::Client, |_| PausedBy::Rule),
         since: ApiTime(record.life.paused_since?),
@@ -27,40 +34,23 @@ pub(crate) fn show_batch_pause(
         channel_code: failure.and_then(channel_code),
         count: counted.map(|cause| cause.count),
         of: counted.map(|cause| cause.of),
-        message: cause
-            .map(sentence)
-            .or_else(|| {
-                record
-                    .life
-                    .doubt
-                    .filter(|doubt| doubt.resumes)
-                    .and_then(|_| record.why_unconfirmed())
-            })
-            .unwrap_or_else(|| "A client has paused the batch.".to_owned()),
-        remedy: failure
-            .map(|failure| advice(failure).remedy)
-            .map(str::to_owned),
+        message: why.to_string(),
+        cause: Some(Cause::from(&why)),
+        remedy: failure.map(|failure| advice(failure).remedy.to_string()),
     })
 }
 
 /// Describes an automatic pause.
-pub(crate) fn sentence(cause: PauseCause) -> String {
+pub(crate) fn sentence(cause: PauseCause) -> Problem {
     let PauseCause { count, of, .. } = cause;
     let why = cause.failure.map(|failure| failure.reason.message());
     match (cause.rule, why) {
-        _ if cause.is_price_raised => {
-            "WhatsApp now bills the template as marketing. Resume the batch \
-            to accept that price, or cancel it."
-                .to_owned()
-        }
-        (PauseRule::Restriction, None) => "WhatsApp rates a number of the batch low.".to_owned(),
-        (PauseRule::Restriction, Some(why)) => why.to_owned(),
-        (PauseRule::OptOuts, _) => format!("{count} people opted out while {of} rows were sent."),
+        _ if cause.is_price_raised => problem::paused_by_price(),
+        (PauseRule::Restriction, None) => problem::paused_by_quality(),
+        (PauseRule::Restriction, Some(why)) => problem::quoted(why),
+        (PauseRule::OptOuts, _) => problem::paused_by_opt_outs(count, of),
         (PauseRule::SameFailure | PauseRule::Failed | PauseRule::Limited, why) => {
-            format!(
-                "{count} of the latest {of} rows failed. {}",
-                why.unwrap_or_default()
-            )
+            problem::paused_by_failures(count, of, why.unwrap_or_default())
         }
     }
 }
@@ -92,7 +82,7 @@ pub(super) fn show_failed_rows(
         message: failure.reason.message().to_owned(),
         detail: error.map(|error| error.text.clone()),
         trace_id: error.and_then(|error| error.trace_id.clone()),
-        remedy: advice.remedy.to_owned(),
+        remedy: advice.remedy.to_string(),
         retryable: matches!(advice.resend, Resend::Yes | Resend::After(_)),
         retryable_on_request: matches!(advice.resend, Resend::OnRequest),
     }

@@ -5,6 +5,7 @@ use http::StatusCode;
 use zajil_actors::batch::{BatchSettings, BatchUpdate};
 use zajil_contract::batches::{self, BatchChange, BatchDetail, RuleFields, UpdateBatch};
 use zajil_contract::validate::typed::FromObject;
+use zajil_model::problem;
 
 use super::view::show_batch_detail;
 use super::{clocks, find_record, warnings};
@@ -25,10 +26,7 @@ pub(super) async fn update_batch(
     let (body, mut report) = request.read(|form| {
         let body = BatchChange::read(form);
         form.refuse_similar(batches::meant_by);
-        form.refuse_others(
-            "cannot be changed: only name, start_at, deadline, end_at, sending_hours, rate and \
-             auto_pause can. For other texts or instances, create a new batch.",
-        );
+        form.refuse_others(&problem::batch_field_fixed());
         body
     })?;
     let rules = RuleFields {

@@ -14,6 +14,7 @@ use zajil_contract::validate::{ObjectReader, field};
 use zajil_lists::{Language, ListOptions};
 use zajil_model::id::BatchId;
 use zajil_model::phone::Country;
+use zajil_model::problem;
 
 use super::find_record;
 use crate::accounts::country::default_country;
@@ -134,7 +135,9 @@ pub(super) async fn store_rows(
         let language = batch.text.list_language.as_deref();
         warnings.extend(summary.language_warning(language, query.country));
     }
-    warnings.extend((skipped > 0).then(|| skipped_rows(skipped, uploaded.progress.rows_received)));
+    warnings.extend(
+        (skipped > 0).then(|| problem::rows_skipped(skipped, uploaded.progress.rows_received)),
+    );
     let message = upload_message(&uploaded);
     envelope::data(UploadResult {
         left_out: reader.consent.left_out,
@@ -159,13 +162,4 @@ pub(super) const fn upload_message(upload: &UploadProgress) -> &'static str {
         0 => "No recipients added",
         _ => "Recipients uploaded",
     }
-}
-
-/// Returns the warning for skipped rows. The batch already has rows with the same numbers, but it
-/// may have got them from another list.
-fn skipped_rows(skipped: u64, next: u64) -> String {
-    format!(
-        "Skipped rows at the beginning of the list: {skipped}. The batch already has rows with their \
-         numbers. If these are other rows, upload them again with from_row={next}."
-    )
 }

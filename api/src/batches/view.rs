@@ -5,11 +5,13 @@ use zajil_actors::engine::StatusCounts;
 use zajil_contract::batches::{
     AutoPauseRules, BatchDetail, BatchSummary, Exclusion, SendingHours, TimeZoneRows,
 };
+use zajil_contract::causes::Cause;
 use zajil_contract::instances::{InstanceName, Rate};
 use zajil_contract::time::{ApiTime, optional_time};
 use zajil_model::batch::BatchState;
 use zajil_model::id::InstanceId;
 use zajil_model::lifecycle::Status;
+use zajil_model::problem::Problem;
 use zajil_model::results::MessageResult;
 
 use super::results::{ButtonLabels, estimate_cost};
@@ -24,6 +26,7 @@ pub(crate) fn show_batch_summary(record: &BatchRecord) -> BatchSummary {
     });
     let copying = record.copying.as_ref().filter(|_| record.is_incomplete());
     let not_before = record.retry_of.map(|retry| retry.not_before);
+    let unconfirmed = record.why_unconfirmed();
     BatchSummary {
         id: record.id.get(),
         name: record.name.clone(),
@@ -48,7 +51,8 @@ pub(crate) fn show_batch_summary(record: &BatchRecord) -> BatchSummary {
         exclude: Exclusion::of(&record.exclude),
         incomplete: record.is_incomplete(),
         incomplete_audience: copying.and_then(Exclusion::of),
-        unconfirmed: record.why_unconfirmed(),
+        unconfirmed: unconfirmed.as_ref().map(Problem::to_string),
+        unconfirmed_cause: unconfirmed.as_ref().map(Cause::from),
         retry_of: record.retry_of.map(|retry| retry.batch.get()),
         not_before: optional_time(not_before.filter(|at| *at > record.life.created_at)),
     }

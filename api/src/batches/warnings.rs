@@ -11,6 +11,7 @@ use zajil_model::channel_template::TemplateCategory::{Marketing, Utility};
 use zajil_model::id::InstanceId;
 use zajil_model::instance::TransportSettings;
 use zajil_model::lifecycle::Status;
+use zajil_model::problem::{self, Problem};
 use zajil_model::results::{Charge, PriceCategory};
 use zajil_model::time::Timestamp;
 
@@ -22,7 +23,7 @@ use crate::state::ApiState;
 const LONG_BATCH: Duration = Duration::from_secs(12 * 3_600);
 
 /// Warns if the batch is expected to finish after its deadline, or after its rows have expired.
-pub(super) fn late(view: &BatchView, now: Timestamp) -> Vec<String> {
+pub(super) fn late(view: &BatchView, now: Timestamp) -> Vec<Problem> {
     let forecast = view.eta.map(|ends_at| Forecast {
         ends_at,
         expiring: view.expiring,
@@ -34,7 +35,7 @@ pub(super) fn of_forecast(
     record: &BatchRecord,
     forecast: Option<Forecast>,
     now: Timestamp,
-) -> Vec<String> {
+) -> Vec<Problem> {
     let Some(Forecast {
         ends_at: eta,
         expiring,
@@ -45,35 +46,19 @@ pub(super) fn of_forecast(
     let mut warnings = Vec::new();
     if record.deadline.is_some_and(|deadline| eta > deadline) {
         let eta = ApiTime(eta);
-        warnings.push(format!("late: the estimated completion time is {eta}"));
+        warnings.push(problem::late(eta));
     }
     let expiry = record.rows_expire_at(now);
     if let Some(expiry) = expiry.filter(|expiry| eta > *expiry) {
         let rules = &record.rules;
-        let (cause, remedy) = if rules.hours.is_some()
-            || rules.rate.is_some()
-            || rules.end_at.is_some()
-        {
-            (
-                "The time is too short",
-                "Allow more hours or days, a higher rate or a later end, or use several batches",
-            )
-        } else {
-            (
-                "The instances are too slow",
-                "Raise their limits, add instances that have other limits, or use several batches",
-            )
-        };
-        let rows = match expiring {
-            0 => String::new(),
-            rows => format!(" Rows that would expire: about {rows}."),
-        };
-        warnings.push(format!(
-            "{cause}: rows that are not sent by {} expire, and the estimated \
-             completion time is {}.{rows} {remedy}.",
-            ApiTime(expiry),
-            ApiTime(eta)
-        ));
+        let has_rules = rules.hours.is_some() || rules.rate.is_some() || rules.end_at.is_some();
+        let (expiry, end) = (ApiTime(expiry), ApiTime(eta));
+        warnings.push(match (expiring, has_rules) {
+            (0, false) => problem::some_rows_expire(expiry, end),
+            (0, true) => problem::some_rows_expire_by_rules(expiry, end),
+            (rows, false) => problem::rows_expire(expiry, end, rows),
+            (rows, true) => problem::rows_expire_by_rules(expiry, end, rows),
+        });
     }
     warnings
 }
@@ -85,7 +70,7 @@ pub(super) async fn beyond_estimates(
     record: &BatchRecord,
     eta: Option<Timestamp>,
     stored: u64,
-) -> Vec<String> {
+) -> Vec<Problem> {
     let is_long = eta > Some(record.start_at.unwrap_or(api.now()) + LONG_BATCH);
     let depths = record
         .senders
@@ -97,13 +82,7 @@ pub(super) async fn beyond_estimates(
         .into_iter()
         .flatten()
         .sum();
-    let others = (waiting > stored).then(|| {
-        format!(
-            "The forecast leaves out {} rows of other batches and drafts on the same instances. They \
-             share the pace and the daily limit, so more rows may expire. Start this batch after them.",
-            waiting - stored
-        )
-    });
+    let others = (waiting > stored).then(|| problem::queue_shared(waiting - stored));
     others
         .into_iter()
         .chain(higher_price(api, record).await)
@@ -121,7 +100,7 @@ async fn bulk_depth(api: &ApiState, record: &BatchRecord, id: InstanceId) -> Opt
     Some(bulk)
 }
 
-async fn higher_price(api: &ApiState, record: &BatchRecord) -> Option<String> {
+async fn higher_price(api: &ApiState, record: &BatchRecord) -> Option<Problem> {
     let (chosen, sender) = (
         &record.text.channel_template.as_ref()?.template,
         record.senders.first()?,
@@ -136,34 +115,24 @@ async fn higher_price(api: &ApiState, record: &BatchRecord) -> Option<String> {
         .into_iter()
         .find(|now| now.language == chosen.language)?;
     (chosen.category == Utility && now.details.next_category.unwrap_or(now.category) == Marketing)
-        .then(|| {
-            "Meta moves the template from utility to marketing. From then on, its rows cost more \
-         than estimated."
-                .to_owned()
-        })
+        .then_some(problem::price_rises())
 }
 
-pub(super) fn united_states(charges: &[(Charge, u64)]) -> Option<String> {
+pub(super) fn united_states(charges: &[(Charge, u64)]) -> Option<Problem> {
     let is_lost = |charge: &Charge| {
         charge.category == PriceCategory::Marketing && charge.country() == Some("US")
     };
     let (_, rows) = charges.iter().find(|(charge, _)| is_lost(charge))?;
-    Some(format!(
-        "Meta delivers no marketing templates to the United States. Rows that go there: {rows}."
-    ))
+    Some(problem::united_states(rows))
 }
 
 /// All warnings of a start.
-pub(super) async fn at_start(api: &ApiState, view: &BatchView) -> Vec<String> {
+pub(super) async fn at_start(api: &ApiState, view: &BatchView) -> Vec<Problem> {
     let deleted = deleted_instances(api, &view.record).await.into_iter();
     let mut warnings = late(view, api.now());
-    warnings.extend(deleted.map(|name| format!("The instance {name} was deleted.")));
+    warnings.extend(deleted.map(problem::instance_deleted));
     if let rows @ 1.. = view.counts[Status::Cancelled as usize] {
-        warnings.push(format!(
-            "Rows that are cancelled already: {rows}. For the command that sends them: \
-             zajil batch show {}",
-            view.record.id
-        ));
+        warnings.push(problem::rows_cancelled(rows, view.record.id));
     }
     warnings.extend(last_windows(api, view).await);
     let beyond = beyond_estimates(api, &view.record, view.eta, view.progress.accepted);
@@ -173,7 +142,7 @@ pub(super) async fn at_start(api: &ApiState, view: &BatchView) -> Vec<String> {
 }
 
 /// Like [`closed_windows`], for the last rows of a batch.
-async fn last_windows(api: &ApiState, view: &BatchView) -> Option<String> {
+async fn last_windows(api: &ApiState, view: &BatchView) -> Option<Problem> {
     let record = &view.record;
     let mut senders = record.senders.iter();
     senders.find(|sender| window(api, record, sender.instance).is_some())?;
@@ -200,7 +169,7 @@ pub(super) async fn closed_windows(
     record: &BatchRecord,
     people: &[(InstanceId, Address)],
     rows: u64,
-) -> Option<String> {
+) -> Option<Problem> {
     let reads = people.iter().filter_map(|(instance, person)| {
         let length = window(api, record, *instance)?;
         Some(
@@ -215,18 +184,12 @@ pub(super) async fn closed_windows(
         written.iter().filter(|has_written| !**has_written).count(),
         people.len(),
     );
-    let sample = if rows > checked as u64 {
-        " checked"
+    let warning = if rows > checked as u64 {
+        problem::checked_windows_closed
     } else {
-        ""
+        problem::windows_closed
     };
-    (closed > 0).then(|| {
-        format!(
-            "{closed} of {checked}{sample} recipients have not written within 24 hours, as far as \
-             Zajil knows. WhatsApp delivers no free text to them: send an approved template with \
-             `channel_template` (`--channel-template`)."
-        )
-    })
+    (closed > 0).then(|| warning(closed, checked))
 }
 
 /// Returns the length of the window, if the rows of this instance need an open one.

@@ -5,6 +5,7 @@ use futures_util::TryStreamExt as _;
 use http::HeaderMap;
 use http::header::CONTENT_TYPE;
 use multer::Multipart;
+use zajil_model::problem;
 
 use super::BodyReader;
 use crate::error::ApiError;
@@ -30,8 +31,11 @@ pub(crate) fn read_form(
 pub(super) fn boundary(headers: &HeaderMap) -> Result<String, ApiError> {
     let declared = headers.get(CONTENT_TYPE);
     let declared = declared.and_then(|value| value.to_str().ok());
-    multer::parse_boundary(declared.unwrap_or_default())
-        .map_err(|_| ApiError::UnsupportedMediaType("multipart/form-data with a boundary"))
+    multer::parse_boundary(declared.unwrap_or_default()).map_err(|_| {
+        ApiError::from(problem::wrong_media_type(
+            "multipart/form-data with a boundary",
+        ))
+    })
 }
 
 /// Converts an error of the form parser. If reading the body failed, returns the original error.
@@ -39,8 +43,8 @@ pub(crate) fn malformed(error: multer::Error) -> ApiError {
     match error {
         multer::Error::StreamReadFailed(error) => match error.downcast::<BodyError>() {
             Ok(body) => body.0,
-            Err(error) => ApiError::Malformed(format!("The body cannot be read: {error}.")),
+            Err(error) => problem::body_unreadable(error).into(),
         },
-        error => ApiError::Malformed(format!("The body is not a valid form: {error}.")),
+        error => problem::not_a_form(error).into(),
     }
 }

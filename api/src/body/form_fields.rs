@@ -10,6 +10,7 @@ use http::HeaderMap;
 use multer::Multipart;
 use zajil_contract::json::JsonValue;
 use zajil_model::message::link;
+use zajil_model::problem;
 
 use super::form::{boundary, malformed};
 use crate::error::ApiError;
@@ -75,7 +76,7 @@ impl Form {
     fn add_encoded(&mut self, body: &[u8]) -> Result<(), ApiError> {
         // `curl -d` calls every body a form.
         if body.trim_ascii_start().starts_with(b"{") {
-            return Err(ApiError::UnsupportedMediaType("application/json"));
+            return Err(problem::wrong_media_type("application/json").into());
         }
         let body = str::from_utf8(body).map_err(|_| not_utf8())?;
         let decoded = |text: &str| link::decoded(&text.replace('+', " ")).ok_or_else(not_utf8);
@@ -87,10 +88,7 @@ impl Form {
                 && !value.contains('+')
                 && parts(&name).any(|part| PHONES.contains(&part))
             {
-                return Err(ApiError::field(
-                    &name,
-                    "begins with a space: in a form, write + as %2B.",
-                ));
+                return Err(ApiError::field(&name, problem::plus_not_encoded()));
             }
             self.add(&name, value)?;
         }
@@ -103,8 +101,7 @@ impl Form {
         while let Some(part) = parts.next_field().await.map_err(malformed)? {
             let name = part.name().unwrap_or_default().to_owned();
             if part.file_name().is_some() {
-                let error = "must not be a file: upload it with POST /media, and send its id.";
-                return Err(ApiError::field(&name, error));
+                return Err(ApiError::field(&name, problem::file_in_form()));
             }
             let bytes = part.bytes().await.map_err(malformed)?;
             self.add(
@@ -118,11 +115,9 @@ impl Form {
     fn add(&mut self, name: &str, text: String) -> Result<(), ApiError> {
         self.fields += 1;
         if self.fields > MAX_FIELDS || parts(name).nth(MAX_DEPTH).is_some() {
-            return Err(ApiError::Malformed(format!(
-                "A form may have {MAX_FIELDS} fields in {MAX_DEPTH} levels. Send JSON instead."
-            )));
+            return Err(problem::form_too_large(MAX_FIELDS, MAX_DEPTH).into());
         }
-        let repeated = || ApiError::field(name, "must occur once. End the name of a list with [].");
+        let repeated = || ApiError::field(name, problem::field_repeated());
         let field = parts(name).try_fold(&mut self.root, Field::member);
         let field = field.filter(|field| field.text.is_none() && field.members.is_empty());
         field.ok_or_else(repeated)?.text = Some(text);
@@ -174,7 +169,7 @@ fn parts(name: &str) -> impl Iterator<Item = &str> {
 }
 
 fn not_utf8() -> ApiError {
-    ApiError::Malformed("The texts of a form must be encoded in UTF-8.".to_owned())
+    problem::form_not_utf8().into()
 }
 
 #[cfg(test)]

@@ -10,8 +10,9 @@ use zajil_contract::channel_templates::{
 use zajil_contract::route::Nothing;
 use zajil_model::channel_template::{ChannelTemplate, TemplateCommand};
 use zajil_model::instance::Instance;
+use zajil_model::problem::{self, Problem};
 
-use super::lookup::{UNKNOWN_TEMPLATE, unknown_language};
+use super::lookup::unknown_language;
 use super::{show_channel_template, stop_buttons};
 use crate::auth::{Authorized, Caller};
 use crate::body::MAX_BODY;
@@ -30,7 +31,7 @@ pub(super) async fn unpause_channel_template(
     let work = Box::pin(async {
         let (template, warnings) =
             change(&api, &caller, &request, TemplateCommand::Unpause).await?;
-        envelope::data(template.ok_or(ApiError::NotFound)?)
+        envelope::data(template.ok_or(ApiError::NOT_FOUND)?)
             .warnings(warnings)
             .answer()
     });
@@ -69,7 +70,7 @@ pub(super) async fn current(
         .filter(|template| language.is_none_or(|code| *template.language == *code));
     match (named.next(), named.next()) {
         (Some(template), None) => Ok(template.clone()),
-        _ if all.is_empty() => Err(ApiError::field("name", UNKNOWN_TEMPLATE)),
+        _ if all.is_empty() => Err(ApiError::field("name", problem::template_unknown())),
         _ => Err(ApiError::field("language", unknown_language(&all))),
     }
 }
@@ -84,7 +85,7 @@ pub(super) async fn apply(
     buttons: &[stop_buttons::ChosenButton],
 ) -> Result<Option<ListedChannelTemplate>, ApiError> {
     if let Some(obstacle) = command.obstacle() {
-        return Err(ApiError::WrongState(obstacle.into()));
+        return Err(obstacle.into());
     }
     let [name, language] = <[&str; 2]>::from(command.name_and_language()).map(str::to_owned);
     caller.intends(api, None, name.clone()).await?;
@@ -107,7 +108,7 @@ async fn change(
     caller: &Caller,
     request: &WriteRequest,
     command: fn(ChannelTemplate) -> TemplateCommand,
-) -> Result<(Option<ListedChannelTemplate>, Vec<String>), ApiError> {
+) -> Result<(Option<ListedChannelTemplate>, Vec<Problem>), ApiError> {
     let (body, report) = request.parse::<NamedChannelTemplate>()?;
     let warnings = report.into_warnings()?;
     let instance = find_in_field(api, caller, &body.instance.0).await?;

@@ -5,13 +5,11 @@ use std::sync::Arc;
 use zajil_contract::validate::ValidationReport;
 use zajil_model::channel_template::{ChannelTemplate, TemplateSlots};
 use zajil_model::instance::Instance;
+use zajil_model::problem::{self, Problem};
 
 use crate::error::ApiError;
 use crate::outgoing::channel_rules::channel_of;
 use crate::state::ApiState;
-
-pub(super) const UNKNOWN_TEMPLATE: &str =
-    "is not a template of this instance. GET /channel-templates lists them.";
 
 /// Finds a template that can be sent, with its variables, or reports an error. In errors, field
 /// names begin with `path_prefix`, such as `channel_template.`.
@@ -32,7 +30,10 @@ pub(crate) async fn find(
             let others = api.engine.channel_templates().find(instance, name, None);
             let others = Box::pin(others).await?;
             if others.is_empty() {
-                report.add_error(format_args!("{path_prefix}name"), UNKNOWN_TEMPLATE);
+                report.add_error(
+                    format_args!("{path_prefix}name"),
+                    problem::template_unknown(),
+                );
             } else {
                 let error = unknown_language(&others);
                 report.add_error(format_args!("{path_prefix}language"), error);
@@ -40,29 +41,34 @@ pub(crate) async fn find(
         }
         1 if !templates[0].status.takes_messages() => {
             let status = templates[0].status.label();
-            let error = format!("names a template that is {status}.");
-            report.add_error(format_args!("{path_prefix}name"), error);
+            report.add_error(
+                format_args!("{path_prefix}name"),
+                problem::template_not_approved(status),
+            );
         }
         1 => {
             let slots = TemplateSlots::of(&templates[0]);
             if !slots.has_gif() || channel_of(api, instance)?.sends_gifs(&instance.settings) {
                 return Ok(templates.pop().zip(Some(slots)));
             }
-            let error = "names a template with a GIF, which Meta sends only through its Marketing \
-                         Messages API. Set the option marketing_messages of the instance.";
-            report.add_error(format_args!("{path_prefix}name"), error);
+            report.add_error(
+                format_args!("{path_prefix}name"),
+                problem::template_has_gif(),
+            );
         }
         _ => {
             let all = languages(&templates);
-            let error = format!("is required: the template has {all}.");
-            report.add_error(format_args!("{path_prefix}language"), error);
+            report.add_error(
+                format_args!("{path_prefix}language"),
+                problem::language_needed(all),
+            );
         }
     }
     Ok(None)
 }
 
-pub(super) fn unknown_language(all: &[ChannelTemplate]) -> String {
-    format!("must be one that the template has: {}.", languages(all))
+pub(super) fn unknown_language(all: &[ChannelTemplate]) -> Problem {
+    problem::language_not_in_template(languages(all))
 }
 
 fn languages(templates: &[ChannelTemplate]) -> String {

@@ -7,11 +7,10 @@ use zajil_actors::batch::{BatchText, ChosenTemplate};
 use zajil_contract::channel_templates::{BatchTemplate, Components};
 use zajil_contract::media::MediaChoice;
 use zajil_contract::validate::ValidationReport;
-use zajil_model::channel_template::{
-    ComponentsPattern, HEADER, NOT_A_FILE, TemplateSlots, check_value,
-};
+use zajil_model::channel_template::{ComponentsPattern, HEADER, TemplateSlots, check_value};
 use zajil_model::instance::Instance;
 use zajil_model::message::link;
+use zajil_model::problem;
 use zajil_model::template::Template;
 
 use super::lookup::find as find_one;
@@ -52,11 +51,10 @@ pub(crate) async fn find(
         if !slots.has_same_variables(first_slots)
             || (&template.language, template.category) != (&first.language, first.category)
         {
-            let message = format!(
-                "differs between the instances: {} has another one.",
-                instance.name
+            report.add_error(
+                format_args!("{PATH_PREFIX}name"),
+                problem::template_differs(&instance.name),
             );
-            report.add_error(format_args!("{PATH_PREFIX}name"), message);
             return Ok((None, None));
         }
     }
@@ -64,15 +62,18 @@ pub(crate) async fn find(
         return Ok((None, None));
     };
     if let (Some(part), None) = (slots.unsupported_part(), &chosen.components) {
-        let error =
-            format!("names a template with {part}, which needs components (`--components`).");
-        report.add_error(format_args!("{PATH_PREFIX}name"), error);
+        report.add_error(
+            format_args!("{PATH_PREFIX}name"),
+            problem::template_needs_components(part),
+        );
         return Ok((None, None));
     }
     let mut parameters = chosen.parameters.unwrap_or_default().0;
     if chosen.components.is_some() && !parameters.is_empty() {
-        let error = "must not be present beside components.";
-        report.add_error(format_args!("{PATH_PREFIX}parameters"), error);
+        report.add_error(
+            format_args!("{PATH_PREFIX}parameters"),
+            problem::beside("components"),
+        );
     }
     let header = HeaderFields {
         media,
@@ -110,16 +111,14 @@ fn check_components(
             .iter()
             .any(|part| part == HEADER)
         {
-            report.add_error(&path, "must have no header beside media.");
+            report.add_error(&path, problem::header_beside_media());
         }
         slots.remove_header_file();
     }
     components.require_parts(&slots, &path, report);
     if let Some(fault) = ComponentsPattern::parse(&components.0).error() {
-        report.add_error(
-            format_args!("{PATH_PREFIX}{}", fault.path),
-            fault.error.clone(),
-        );
+        let path = fault.field().unwrap_or_default();
+        report.add_error(format_args!("{PATH_PREFIX}{path}"), fault.clone());
     }
 }
 
@@ -135,11 +134,11 @@ fn check_parameters(
         if !slots.takes(name) {
             report.add_ignored(path);
         } else if let Err(error) = Template::strict(text) {
-            report.add_error(path, format!("is not valid: {error}."));
+            report.add_error(path, problem::not_valid(error));
         } else if let Err(error) = check_value(text) {
             report.add_error(path, error);
         } else if is_file && !text.contains("{{") && !link::is_url(text.trim()) {
-            report.add_error(path, NOT_A_FILE);
+            report.add_error(path, problem::header_file_needed());
         }
     }
 }

@@ -5,17 +5,17 @@ use std::slice::from_ref;
 use axum::extract::{Request, State};
 use zajil_actors::batch::BatchRecord;
 use zajil_contract::channel_templates::{
-    DeclareStopButton, DeclaredStopButton, ListStopButtons, NO_STOP_BUTTON, NamedStopButton,
-    NewStopButton, RemoveStopButton, StopButton, StopButtonChoice,
+    DeclareStopButton, DeclaredStopButton, ListStopButtons, NamedStopButton, NewStopButton,
+    RemoveStopButton, StopButton, StopButtonChoice,
 };
 use zajil_contract::route::Nothing;
 use zajil_contract::validate::typed::read_strictly;
 use zajil_contract::words::AuditAction;
 use zajil_model::channel_template::{ChannelTemplate, TemplateCategory, TemplateDraft};
 use zajil_model::opt_out::button::{ButtonRules, DeclaredButton, is_same_label};
+use zajil_model::problem::{self, Problem};
 use zajil_model::suppression::OptOutScope;
 
-use super::lookup::UNKNOWN_TEMPLATE;
 use crate::auth::{Authorized, Caller};
 use crate::body::MAX_BODY;
 use crate::envelope::{self, HandlerResult};
@@ -36,7 +36,7 @@ pub(super) struct ChosenButton {
 pub(crate) async fn of_batch(
     api: &ApiState,
     batch: &BatchRecord,
-    warnings: &mut Vec<String>,
+    warnings: &mut Vec<Problem>,
 ) -> Result<Option<Vec<StopButton>>, ApiError> {
     let Some(chosen) = &batch.text.channel_template else {
         return Ok(None);
@@ -44,7 +44,7 @@ pub(crate) async fn of_batch(
     let rules = api.engine.directory().button_rules(batch.account).await?;
     let buttons = show_stop_buttons(&rules, &chosen.template);
     if buttons.is_empty() && chosen.template.category == TemplateCategory::Marketing {
-        warnings.push(NO_STOP_BUTTON.to_owned());
+        warnings.push(problem::stop_button_missing());
     }
     Ok(Some(buttons))
 }
@@ -112,9 +112,7 @@ pub(super) async fn remove_stop_button(
             .remove_stop_button(caller.account, &name, &label)
             .await?
         {
-            let error =
-                "is not declared in this template: see GET /channel-templates/stop-buttons.";
-            return Err(ApiError::field("label", error));
+            return Err(ApiError::field("label", problem::stop_button_unknown()));
         }
         caller.changed(name, Some(label));
         envelope::message_only("Stop button removed")
@@ -170,7 +168,7 @@ fn find_button(
     field: &str,
 ) -> Result<ChosenButton, ApiError> {
     let Some(template) = languages.first() else {
-        return Err(ApiError::field("name", UNKNOWN_TEMPLATE));
+        return Err(ApiError::field("name", problem::template_unknown()));
     };
     let labels = Vec::from_iter(languages.iter().flat_map(ChannelTemplate::quick_replies));
     let Some(label) = labels
@@ -182,8 +180,7 @@ fn find_button(
         } else {
             format!("\"{}\"", labels.join("\", \""))
         };
-        let error = format!("must be a quick reply of the template, which has {all}.");
-        return Err(ApiError::field(field, error));
+        return Err(ApiError::field(field, problem::not_a_quick_reply(all)));
     };
     Ok(ChosenButton {
         template: template.name.clone(),

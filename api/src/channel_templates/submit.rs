@@ -15,6 +15,7 @@ use zajil_contract::sends::Parameters;
 use zajil_contract::validate::ValidationReport;
 use zajil_model::channel_template::{TemplateCommand, TemplateDraft};
 use zajil_model::instance::Instance;
+use zajil_model::problem;
 
 use super::change::{apply, current};
 use super::stop_buttons;
@@ -34,9 +35,9 @@ pub(super) async fn create_channel_template(
 ) -> HandlerResult<ListedChannelTemplate> {
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
     let (body, mut report) = request.parse::<NewChannelTemplate>()?;
-    let category = report.check("category", body.category.ok_or("is required.".into()));
+    let category = report.check("category", body.category.ok_or(problem::required()));
     let options = body.options();
-    let (mut warnings, category) = (report.into_warnings()?, category.ok_or(ApiError::Internal)?);
+    let (mut warnings, category) = (report.into_warnings()?, category.ok_or(ApiError::INTERNAL)?);
     let work = Box::pin(async {
         let instance = find_in_field(&api, &caller, &body.instance.0).await?;
         let components = body.components.as_ref().map_or("[]", |parts| &*parts.0);
@@ -50,8 +51,7 @@ pub(super) async fn create_channel_template(
             .current(&instance, &draft.name)
             .await?;
         if others.iter().any(|other| other.language == draft.language) {
-            let error = "is taken in this language: edit that template, or choose another name.";
-            return Err(ApiError::field("name", error));
+            return Err(ApiError::field("name", problem::template_name_taken()));
         }
         let created = apply(
             &api,
@@ -62,8 +62,8 @@ pub(super) async fn create_channel_template(
             &buttons,
         )
         .await?;
-        let created = created.ok_or(ApiError::NotFound)?;
-        warnings.extend(created.warning().map(str::to_owned));
+        let created = created.ok_or(ApiError::NOT_FOUND)?;
+        warnings.extend(created.warning());
         envelope::data(created)
             .status(StatusCode::CREATED)
             .warnings(warnings)
@@ -101,8 +101,8 @@ pub(super) async fn edit_channel_template(
             &buttons,
         )
         .await?;
-        let edited = edited.ok_or(ApiError::NotFound)?;
-        warnings.extend(edited.warning().map(str::to_owned));
+        let edited = edited.ok_or(ApiError::NOT_FOUND)?;
+        warnings.extend(edited.warning());
         envelope::data(edited).warnings(warnings).answer()
     });
     request.run_once(&api, &caller, work).await
@@ -132,7 +132,7 @@ async fn prepare(
                 .await?
                 .file;
             let bytes = api.engine.media().read(caller.account, &file).await?;
-            let bytes = bytes.ok_or(ApiError::NotFound)?;
+            let bytes = bytes.ok_or(ApiError::NOT_FOUND)?;
             files.push(ExampleFile {
                 header,
                 file,

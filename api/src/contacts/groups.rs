@@ -8,6 +8,7 @@ use zajil_contract::contacts::{
     NameContactGroup,
 };
 use zajil_contract::route::Nothing;
+use zajil_model::problem::{self, Problem};
 
 use crate::auth::{Authorized, Caller};
 use crate::body::MAX_BODY;
@@ -68,7 +69,7 @@ pub(super) async fn name_contact_group(
     PathParam(id): PathParam,
     request: Request,
 ) -> HandlerResult<ContactGroup> {
-    let id = id.parse().map_err(|_| ApiError::NotFound)?;
+    let id = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
     let (name, warnings) = read(&WriteRequest::json(&api, request, MAX_BODY).await?)?;
     let group = api
         .engine
@@ -90,7 +91,7 @@ pub(super) async fn delete_contact_group(
     caller: Authorized<DeleteContactGroup>,
     PathParam(id): PathParam,
 ) -> HandlerResult<Nothing> {
-    let id = id.parse().map_err(|_| ApiError::NotFound)?;
+    let id = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
     api.engine
         .directory()
         .delete_group_name(caller.account, id)
@@ -110,14 +111,11 @@ pub(super) async fn group_size(
     Ok(sizes.await?.remove(&group))
 }
 
-fn read(request: &WriteRequest) -> Result<(String, Vec<String>), ApiError> {
+fn read(request: &WriteRequest) -> Result<(String, Vec<Problem>), ApiError> {
     let (body, report) = request.parse::<ContactGroupName>()?;
     let (name, warnings) = (body.name.0.trim(), report.into_warnings()?);
     if name.is_empty() || name.parse::<i64>().is_ok() {
-        return Err(ApiError::field(
-            "name",
-            "must have a letter, so that it is not taken for an id.",
-        ));
+        return Err(ApiError::field("name", problem::letter_needed()));
     }
     Ok((name.to_owned(), warnings))
 }

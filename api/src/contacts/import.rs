@@ -7,6 +7,7 @@ use zajil_contract::contacts::{ImportContacts, ImportedContacts, PreviewContactI
 use zajil_contract::lists::Imported;
 use zajil_contract::validate::field;
 use zajil_model::column::ContactColumn;
+use zajil_model::problem::Problem;
 
 use super::row::ContactReader;
 use crate::accounts::country::{self, default_country};
@@ -51,7 +52,7 @@ async fn run(
     url: &RequestUrl,
     request: Request,
     mode: Mode,
-) -> Result<(Imported, Vec<String>), ApiError> {
+) -> Result<(Imported, Vec<Problem>), ApiError> {
     let country = default_country(api, caller).await?;
     let (group, options, country, reading) = validate::query(url.uri(), |form| {
         let group = form.optional("group_id", field::whole(i64::MIN, i64::MAX));

@@ -9,6 +9,7 @@ use zajil_contract::validate::field;
 use zajil_contract::validate::typed::read_strictly;
 use zajil_model::id::ContactId;
 use zajil_model::phone::Phone;
+use zajil_model::problem;
 
 use super::groups::group_size;
 use crate::accounts::country::default_country;
@@ -42,7 +43,7 @@ pub(super) async fn clear_contact_group(
     caller: Authorized<ClearContactGroup>,
     PathParam(id): PathParam,
 ) -> HandlerResult<MembersChanged> {
-    let group = id.parse().map_err(|_| ApiError::NotFound)?;
+    let group = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
     let changed = api
         .engine
         .directory()
@@ -59,7 +60,7 @@ async fn change(
     request: Request,
     membership: Membership,
 ) -> HandlerResult<MembersChanged> {
-    let group = id.parse().map_err(|_| ApiError::NotFound)?;
+    let group = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
     let (directory, account) = (api.engine.directory(), caller.account);
     let (ids, phones) = read(api, caller, request).await?;
     let mut given: Vec<_> = ids.iter().map(ToString::to_string).collect();
@@ -97,7 +98,7 @@ async fn read(
     if ids.is_empty() && phones.is_empty() {
         return Err(ApiError::field(
             "contact_ids",
-            "is required without phone_numbers.",
+            problem::required_unless("phone_numbers"),
         ));
     }
     Ok((ids, phones))
@@ -113,8 +114,7 @@ async fn answer(
     caller.changed(group, Some(format!("{changed} contacts")));
     let size = group_size(api, caller, group).await?;
     let unknown = not_found.len();
-    let warning = (unknown > 0)
-        .then(|| format!("Ids and numbers that no contact has: {unknown}. See `not_found`."));
+    let warning = (unknown > 0).then(|| problem::contacts_unknown(unknown));
     envelope::data(MembersChanged {
         changed,
         not_found,

@@ -4,6 +4,7 @@ use zajil_actors::batch::{NewRow, RowErrors};
 use zajil_actors::directory::NewContact;
 use zajil_contract::contacts::MAX_WORDS;
 use zajil_model::column::{ContactColumn, person_name};
+use zajil_model::problem::{self, Problem};
 
 use crate::lists::columns::note_name;
 
@@ -41,18 +42,13 @@ impl ContactReader {
                 note_name(&mut self.passed_over, header);
             }
         }
-        let no_phone = || {
-            refusal(
-                "recipient",
-                "must be a phone number: a contact has no user id",
-            )
-        };
+        let no_phone = || refusal("recipient", problem::contact_needs_phone());
         let group = cell(ContactColumn::GroupId).map(str::parse).transpose();
         Ok(NewContact {
             phone: row.recipient.phone().ok_or_else(no_phone)?,
             name: limited("name", name)?,
             label: limited("label", cell(ContactColumn::Label).map(str::to_owned))?,
-            group_id: group.map_err(|_| refusal("group_id", "must be a whole number"))?,
+            group_id: group.map_err(|_| refusal("group_id", problem::not_a_whole_number()))?,
         })
     }
 }
@@ -62,12 +58,11 @@ fn limited(field: &str, text: Option<String>) -> Result<Option<String>, RowError
         .as_ref()
         .is_some_and(|text| text.chars().count() > MAX_WORDS)
     {
-        let rule = format!("must not have more than {MAX_WORDS} characters");
-        return Err(refusal(field, &rule));
+        return Err(refusal(field, problem::more_characters_than(MAX_WORDS)));
     }
     Ok(text)
 }
 
-fn refusal(field: &str, rule: &str) -> RowErrors {
-    vec![(field.to_owned(), vec![format!("The {field} field {rule}.")])]
+fn refusal(field: &str, rule: Problem) -> RowErrors {
+    vec![rule.in_raw_field(field)]
 }

@@ -135,7 +135,7 @@ pub(super) fn show_batch_data(report: &BatchReport) -> BatchData {
         by_status: report.counts.as_ref().map(counts),
         pause: report.pause.map(|cause| PauseData {
             rule: cause.rule.label().to_owned(),
-            message: troubles::sentence(cause),
+            message: troubles::sentence(cause).to_string(),
         }),
     }
 }

@@ -28,6 +28,7 @@ use zajil_model::message::{
 };
 use zajil_model::pace::PaceSpec;
 use zajil_model::phone::Phone;
+use zajil_model::problem;
 use zajil_model::refusal::{Failure, Reason};
 use zajil_model::suppression::OptOutScope;
 use zajil_model::time::Timestamp;
@@ -71,8 +72,9 @@ pub(super) fn details(kind: EventKind, now: Timestamp) -> Option<EventDetails> {
             until: now,
         })),
         EventKind::InstanceWarned => {
-            let text = "The template autumn_offer (en_US) has fallen to low quality.";
-            let warning = ChannelWarning::new(WarningKind::TemplateQuality, text, now);
+            let news =
+                problem::template_news("autumn_offer", "en_US", "has fallen to low quality.");
+            let warning = ChannelWarning::new(WarningKind::TemplateQuality, &news, now);
             instance_event(InstanceEvent::Warned(warning))
         }
         EventKind::TemplateChanged => {

@@ -7,8 +7,9 @@ use zajil_actors::opt_outs::SuppressionSet;
 use zajil_contract::events::{Change, Changes, ListChanges};
 use zajil_contract::json::JsonValue;
 use zajil_contract::time::ApiTime;
-use zajil_contract::validate::{FieldError, field};
+use zajil_contract::validate::field;
 use zajil_contract::words::ChangeType;
+use zajil_model::problem::{self, Problem};
 
 use crate::auth::Authorized;
 use crate::envelope::{self, HandlerResult};
@@ -132,18 +133,18 @@ const fn blank(r#type: ChangeType, at: ApiTime) -> Change {
     }
 }
 
-fn cursor(value: JsonValue<'_>) -> Result<FeedCursor, FieldError> {
+fn cursor(value: JsonValue<'_>) -> Result<FeedCursor, Problem> {
     let text = field::any_text(value)?;
-    FeedCursor::parse(&text).ok_or_else(|| "must be a next_cursor of an earlier response.".into())
+    FeedCursor::parse(&text).ok_or(problem::not_a_feed_cursor())
 }
 
-fn types(value: JsonValue<'_>) -> Result<Vec<FeedType>, FieldError> {
+fn types(value: JsonValue<'_>) -> Result<Vec<FeedType>, Problem> {
     let text = field::any_text(value)?;
     let one = |name: &str| {
         let one = TYPES.iter().find(|(label, _)| *label == name.trim());
         one.map(|(_, one)| *one).ok_or_else(|| {
             let names = TYPES.map(|(label, _)| label).join(", ");
-            format!("must be a comma-separated list of these types: {names}.").into()
+            problem::not_feed_types(names)
         })
     };
     text.split(',').map(one).collect()

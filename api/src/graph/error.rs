@@ -6,8 +6,10 @@ use http::header::CONTENT_LENGTH;
 use http::{HeaderValue, Method, StatusCode};
 use serde_json::json;
 use zajil_contract::envelope;
+use zajil_contract::validate::sentences_by_field;
 use zajil_contract::words::ErrorCode;
 use zajil_model::lifecycle::Status;
+use zajil_model::problem;
 use zajil_model::refusal::{Failure, Reason};
 
 use crate::error::{ApiError, MetaCode};
@@ -35,11 +37,7 @@ const NOT_REGISTERED: u32 = 133_010;
 const UNKNOWN_OBJECT: u32 = 33;
 
 pub(crate) fn not_offered(method: &Method) -> ApiError {
-    let sentence = format!(
-        "Zajil does not offer {method} on this path. Post messages to /NUMBER/messages, so that \
-         opt-outs apply. Send other requests to Meta directly."
-    );
-    ApiError::Meta(UNKNOWN_PATH, sentence)
+    ApiError::Meta(UNKNOWN_PATH, problem::path_not_offered(method))
 }
 
 /// Gives the faults of a template their own codes.
@@ -49,10 +47,10 @@ pub(super) fn of_content(error: ApiError) -> ApiError {
         ("template.language", TEMPLATE_UNAVAILABLE),
         ("template.components", TEMPLATE_INCOMPLETE),
     ] {
-        if let ApiError::Invalid(errors) = &error
-            && let Some(sentences) = errors.get(path)
+        if let ApiError::Invalid(problems) = &error
+            && let Some(sentences) = sentences_by_field(problems).get(path)
         {
-            return ApiError::Meta(code, sentences.join(" "));
+            return ApiError::Meta(code, problem::quoted(sentences.join(" ")));
         }
     }
     error

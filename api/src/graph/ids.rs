@@ -5,6 +5,7 @@ use zajil_actors::inbound;
 use zajil_model::id::MessageId;
 use zajil_model::inbound::InboundMessage;
 use zajil_model::instance::Instance;
+use zajil_model::problem;
 
 use crate::error::ApiError;
 use crate::state::ApiState;
@@ -36,8 +37,7 @@ impl NamedMessage {
         let Some(digits) = text.strip_prefix(PREFIX) else {
             return Ok(Self::OfChannel(text.into()));
         };
-        let unknown =
-            || ApiError::field(field, "is not the id of a stored message of this number.");
+        let unknown = || ApiError::field(field, problem::unknown_graph_message());
         let id: MessageId = digits.parse().map_err(|_| unknown())?;
         let found = match inbound::find(api.engine.rows(), instance.account, id).await? {
             Some(record) => Some((record.instance, Self::Inbound(Box::new(record.message)))),

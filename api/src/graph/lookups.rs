@@ -31,8 +31,10 @@ pub(super) async fn graph_read(
     match numbers::find(&api, &caller, &id).await {
         Ok(instance) => answer(&show_number(&api, &instance, &query).await),
         // Such as `me` and `debug_token`.
-        Err(ApiError::NotFound) if id.parse::<u64>().is_err() => Err(not_offered(&Method::GET)),
-        Err(ApiError::NotFound) => files::describe(&api, &caller, &id, &url).await,
+        Err(error) if error.is_not_found() && id.parse::<u64>().is_err() => {
+            Err(not_offered(&Method::GET))
+        }
+        Err(error) if error.is_not_found() => files::describe(&api, &caller, &id, &url).await,
         Err(error) => Err(error),
     }
 }
@@ -62,7 +64,7 @@ pub(super) async fn business_numbers(
     let mut all = instances_of(api, caller).await?;
     all.retain(|instance| business_id(instance) == id || instance.name == id);
     if all.is_empty() {
-        return Err(ApiError::NotFound);
+        return Err(ApiError::NOT_FOUND);
     }
     Ok(all)
 }

@@ -22,7 +22,7 @@ pub(super) async fn find(
         .await?;
     found
         .filter(|instance| caller.may_use(instance.id))
-        .ok_or(ApiError::NotFound)
+        .ok_or(ApiError::NOT_FOUND)
 }
 
 pub(super) fn number_id(instance: &Instance) -> String {

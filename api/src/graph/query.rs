@@ -8,6 +8,7 @@ use axum::extract::Query;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde_json::{Value, json};
+use zajil_model::problem;
 
 use crate::error::ApiError;
 use crate::request::RequestUrl;
@@ -22,8 +23,8 @@ pub(super) struct GraphQuery<'a> {
 
 impl<'a> GraphQuery<'a> {
     pub(super) fn of(url: &'a RequestUrl) -> Result<Self, ApiError> {
-        let Query(parameters) = Query::try_from_uri(url.uri())
-            .map_err(|_| ApiError::Malformed("The query is not well formed.".to_owned()))?;
+        let Query(parameters) =
+            Query::try_from_uri(url.uri()).map_err(|_| problem::query_malformed())?;
         Ok(Self { url, parameters })
     }
 
@@ -88,13 +89,13 @@ impl<'a> GraphQuery<'a> {
         match self.get("limit").map(str::parse::<NonZeroUsize>) {
             None => Ok(PAGE_SIZE),
             Some(Ok(limit)) => Ok(limit.get().min(PAGE_SIZE)),
-            Some(Err(_)) => Err(ApiError::field("limit", "must be a positive integer.")),
+            Some(Err(_)) => Err(ApiError::field("limit", problem::not_a_positive_integer())),
         }
     }
 
     fn cursor(&self, name: &str) -> Result<Option<String>, ApiError> {
         let decode = |text: &str| String::from_utf8(URL_SAFE_NO_PAD.decode(text).ok()?).ok();
-        let invalid = || ApiError::field(name, "must be a cursor from paging.cursors.");
+        let invalid = || ApiError::field(name, problem::not_a_graph_cursor());
         self.get(name)
             .map(|text| decode(text).ok_or_else(invalid))
             .transpose()

@@ -8,6 +8,7 @@ use zajil_model::address::Address;
 use zajil_model::instance::{Instance, TransportKind};
 use zajil_model::message::Purpose;
 use zajil_model::message::limits::MAX_KEY_ID;
+use zajil_model::problem;
 
 use super::ids::NamedMessage;
 use crate::envelope::HandlerResult;
@@ -59,6 +60,5 @@ fn chat_of(named: &NamedMessage) -> Result<Address, ApiError> {
         NamedMessage::Inbound(message) => crate::inbound::chat_of(message),
         NamedMessage::Own(_) | NamedMessage::OfChannel(_) => None,
     };
-    let error = "needs the id that Zajil gave an inbound message as message_id.";
-    chat.ok_or_else(|| ApiError::field("typing_indicator", error))
+    chat.ok_or_else(|| ApiError::field("typing_indicator", problem::typing_needs_own_id()))
 }

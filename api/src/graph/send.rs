@@ -7,11 +7,12 @@ use serde::Serialize;
 use zajil_contract::graph::GraphSend;
 use zajil_contract::json::JsonValue;
 use zajil_contract::route::File;
-use zajil_contract::validate::{FieldError, ObjectReader, ValidationReport, field};
+use zajil_contract::validate::{ObjectReader, ValidationReport, field};
 use zajil_model::address::{Address, UserId};
 use zajil_model::instance::Instance;
 use zajil_model::message::limits::{MAX_CALLBACK_DATA, MAX_KEY_ID, check_emoji};
 use zajil_model::message::{Lane, MessageKey, Payload, Reaction};
+use zajil_model::problem::{self, Problem};
 
 use super::ids::{NamedMessage, message_id};
 use super::read_mark::ReadMark;
@@ -45,11 +46,10 @@ pub(super) async fn graph_send(
     })?;
     // The response has no place for warnings, and Meta would have obeyed the field.
     for path in report.take_ignored() {
-        let sentence = format!("Zajil cannot pass the field {path} on: leave it out.");
-        report.add_sentence(path, sentence);
+        report.add(problem::field_not_passed_on(&path).at(path));
     }
     report.into_warnings()?;
-    match posted.ok_or(ApiError::Internal)? {
+    match posted.ok_or(ApiError::INTERNAL)? {
         Posted::Message(message) => message.send(&api, &caller, &instance, &request).await,
         Posted::ReadMark(mark) => {
             let marking = Box::pin(mark.send(&api, &instance));
@@ -195,7 +195,7 @@ impl<'a> Body<'a> {
 }
 
 /// A number without a plus has its country code, because programs answer to a `wa_id`.
-fn read_recipient(value: JsonValue<'_>) -> Result<(String, Address), FieldError> {
+fn read_recipient(value: JsonValue<'_>) -> Result<(String, Address), Problem> {
     let input = field::scalar(value)?;
     let lacks_plus = matches!(input.as_bytes(), [b'0'..=b'9', ..]) && !input.contains('@');
     let address = if lacks_plus {
@@ -213,7 +213,7 @@ async fn reaction(
     target: &str,
     emoji: String,
 ) -> Result<Payload, ApiError> {
-    check_emoji(&emoji).map_err(|sentence| ApiError::sentence("reaction.emoji", sentence))?;
+    check_emoji(&emoji).map_err(|problem| problem.at("reaction.emoji"))?;
     let named = NamedMessage::find(api, instance, "reaction.message_id", target).await?;
     let key = MessageKey {
         remote_jid: jid(recipient),

@@ -6,10 +6,10 @@ use zajil_contract::inbound::{GetMessageVotes, OptionVotes, Voter, Votes};
 use zajil_contract::time::ApiTime;
 use zajil_model::inbound::InboundMessage;
 use zajil_model::message::Payload;
+use zajil_model::problem;
 
 use crate::auth::Authorized;
 use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
 use crate::messages::view::find;
 use crate::request::PathParam;
 use crate::state::ApiState;
@@ -21,7 +21,7 @@ pub(super) async fn get_message_votes(
 ) -> HandlerResult<Votes> {
     let record = find(&api, &caller, &id).await?;
     let Payload::Poll(poll) = &record.message().payload else {
-        return Err(ApiError::WrongState("The message is no poll.".into()));
+        return Err(problem::not_a_poll().into());
     };
     let votes = inbound::votes(api.engine.rows(), caller.account, record.id()).await?;
     let counted = |name: &String| {

@@ -12,6 +12,7 @@ use zajil_contract::validate::field;
 use zajil_contract::validate::unread::Unread;
 use zajil_model::instance::{self, Instance, TransportKind};
 use zajil_model::pace::PaceSpec;
+use zajil_model::problem;
 use zajil_transport::{Field, Secrets, TransportFactory};
 
 use crate::config::LeftOutChannel;
@@ -91,10 +92,7 @@ pub(super) fn check_instance_change(
         check_with_channel(factory, settings, &all, report);
         let is_device = |settings| factory.capabilities(settings).is_device;
         if is_device(settings) != is_device(&instance.settings) {
-            report.add_error(
-                SETTINGS,
-                "must not add or remove pairing: create another instance.",
-            );
+            report.add_error(SETTINGS, problem::pairing_fixed());
         }
     }
     refuse_unknown_secrets(factory, report);
@@ -135,16 +133,10 @@ fn find_channel<'c>(
         .iter()
         .find(|channel| named == Some(channel.kind.label()))
     {
-        report.add_error(
-            "transport",
-            format!("is not available: {}.", channel.advice),
-        );
+        report.add_error("transport", problem::channel_missing(&channel.advice));
     } else if factory.is_none() {
         let names: Vec<String> = channels.kinds().iter().map(ToString::to_string).collect();
-        report.add_error(
-            "transport",
-            format!("must be one of: {}.", names.join(", ")),
-        );
+        report.add_error("transport", problem::not_a_choice(names.join(", ")));
     }
     factory
 }
@@ -209,14 +201,12 @@ fn refuse_unknown_secrets(factory: &dyn TransportFactory, report: &mut Validatio
     if names.is_empty() {
         names.push("none");
     }
-    let error = format!(
-        "is not a secret of the channel {}. It has: {}.",
-        factory.kind(),
-        names.join(", ")
-    );
     for path in report.take_ignored() {
         if path.starts_with("secrets.") {
-            report.add_error(path, error.clone());
+            report.add_error(
+                path,
+                problem::unknown_secret(factory.kind(), names.join(", ")).clone(),
+            );
         } else {
             report.add_ignored(path);
         }
@@ -236,6 +226,6 @@ fn check_with_channel(
         } else {
             SETTINGS
         };
-        report.add_error(format_args!("{parent}.{}", error.field), error.message);
+        report.add_error(format_args!("{parent}.{}", error.field), error.rule);
     }
 }

@@ -9,6 +9,7 @@ use zajil_contract::instances::{
     InstanceDetail, LogoutInstance, NewInstance, Unconfirmed, UpdateInstance,
 };
 use zajil_model::instance::{DesiredSession, Instance};
+use zajil_model::problem::{self, Problem};
 
 use super::body::{check_instance_change, check_new_instance};
 use super::channel::secret_warnings;
@@ -20,9 +21,6 @@ use crate::envelope::{self, HandlerResult};
 use crate::error::ApiError;
 use crate::request::{PathParam, WriteRequest};
 use crate::state::ApiState;
-
-const STILL_LISTED: &str = "The keys are deleted, but WhatsApp could not be told. On the phone, \
-     remove Zajil under Linked devices.";
 
 pub(super) async fn create_instance(
     State(api): State<ApiState>,
@@ -38,13 +36,11 @@ pub(super) async fn create_instance(
         &mut report,
     );
     let warnings = report.into_warnings()?;
-    let new = new.ok_or(ApiError::Internal)?;
-    let everywhere = api
-        .engine
+    let new = new.ok_or(ApiError::INTERNAL)?;
+    api.engine
         .channel_management()
         .supported_everywhere(new.transport, &new.settings)
-        .await;
-    everywhere.map_err(|reason| ApiError::WrongState(reason.into()))?;
+        .await?;
     let created = api
         .engine
         .instances()
@@ -55,9 +51,7 @@ pub(super) async fn create_instance(
     warnings.extend(connect_warning(&instance, created.connected));
     match created.subscribed {
         Ok(()) | Err(ChannelError::Unsupported { .. }) => {}
-        Err(error) => warnings.push(format!(
-            "The instance exists, but gets no events yet: {error}. Run its check to see what to do."
-        )),
+        Err(error) => warnings.push(problem::events_not_subscribed(error)),
     }
     caller.changed(instance.id, Some(instance.name.clone()));
     let response = instance_response(&api, &instance, Barrier::confirmed()).await;
@@ -77,7 +71,7 @@ pub(super) async fn update_instance(
     let instance = find(&api, &caller, &named).await?;
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
     let factory = api.engine.channels().get(instance.transport).cloned();
-    let factory = factory.ok_or_else(|| ApiError::unavailable("this node lacks the channel"))?;
+    let factory = factory.ok_or(problem::channel_lacking())?;
     let current_secrets = api
         .engine
         .channels()
@@ -114,13 +108,11 @@ pub(super) async fn delete_instance(
         .batches()
         .using(caller.account, instance.id)
         .await?;
-    let warnings = Vec::from_iter(batches.iter().map(|batch| {
-        format!(
-            "Batch {0} ({1}) uses this instance, whose unsent rows are cancelled. For the \
-             command that sends them: zajil batch show {0}",
-            batch.id, batch.name
-        )
-    }));
+    let warnings = Vec::from_iter(
+        batches
+            .iter()
+            .map(|batch| problem::batch_loses_instance(batch.id, &batch.name)),
+    );
     let deleted = api
         .engine
         .instances()
@@ -195,7 +187,7 @@ async fn set_desired_session(
         DesiredSession::LoggedOut => "Instance logged out",
     };
     let warning = connect_warning(&changed.instance, connected)
-        .or(is_still_listed.then(|| STILL_LISTED.to_owned()));
+        .or(is_still_listed.then_some(problem::still_linked()));
     let response = instance_response(api, &changed.instance, changed.barrier).await;
     response
         .message(message)
@@ -204,12 +196,8 @@ async fn set_desired_session(
 }
 
 /// Returns the warning for an instance that is stored, but could not be connected.
-fn connect_warning(instance: &Instance, connected: Result<(), EngineError>) -> Option<String> {
+fn connect_warning(instance: &Instance, connected: Result<(), EngineError>) -> Option<Problem> {
     let error = connected.err()?;
     tracing::warn!(instance = %instance.id, %error, "a stored instance is not connected yet");
-    Some(
-        "The change is stored, but the node of the instance does not respond. The instance connects with its \
-         next message."
-            .to_owned(),
-    )
+    Some(problem::connects_later())
 }

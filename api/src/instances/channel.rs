@@ -4,10 +4,12 @@ use std::time::Duration;
 
 use axum::extract::{Request, State};
 use tokio::time::timeout;
+use zajil_contract::causes::Cause;
 use zajil_contract::instances::{
     CheckInstance, InstanceCheck, InstanceChecks, InstanceDetail, RegisterInstance, Registration,
 };
 use zajil_model::instance::Instance;
+use zajil_model::problem::{self, Problem};
 
 use super::instance_response;
 use super::lookup::find;
@@ -36,8 +38,10 @@ pub(super) async fn check_instance(
     let results = checks.into_iter().chain(holds).map(|check| InstanceCheck {
         name: check.name,
         ok: check.ok,
-        message: check.message,
-        remedy: check.remedy,
+        message: check.finding.to_string(),
+        cause: Some(Cause::from(&check.finding)),
+        remedy: check.remedy.as_ref().map(Problem::to_string),
+        remedy_cause: check.remedy.as_ref().map(Cause::from),
     });
     envelope::data(InstanceChecks {
         checks: results.collect(),
@@ -65,7 +69,7 @@ pub(super) async fn register_instance(
 }
 
 /// Checks an instance whose secrets were just replaced. Returns a warning for each problem.
-pub(super) async fn secret_warnings(api: &ApiState, instance: &Instance) -> Vec<String> {
+pub(super) async fn secret_warnings(api: &ApiState, instance: &Instance) -> Vec<Problem> {
     let management = api.engine.channel_management();
     let checks = async {
         // The first secrets may have been refused. If these are too, the check says why.
@@ -73,16 +77,13 @@ pub(super) async fn secret_warnings(api: &ApiState, instance: &Instance) -> Vec<
         management.check_instance(instance).await
     };
     let Ok(checks) = timeout(SECRETS_CHECK_TIMEOUT, checks).await else {
-        let warning = "The secrets are stored, but the channel did not respond to their check. \
-                       Run `zajil instance check`.";
-        return vec![warning.to_owned()];
+        return vec![problem::secrets_unchecked()];
     };
     // A channel without checks has nothing to warn about.
     let failed = checks.into_iter().flatten().filter(|check| !check.ok);
     let warning = |check: zajil_transport::Check| {
-        let (message, remedy) = (check.message.trim_end_matches('.'), check.remedy);
-        let warning = format!("{message}. {}", remedy.unwrap_or_default());
-        warning.trim_end().to_owned()
+        let finding = check.finding.into_sentence();
+        check.remedy.into_iter().fold(finding, problem::followed_by)
     };
     failed.map(warning).collect()
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use zajil_model::hold::review::Verdict;
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::instance::Instance;
+use zajil_model::problem::{self, Problem};
 use zajil_model::refusal::Reason;
 use zajil_model::time::Timestamp;
 use zajil_transport::Check;
@@ -27,46 +28,40 @@ pub(super) async fn verify(api: &ApiState, instance: &Arc<Instance>) -> Vec<Chec
         Check {
             name: "hold".into(),
             ok: is_passing || hold.scope == HoldScope::Template,
-            message: sentence(hold),
+            finding: finding(hold),
             remedy: if hold.is_restriction() {
                 Some(next_step(verdict))
             } else {
-                super::waits::remedy_of_hold(hold, advice).map(str::to_owned)
+                super::waits::remedy_of_hold(hold, advice)
             },
         }
     };
     holds.iter().map(check).collect()
 }
 
-fn sentence(hold: &Hold) -> String {
-    let held = match (&hold.template, hold.scope) {
-        (Some((name, language)), _) => &format!("Messages with the template {name} ({language})"),
+fn finding(hold: &Hold) -> Problem {
+    let code = (!hold.is_announced()).then(|| format!(", code {}", hold.failure.code));
+    let (scope, reason) = (hold.scope.label(), hold.failure.reason.label());
+    let reason = format!("{scope}: {reason}{}", code.unwrap_or_default());
+    let end = to_second(hold.until);
+    let messages = match (&hold.template, hold.scope) {
+        (Some((name, language)), _) => return problem::template_waits(name, language, end, reason),
         _ if hold.is_own_limit() => "Templates to people beyond the daily limit",
         (_, HoldScope::FirstContacts) => "All templates",
         (_, HoldScope::Marketing) => "Marketing messages",
         _ => "All messages",
     };
-    let code = (!hold.is_announced()).then(|| format!(", code {}", hold.failure.code));
-    let (scope, reason) = (hold.scope.label(), hold.failure.reason.label());
-    let (until, code) = (to_second(hold.until), code.unwrap_or_default());
-    format!("{held} wait until {until} ({scope}: {reason}{code}).")
+    problem::messages_wait(messages, end, reason)
 }
 
-fn next_step(verdict: Option<Verdict>) -> String {
+fn next_step(verdict: Option<Verdict>) -> Problem {
     let step = match verdict {
-        Some(Verdict::Confirmed) => "Meta confirms the hold, which ends when Meta lifts it.",
-        Some(Verdict::Trial) => {
-            "Meta does not say whether the hold still applies. One waiting message is tried, and \
-             the hold ends if Meta sends it."
-        }
-        Some(Verdict::TrialAt(at)) => &format!(
-            "Meta does not say whether the hold still applies. One message was tried, and the next \
-             follows after {}.",
-            to_second(at)
-        ),
-        None => "The hold was not verified, because its node does not respond.",
+        Some(Verdict::Confirmed) => problem::hold_confirmed(),
+        Some(Verdict::Trial) => problem::hold_on_trial(),
+        Some(Verdict::TrialAt(at)) => problem::hold_after_trial(to_second(at)),
+        None => problem::hold_not_verified(),
     };
-    format!("{step} Read the notices and the quality of the number in WhatsApp Manager.")
+    problem::read_quality_too(step)
 }
 
 const fn to_second(time: Timestamp) -> Timestamp {

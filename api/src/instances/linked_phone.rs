@@ -6,6 +6,7 @@ use zajil_contract::time::{ApiTime, optional_time};
 use zajil_model::advice::Advice;
 use zajil_model::hold::HoldScope;
 use zajil_model::instance::{self, CloseReason, SessionState};
+use zajil_model::problem::{self, Problem};
 use zajil_model::refusal::Failure;
 
 use super::waits::remedy_of_hold;
@@ -22,7 +23,8 @@ pub(super) fn show_first_contacts(
     Some(FirstContacts {
         remedy: hold
             .and_then(|hold| remedy_of_hold(hold, advice))
-            .map(str::to_owned),
+            .as_ref()
+            .map(Problem::to_string),
         limit: usage.limit,
         used: usage.used,
         resets_at: (usage.used > 0).then_some(ApiTime(usage.frees.0)),
@@ -39,7 +41,7 @@ pub(super) fn show_first_sync(view: &InstanceView) -> Option<FirstSync> {
     Some(FirstSync {
         settings: sync.settings.into(),
         history: sync.history.into(),
-        remedy: sync.remedy().map(str::to_owned),
+        remedy: sync.remedy().as_ref().map(Problem::to_string),
     })
 }
 
@@ -63,38 +65,19 @@ pub(super) fn show_ban(view: &InstanceView) -> Option<Ban> {
 }
 
 /// Returns what to do about the closed session of a linked phone.
-pub(super) fn remedy(view: &InstanceView) -> Option<&'static str> {
+pub(super) fn remedy(view: &InstanceView) -> Option<Problem> {
     let (Some(_), SessionState::Closed { reason }) = (&view.device, &view.session) else {
         return None;
     };
     Some(match reason {
-        CloseReason::Offline => "Wait: the instance connects again by itself.",
-        CloseReason::Unpaired => "Link a phone with `zajil instance pair NAME`.",
-        CloseReason::Disconnected | CloseReason::Quarantined => {
-            "Run `zajil instance connect NAME`."
-        }
-        CloseReason::LoggedOut => {
-            "The device was unlinked: by a person, or because the phone was unused for 14 days, or \
-             the device inactive for 30. Run `zajil instance pair NAME`."
-        }
-        CloseReason::Replaced => {
-            "Another program uses the keys of this session, such as a copy of the data folder. Stop \
-             it. Then run `zajil instance logout NAME` and pair again, because the keys are spent."
-        }
-        CloseReason::TemporarilyBanned => {
-            "Cancel unwanted messages with `zajil instance purge NAME`. The instance connects when \
-             the ban ends. If no end is named, run `zajil instance connect NAME` once the phone works."
-        }
-        CloseReason::Banned => {
-            "Ask for a review in WhatsApp on the phone. If it is granted, run `zajil instance connect \
-             NAME`."
-        }
-        CloseReason::ClientOutdated => {
-            "WhatsApp refuses the client version, not the number. Set web.client_version to `auto` \
-             or to a current number. If that does not help, upgrade Zajil."
-        }
-        CloseReason::LoginRefused => {
-            "Try `zajil instance connect NAME` once. If it fails, log the instance out and pair again."
-        }
+        CloseReason::Offline => problem::wait_for_connection(),
+        CloseReason::Unpaired => problem::link_phone(),
+        CloseReason::Disconnected | CloseReason::Quarantined => problem::run_connect(),
+        CloseReason::LoggedOut => problem::pair_again(),
+        CloseReason::Replaced => problem::stop_other_program(),
+        CloseReason::TemporarilyBanned => problem::wait_for_ban_end(),
+        CloseReason::Banned => problem::ask_for_review(),
+        CloseReason::ClientOutdated => problem::update_client_version(),
+        CloseReason::LoginRefused => problem::try_connect_once(),
     })
 }

@@ -10,13 +10,11 @@ use zajil_contract::validate::short_list::MAX_ITEMS;
 use zajil_contract::validate::values::IdOrName;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
+use zajil_model::problem;
 
 use crate::auth::Caller;
 use crate::error::ApiError;
 use crate::state::ApiState;
-
-/// Error for the field `instance`.
-pub(crate) const UNKNOWN_INSTANCE: &str = "is not the id or name of one of your instances.";
 
 /// Number of instances in one read.
 const INSTANCE_BATCH_SIZE: usize = 1_000;
@@ -40,7 +38,7 @@ pub(crate) async fn find(
     named: &str,
 ) -> Result<Arc<Instance>, ApiError> {
     let instance = find_optional(api, caller, named).await?;
-    instance.ok_or(ApiError::NotFound)
+    instance.ok_or(ApiError::NOT_FOUND)
 }
 
 /// Finds the instance that the field `instance` names. If there is none, returns a validation
@@ -51,13 +49,7 @@ pub(crate) async fn find_in_field(
     named: &str,
 ) -> Result<Arc<Instance>, ApiError> {
     let instance = find_optional(api, caller, named).await?;
-    instance.ok_or_else(|| ApiError::field("instance", UNKNOWN_INSTANCE))
-}
-
-/// Returns the error for an unknown instance in a list. The text contains the name of the instance,
-/// because the path of the error has only the index in the list.
-pub(crate) fn unknown_instance(name: &str) -> String {
-    format!("is not the id or name of one of your instances: {name}.")
+    instance.ok_or_else(|| ApiError::field("instance", problem::instance_unknown()))
 }
 
 /// Finds the instances in a list of ids and names. Reports an error for each unknown one. `field`
@@ -74,7 +66,10 @@ pub(crate) async fn find_listed(
         if let Some(instance) = find_optional(api, caller, name).await? {
             ids.insert(instance.id);
         } else {
-            report.add_error(format_args!("{field}.{index}"), unknown_instance(name));
+            report.add_error(
+                format_args!("{field}.{index}"),
+                problem::named_instance_unknown(name),
+            );
         }
     }
     Ok(ids)

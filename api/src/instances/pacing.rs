@@ -4,6 +4,7 @@ use axum::extract::{Request, State};
 use http::StatusCode;
 use zajil_contract::instances::{GetPacing, Pacing, PacingFields, PacingSet, SetPacing};
 use zajil_model::instance::Instance;
+use zajil_model::problem;
 
 use super::lookup::find;
 use crate::auth::Authorized;
@@ -33,7 +34,7 @@ pub(super) async fn set_pacing(
     let base = channel.map_or_else(|| instance.pace.clone(), |channel| channel.default_pace());
     let (pacing, mut report) = request.parse::<PacingFields>()?;
     if pacing.rate.is_none() && !report.has("rate") {
-        report.add_error("rate", "is required.");
+        report.add_error("rate", problem::required());
     }
     let spec = pacing.applied_to(&base, "", &mut report);
     let warnings = report.into_warnings()?;

@@ -8,6 +8,7 @@ use zajil_contract::proof::{
 };
 use zajil_model::message::Purpose;
 use zajil_model::phone::Phone;
+use zajil_model::problem;
 use zajil_transport::ManagementError;
 use zajil_transport::proof::{ProbeOutcome, ProofRun};
 
@@ -57,13 +58,13 @@ pub(super) async fn run_probe(
     let (warnings, phone) = (report.into_warnings()?, phone(&body.recipient.0)?);
     let opt_outs = api.engine.opt_outs().list().suppressions(caller.account);
     if body.probe.is_message() && opt_outs.await?.suppresses(&phone.into(), Purpose::Service) {
-        return Err(ApiError::RecipientSuppressed);
+        return Err(problem::recipient_suppressed().into());
     }
     let management = api.engine.channel_management();
     let outcome = management.probe(&instance, body.probe, phone).await;
     let outcome = outcome.map_err(|error| match error {
         ChannelError::Channel(ManagementError::Refused { code: 0, message }) => {
-            ApiError::WrongState(format!("This cannot be tried: {message}.").into())
+            ApiError::from(problem::probe_impossible(message))
         }
         error => error.into(),
     })?;
@@ -80,6 +81,5 @@ pub(super) async fn run_probe(
 }
 
 fn phone(text: &str) -> Result<Phone, ApiError> {
-    let error = "must be a phone number with its country code, such as +966501234567.";
-    Phone::parse(text).map_err(|_| ApiError::field("recipient", error))
+    Phone::parse(text).map_err(|_| ApiError::field("recipient", problem::phone_without_code()))
 }

@@ -13,6 +13,7 @@ use zajil_model::channel_warning::WarningKind;
 use zajil_model::hold::Hold;
 use zajil_model::instance::{Instance, PauseCause, SessionState};
 use zajil_model::phone::Phone;
+use zajil_model::problem::Problem;
 
 use super::faults::show_faults;
 use super::linked_phone::{remedy, show_ban, show_first_contacts, show_first_sync};
@@ -123,7 +124,10 @@ pub(super) fn show_instance_detail(
                 advice,
             );
             // The remedy for a linked phone is more exact than the general one.
-            let remedy = remedy(view).map(str::to_owned).or(shown.remedy);
+            let remedy = remedy(view)
+                .as_ref()
+                .map(Problem::to_string)
+                .or(shown.remedy);
             Wait { remedy, ..shown }
         }),
         faults: show_faults(&view.faults, advice),
@@ -166,7 +170,10 @@ fn webhook_url(api: &ApiState, instance: &Instance) -> Option<String> {
 
 /// Returns `None` if the warnings cannot be read. The response may report a change that was made, and
 /// must not fail then.
-pub(super) async fn of(api: &ApiState, instance: &Instance) -> Option<Vec<WarningShown>> {
+pub(super) async fn read_channel_warnings(
+    api: &ApiState,
+    instance: &Instance,
+) -> Option<Vec<WarningShown>> {
     let warnings = api.engine.directory().channel_warnings(instance).await;
     Some(warnings.ok()?.iter().map(WarningShown::from).collect())
 }

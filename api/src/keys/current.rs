@@ -6,11 +6,11 @@ use zajil_actors::key_quota::Quota;
 use zajil_contract::keys::{CurrentKey, CurrentQuota, GetMe, Me, Ping, PingResponse};
 use zajil_contract::route::File;
 use zajil_contract::time::ApiTime;
+use zajil_model::problem;
 
 use crate::auth::{Authorized, Identity};
 use crate::envelope::Reply;
 use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
 use crate::response;
 use crate::state::ApiState;
 use crate::users::sessions::show_user_summary;
@@ -48,7 +48,7 @@ pub(super) async fn me(
     caller: Authorized<GetMe>,
 ) -> HandlerResult<Me> {
     let Identity::Key(key, quota) = &caller.identity else {
-        return Err(ApiError::InvalidKey);
+        return Err(problem::invalid_key().into());
     };
     let directory = api.engine.directory();
     let user = match key.user {

@@ -39,15 +39,15 @@ pub(super) async fn get_group(
     caller: Authorized<GetGroup>,
     path: Result<Path<(String, String)>, PathRejection>,
 ) -> HandlerResult<Group> {
-    let Path((named, group)) = path.map_err(|_| ApiError::NotFound)?;
+    let Path((named, group)) = path.map_err(|_| ApiError::NOT_FOUND)?;
     let instance = find(&api, &caller, &named).await?;
     let Some(Address::User(id)) = group.parse().ok().filter(Address::is_group) else {
-        return Err(ApiError::NotFound);
+        return Err(ApiError::NOT_FOUND);
     };
     let mut answer = api
         .engine
         .instances()
         .call_device(&instance, DeviceCall::Group(id))
         .await?;
-    envelope::data(Group::from(answer.groups.pop().ok_or(ApiError::NotFound)?)).answer()
+    envelope::data(Group::from(answer.groups.pop().ok_or(ApiError::NOT_FOUND)?)).answer()
 }

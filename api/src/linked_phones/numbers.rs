@@ -4,6 +4,7 @@ use axum::extract::{Request, State};
 use zajil_actors::instance::DeviceCallError;
 use zajil_contract::linked_phones::{CheckNumbers, CheckedNumber, NumbersToCheck};
 use zajil_contract::validate::field;
+use zajil_model::problem;
 use zajil_transport::device::{CallError, DeviceCall, LOOKUPS_A_DAY, MAX_CHECKED_NUMBERS};
 
 use crate::accounts::country::default_country;
@@ -27,10 +28,7 @@ pub(super) async fn check_numbers(
     let country = body.country.or(default_country(&api, &caller).await?);
     let (written, mut phones) = (body.phone_numbers.unwrap_or_default().0, Vec::new());
     if !(1..=MAX_CHECKED_NUMBERS).contains(&written.len()) {
-        report.add_error(
-            "phone_numbers",
-            format!("must have 1 to {MAX_CHECKED_NUMBERS} items."),
-        );
+        report.add_error("phone_numbers", problem::wrong_count(MAX_CHECKED_NUMBERS));
     }
     for (index, text) in written.iter().take(MAX_CHECKED_NUMBERS).enumerate() {
         let phone = field::read_phone(&text.0, country);
@@ -43,9 +41,8 @@ pub(super) async fn check_numbers(
         .call_device(&instance, DeviceCall::CheckNumbers(phones))
         .await;
     if let Err(DeviceCallError::Channel(CallError::TooManyLookups(until))) = answer {
-        let message = format!("An instance looks up at most {LOOKUPS_A_DAY} numbers a day.");
         return Err(ApiError::LimitReached(
-            message,
+            problem::too_many_lookups(LOOKUPS_A_DAY),
             until.since(api.now()).as_secs() + 1,
         ));
     }

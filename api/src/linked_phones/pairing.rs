@@ -6,6 +6,7 @@ use axum::extract::{Request, State};
 use http::StatusCode;
 use qrcode::render::svg;
 use zajil_actors::instance::{PairingAction, PairingRefusal, PairingView};
+use zajil_contract::causes::Cause;
 use zajil_contract::linked_phones::{
     CancelPairing, GetPairing, NewPairing, PairingShown, StartPairing,
 };
@@ -13,6 +14,7 @@ use zajil_contract::time::ApiTime;
 use zajil_contract::validate::field;
 use zajil_model::instance::Instance;
 use zajil_model::pairing::{MAX_PAIRINGS, Pairing};
+use zajil_model::problem::{self, Problem};
 
 use super::unsupported;
 use crate::accounts::country::default_country;
@@ -22,9 +24,6 @@ use crate::error::ApiError;
 use crate::instances::lookup::find;
 use crate::request::{PathParam, WriteRequest};
 use crate::state::ApiState;
-
-const RISK: &str = "WhatsApp's terms do not allow unofficial clients, and numbers are banned for \
-     unwanted messages. Write only to people who know you, and use the Cloud API for campaigns.";
 
 pub(super) async fn start_pairing(
     State(api): State<ApiState>,
@@ -50,7 +49,7 @@ pub(super) async fn start_pairing(
     } else {
         caller.unchanged();
     }
-    warnings.push(RISK.to_owned());
+    warnings.push(problem::phone_may_be_banned());
     response.warnings(warnings).answer()
 }
 
@@ -84,28 +83,26 @@ async fn ask(
     let answer = api.engine.instances().pair(instance, action).await?;
     answer.map_err(|refusal| match refusal {
         PairingRefusal::NoDevice => unsupported(),
-        PairingRefusal::NoPairing => ApiError::NotFound,
-        PairingRefusal::AlreadyPaired => {
-            ApiError::WrongState("A phone is linked already. Log the instance out first.".into())
-        }
+        PairingRefusal::NoPairing => ApiError::NOT_FOUND,
+        PairingRefusal::AlreadyPaired => ApiError::from(problem::linked_already()),
         PairingRefusal::BannedUntil(until) => {
             let minutes = until.since(api.now()).as_secs().div_ceil(60);
-            ApiError::WrongState(
-                format!("WhatsApp bans the number for another {minutes} min.").into(),
-            )
+            ApiError::from(problem::ban_lasts(minutes))
         }
-        PairingRefusal::TooManyUntil(until) => {
-            let message = format!("An instance has at most {MAX_PAIRINGS} pairings an hour.");
-            ApiError::LimitReached(message, until.since(api.now()).as_secs() + 1)
-        }
-        PairingRefusal::Busy => ApiError::unavailable("too many pairings are in progress"),
+        PairingRefusal::TooManyUntil(until) => ApiError::LimitReached(
+            problem::too_many_pairings(MAX_PAIRINGS),
+            until.since(api.now()).as_secs() + 1,
+        ),
+        PairingRefusal::Busy => problem::pairings_in_progress().into(),
     })
 }
 
 fn show_pairing(pairing: Pairing) -> PairingShown {
+    let remedy = pairing.remedy();
     let mut shown = PairingShown {
         status: pairing.label().into(),
-        remedy: pairing.remedy().map(str::to_owned),
+        remedy: remedy.as_ref().map(Problem::to_string),
+        remedy_cause: remedy.as_ref().map(Cause::from),
         qr: None,
         qr_svg: None,
         expires_at: None,

@@ -29,7 +29,7 @@ pub(super) async fn send_typing(
     let country = body.country.or(default_country(&api, &caller).await?);
     let recipient = report.check("recipient", field::read_chat(&body.recipient.0, country));
     let warnings = report.into_warnings()?;
-    let recipient = recipient.ok_or(ApiError::Internal)?;
+    let recipient = recipient.ok_or(ApiError::INTERNAL)?;
     require_consent(&api, caller.account, &recipient, Purpose::Service).await?;
     let call = DeviceCall::Typing(recipient, body.state.unwrap_or(Typing::Typing));
     api.engine.instances().call_device(&instance, call).await?;

@@ -3,11 +3,10 @@
 use std::collections::HashSet;
 
 use zajil_actors::batch::RowErrors;
-use zajil_lists::{
-    CellFault, DATED_OPT_INS, DOUBTED_CONSENT, LATE_REFUSAL, ONLY_MARKETING, left_out_warning,
-};
+use zajil_lists::{CellFault, left_out_warning};
 use zajil_model::address::Address;
 use zajil_model::column::{Consent, Medium, says_stop};
+use zajil_model::problem::{self, Problem};
 use zajil_model::suppression::OptOutScope;
 use zajil_model::template::ColumnUse;
 
@@ -69,12 +68,9 @@ impl ConsentCheck {
             && consent == Consent::Given
             && let Some((other, _)) = cells.find(|cell| suggests_opt_out(*cell))
         {
-            let sentence = format!(
-                "The columns `{name}` and `{}` contradict each other: correct or remove one.",
-                other.name
-            );
+            let problem = problem::consent_contradicts(name, &other.name);
             return Some(Objection {
-                errors: vec![(format!("variables.{name}"), vec![sentence])],
+                errors: vec![problem.at(format_args!("variables.{name}"))],
                 is_left_out: false,
             });
         }
@@ -84,16 +80,13 @@ impl ConsentCheck {
             _ => return None,
         };
         self.left_out += u64::from(is_left_out);
-        let sentence = if is_left_out {
-            format!("The column `{name}` leaves this row out.")
+        let problem = if is_left_out {
+            problem::consent_refused(name)
         } else {
-            format!(
-                "The cell in the column `{name}` does not say whether the person wants messages: \
-                 write subscribed or unsubscribed, or rename the column if it is not about consent."
-            )
+            problem::consent_unclear(name)
         };
         Some(Objection {
-            errors: vec![(format!("variables.{name}"), vec![sentence])],
+            errors: vec![problem.at(format_args!("variables.{name}"))],
             is_left_out,
         })
     }
@@ -117,9 +110,9 @@ impl ConsentCheck {
         let person = recipient.opt_out_key();
         if self.denied.contains(&person) {
             self.left_out += 1;
-            let sentence = "An earlier row says that this person wants no messages.".to_owned();
+            let problem = problem::consent_refused_earlier();
             return Some(Objection {
-                errors: vec![("recipient".to_owned(), vec![sentence])],
+                errors: vec![problem.at("recipient")],
                 is_left_out: true,
             });
         }
@@ -129,23 +122,25 @@ impl ConsentCheck {
         None
     }
 
-    pub(super) fn warnings(&self) -> impl Iterator<Item = String> {
-        let doubted = (!self.doubted.is_empty()).then(|| {
-            format!(
-                "{DOUBTED_CONSENT}, but that is not certain and has no effect: `{}`. To apply it, \
-                 call it `opt_in` or `opt_out`, with yes and no in its cells.",
-                self.doubted.join("`, `")
-            )
-        });
-        let late = self.late_refusal.as_ref().map(|person| {
-            format!("{LATE_REFUSAL}: the first is {person}. Import the list as opt-outs.")
-        });
+    pub(super) fn warnings(&self) -> impl Iterator<Item = Problem> {
+        let doubted = (!self.doubted.is_empty())
+            .then(|| problem::consent_doubted(format_args!("`{}`", self.doubted.join("`, `"))));
+        let late = self
+            .late_refusal
+            .as_ref()
+            .map(problem::consent_refused_late);
         left_out_warning(self.left_out, &self.columns)
             .into_iter()
             .chain(doubted)
             .chain(late)
-            .chain(self.has_widened_scope.then(|| ONLY_MARKETING.to_owned()))
-            .chain(self.has_dated_opt_ins.then(|| DATED_OPT_INS.to_owned()))
+            .chain(
+                self.has_widened_scope
+                    .then_some(problem::opt_outs_too_wide()),
+            )
+            .chain(
+                self.has_dated_opt_ins
+                    .then_some(problem::opt_ins_as_opt_outs()),
+            )
     }
 
     fn read(&mut self, column: &Column, text: &str) -> Option<Consent> {

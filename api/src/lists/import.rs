@@ -5,6 +5,7 @@ use zajil_actors::batch::{NewRow, RefusedRow, RowErrors};
 use zajil_contract::lists::Imported;
 use zajil_lists::{ListError, Row, ignored_columns_warning};
 use zajil_model::phone::Country;
+use zajil_model::problem::{self, Problem};
 use zajil_model::suppression::OptOutScope;
 
 use super::columns::{cells, note_name};
@@ -86,7 +87,10 @@ impl Import {
     }
 
     /// Returns the result and its warnings. Fails if the body was empty.
-    pub(crate) fn finish(self, list: &ListSource<'_>) -> Result<(Imported, Vec<String>), ApiError> {
+    pub(crate) fn finish(
+        self,
+        list: &ListSource<'_>,
+    ) -> Result<(Imported, Vec<Problem>), ApiError> {
         if list.is_empty() {
             return Err(refused_list(&ListError::Empty));
         }
@@ -102,7 +106,7 @@ impl Import {
         let mut warnings = list.warnings();
         warnings.extend(reader.warnings().chain(ignored_columns_warning(&columns)));
         if result.rows == 0 {
-            warnings.push("The list has no rows, so nothing is imported.".to_owned());
+            warnings.push(problem::nothing_imported());
         }
         let result = Imported {
             hidden: list.hidden(),

@@ -2,6 +2,7 @@
 
 use http::HeaderMap;
 use zajil_lists::{Format, ListError};
+use zajil_model::problem;
 
 use super::rows::refused_list;
 use crate::body;
@@ -40,7 +41,7 @@ impl ListType {
         } else {
             let required =
                 "application/x-ndjson, text/csv, or that of an .xlsx, .xls or .ods workbook";
-            Err(ApiError::UnsupportedMediaType(required))
+            Err(problem::wrong_media_type(required).into())
         }
     }
 
@@ -57,7 +58,7 @@ impl ListType {
         if self == expected {
             Ok(())
         } else {
-            Err(ApiError::UnsupportedMediaType(required))
+            Err(problem::wrong_media_type(required).into())
         }
     }
 
@@ -66,7 +67,7 @@ impl ListType {
         match error {
             ListError::Workbook => {
                 let required = "that of an .xlsx, .xls or .ods workbook, because the body is one";
-                ApiError::UnsupportedMediaType(required)
+                ApiError::from(problem::wrong_media_type(required))
             }
             // These errors are about column names, which only CSV has. So the body is probably CSV,
             // although it was declared as JSON.
@@ -76,7 +77,7 @@ impl ListType {
                 if self == Self::NdJson =>
             {
                 let required = "text/csv if the body is CSV; as application/x-ndjson, each line is a JSON object";
-                ApiError::UnsupportedMediaType(required)
+                ApiError::from(problem::wrong_media_type(required))
             }
             error => refused_list(error),
         }

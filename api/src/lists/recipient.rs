@@ -3,6 +3,7 @@
 use zajil_contract::validate::field;
 use zajil_model::address::Address;
 use zajil_model::phone::{Country, Phone};
+use zajil_model::problem::{self, Problem};
 
 /// A cell that has a calling code, or may have one.
 #[derive(Debug)]
@@ -18,11 +19,11 @@ pub(super) fn read(
     text: &str,
     codes: &[CodeCell<'_>],
     country: Option<Country>,
-) -> Result<Address, String> {
+) -> Result<Address, Problem> {
     if text.is_empty() {
-        return Err("is required.".to_owned());
+        return Err(problem::required());
     }
-    let alone = || field::read_address(text, country).map_err(|error| error.to_string());
+    let alone = || field::read_address(text, country);
     if codes.is_empty() || !Phone::is_national(text) {
         return alone();
     }
@@ -33,22 +34,14 @@ pub(super) fn read(
         let agreed = readings
             .next()
             .filter(|first| readings.all(|other| other == *first));
-        return agreed.ok_or_else(|| {
-            format!(
-                "does not fit the calling code in the column `{}`: write the code like 971, or the \
-                 whole number with a plus.",
-                first.column
-            )
-        });
+        return agreed.ok_or_else(|| problem::phone_code_differs(first.column));
     }
     let alone = alone();
-    let contradicts =
-        |code: &&CodeCell<'_>| joined(code).is_some_and(|address| Ok(&address) != alone.as_ref());
-    codes.iter().find(contradicts).map_or(alone, |code| {
-        Err(format!(
-            "may have its calling code in the column `{}`: if so, call that column `Country Code`, \
-             and otherwise remove it or write the number with a plus.",
-            code.column
-        ))
-    })
+    let contradicts = |code: &&CodeCell<'_>| {
+        joined(code).is_some_and(|address| alone.as_ref().ok() != Some(&address))
+    };
+    codes
+        .iter()
+        .find(contradicts)
+        .map_or(alone, |code| Err(problem::phone_code_column(code.column)))
 }

@@ -6,14 +6,12 @@ use std::sync::Arc;
 use zajil_actors::batch::{BatchText, NewRow, RowErrors, RowSource, UploadRow, Wording};
 use zajil_actors::opt_outs::SuppressionSet;
 use zajil_lists::limits::MAX_COLUMNS;
-use zajil_lists::{
-    CellFault, FIELD_COLUMNS, ListError, NATIONAL_NUMBERS, Row, RowContent, TWO_MOBILE_NUMBERS,
-    empty_values_warning, is_time_of_sending,
-};
+use zajil_lists::{CellFault, FIELD_COLUMNS, ListError, Row, RowContent, is_time_of_sending};
 use zajil_model::address::Address;
 use zajil_model::column::ConsentColumn;
 use zajil_model::message::Purpose;
 use zajil_model::phone::{Country, Phone};
+use zajil_model::problem::{self, Problem};
 use zajil_model::template::ColumnUse;
 use zajil_model::time::Timestamp;
 
@@ -97,7 +95,7 @@ impl RowReader {
                 }
             },
             Err(error) => {
-                let errors = row_error(&error.field, sentence(&error.to_string()));
+                let errors = vec![error.problem.into_sentence()];
                 source.cells = vec![(WHOLE_ROW.to_owned(), error.text)];
                 Err(errors)
             }
@@ -105,26 +103,18 @@ impl RowReader {
         UploadRow { row, source }
     }
 
-    pub(crate) fn warnings(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn warnings(&self) -> impl Iterator<Item = Problem> {
         let countries = self
             .ignored_countries
             .iter()
             .zip(self.country)
-            .map(|(column, country)| {
-                format!(
-                    "{NATIONAL_NUMBERS} {country}, whatever the column \
-                 `{column}` says. For other countries, add a column `Country Code`."
-                )
-            });
+            .map(|(column, country)| problem::country_column_ignored(country, column));
         let empty = self.empty_values.iter();
-        let abroad = self.two_readings.map(|(taken, other)| {
-            format!(
-                "{TWO_MOBILE_NUMBERS}: the first is read as {taken}, not as {other}. Write foreign \
-                 numbers with a plus."
-            )
-        });
+        let abroad = self
+            .two_readings
+            .map(|(taken, other)| problem::numbers_also_abroad(taken, other));
         countries
-            .chain(empty.map(|(column, rows)| empty_values_warning(column, *rows)))
+            .chain(empty.map(|(column, rows)| problem::empty_cells(column, rows)))
             .chain(abroad)
             .chain(self.consent.warnings())
     }
@@ -141,9 +131,7 @@ impl RowReader {
         // A batch sends its rows in order, so a row cannot have its own time of sending. If the
         // field were ignored, the message would be sent too early.
         if row.send_at.is_some() {
-            let remedy = "The send_at field does not work in rows: remove it, and set start_at of \
-                          the batch.";
-            errors.extend(row_error("send_at", remedy.to_owned()));
+            errors.push(problem::row_has_time().in_raw_field("send_at"));
         }
         match self.recipient(row) {
             Ok(recipient) if errors.is_empty() => {
@@ -154,17 +142,14 @@ impl RowReader {
             }
             Ok(recipient) if source.is_left_out => self.consent.deny(&recipient),
             Ok(_) => {}
-            Err(error) => errors.extend(row_error(
-                "recipient",
-                format!("The recipient field {error}"),
-            )),
+            Err(error) => errors.push(error.in_field("recipient")),
         }
         Err(errors)
     }
 
-    fn recipient(&mut self, row: &RowContent) -> Result<Address, String> {
+    fn recipient(&mut self, row: &RowContent) -> Result<Address, Problem> {
         if let Some(fault) = CellFault::of(&row.recipient) {
-            return Err(format!("{fault}."));
+            return Err(problem::with_stop(fault.reason()));
         }
         let codes = self
             .columns
@@ -198,12 +183,8 @@ impl RowReader {
         let used =
             faulty.filter(|(column, _)| column.usage != ColumnUse::Unused && row.content.is_none());
         let errors = used.take(MAX_FAULTY_CELLS).filter_map(|(column, text)| {
-            let sentence = format!(
-                "The cell in the column `{}` {}.",
-                column.name,
-                CellFault::of(text)?
-            );
-            Some((format!("variables.{}", column.name), vec![sentence]))
+            let problem = CellFault::of(text)?.problem(&column.name);
+            Some(problem.at(format_args!("variables.{}", column.name)))
         });
         errors.collect()
     }
@@ -218,22 +199,18 @@ impl RowReader {
         row.variables.extend(kept);
     }
 
-    fn ignored_instruction(&self, row: &RowContent) -> Option<(String, Vec<String>)> {
+    fn ignored_instruction(&self, row: &RowContent) -> Option<Problem> {
         self.wording.as_ref()?;
         let (column, _) = self.columns.with_cells(row).find(|(column, _)| {
             column.usage == ColumnUse::Unused && row.flagged.instructions.contains(&column.name)
         })?;
         let name = &column.name;
-        let instead = if is_time_of_sending(name) {
-            ", and set start_at of the batch"
+        let problem = if is_time_of_sending(name) {
+            problem::time_column_without_effect(name)
         } else {
-            ""
+            problem::column_without_effect(name)
         };
-        let sentence = format!(
-            "The column `{name}` does not change when or how a row is sent: remove or rename \
-             it{instead}."
-        );
-        Some((name.clone(), vec![sentence]))
+        Some(problem.at(name))
     }
 
     /// Checks a row of an audience, whose recipient is read already. Its consent may have been enough
@@ -302,30 +279,9 @@ fn cells(content: RowContent) -> (Cells, Cells) {
     )
 }
 
-fn row_error(name: &str, sentence: String) -> RowErrors {
-    vec![(name.to_owned(), vec![sentence])]
-}
-
 /// Returns the response to a list that cannot be read, or only in part.
 pub(crate) fn refused_list(error: &ListError) -> ApiError {
-    let name = match error {
-        ListError::NoRecipientColumn { .. }
-        | ListError::SeveralRecipientColumns { .. }
-        | ListError::NoHeader { .. }
-        | ListError::TooManyColumns => "header",
-        ListError::UnknownColumn { .. } => "recipient_column",
-        ListError::SeveralWorksheets { .. } | ListError::UnknownWorksheet { .. } => "worksheet",
-        ListError::LongRow { .. } => "row",
-        _ => "file",
-    };
-    ApiError::sentence(name, sentence(&error.to_string()))
-}
-
-/// Makes a sentence of an error message.
-fn sentence(message: &str) -> String {
-    let mut letters = message.chars();
-    let first = letters.next().map(|first| first.to_uppercase().to_string());
-    format!("{}{}.", first.unwrap_or_default(), letters.as_str())
+    error.problem().into_sentence().into()
 }
 
 #[cfg(test)]
@@ -333,6 +289,7 @@ mod tests {
     use std::ops::ControlFlow;
 
     use zajil_lists::{ListOptions, read_list};
+    use zajil_model::problem::code;
 
     use super::*;
 
@@ -351,11 +308,10 @@ mod tests {
         let rows = rows("recipient,name\n9.66E+11,Sara\n+966501234567,Ali\n,Omar\n");
 
         let errors = rows[0].as_ref().unwrap_err();
-        assert_eq!(errors[0].0, "recipient");
-        let text = errors[0].1[0].to_lowercase();
-        assert!(text.contains("spreadsheet"), "{text}");
+        assert_eq!(errors[0].field(), Some("recipient"));
+        assert_eq!(errors[0].code(), code::PHONE_DIGITS_LOST);
         assert!(rows[1].is_ok());
-        let missing = row_error("recipient", "The recipient field is required.".into());
+        let missing = vec![problem::required().in_field("recipient")];
         assert_eq!(rows[2].as_ref().unwrap_err(), &missing);
     }
 
@@ -366,7 +322,7 @@ mod tests {
         let rows = rows(list);
 
         let errors = rows[0].as_ref().unwrap_err();
-        assert!(errors[0].1[0].contains("start_at"), "{errors:?}");
+        assert!(errors[0].to_string().contains("start_at"), "{errors:?}");
     }
 
     #[test]
@@ -374,7 +330,7 @@ mod tests {
         let rows = rows("{\"recipient\":\"+966501234567\"}\n{broken\n");
 
         let errors = rows[1].as_ref().unwrap_err();
-        assert_eq!(errors[0].0, "row");
-        assert!(errors[0].1[0].starts_with("The row is not"), "{errors:?}");
+        assert_eq!(errors[0].field(), Some("row"));
+        assert!(errors[0].code() == code::ROW_MALFORMED, "{errors:?}");
     }
 }

@@ -2,6 +2,7 @@
 
 use axum::extract::Request;
 use zajil_lists::{ListOptions, Row, Summary};
+use zajil_model::problem::Problem;
 use zajil_model::time::Mono;
 
 use super::block::RowBlock;
@@ -90,7 +91,7 @@ impl<'a> ListSource<'a> {
             .map_or(0, |summary| summary.hidden.left_out())
     }
 
-    pub(crate) fn warnings(&self) -> Vec<String> {
+    pub(crate) fn warnings(&self) -> Vec<Problem> {
         self.summary.iter().flat_map(Summary::warnings).collect()
     }
 }

@@ -61,7 +61,7 @@ impl WorkbookRows {
     pub(super) async fn finish(self) -> Result<Summary, ApiError> {
         let read = self.reading.await.map_err(|error| {
             tracing::error!(%error, "a workbook could not be read");
-            ApiError::Internal
+            ApiError::INTERNAL
         })?;
         read.map_err(|error| refused_list(&error))
     }

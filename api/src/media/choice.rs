@@ -3,8 +3,9 @@
 use zajil_contract::media::MediaChoice;
 use zajil_contract::validate::ValidationReport;
 use zajil_model::message::limits::{self, MAX_FILE_NAME};
+use zajil_model::problem;
 
-use super::chosen_file::{ChosenFile, FileSource, UNKNOWN};
+use super::chosen_file::{ChosenFile, FileSource};
 use super::find_by_id;
 use crate::auth::Caller;
 use crate::error::ApiError;
@@ -36,26 +37,24 @@ impl FileChoice {
     ) -> Result<Option<ChosenFile>, ApiError> {
         let (choice, [by_id, by_link, filename]) = (self.choice, self.paths);
         let name = choice.filename.unwrap_or_default();
-        if let Err(sentence) = limits::check_at_most(&filename, &name, MAX_FILE_NAME) {
-            report.add_sentence(filename, sentence);
-        }
+        report.add_all(limits::check_at_most(&filename, &name, MAX_FILE_NAME).err());
         let (source, field) = match (choice.media_id, choice.link) {
             (Some(id), None) => match find_by_id(api, caller, id).await {
                 Ok(stored) => (FileSource::Stored(stored), by_id),
-                Err(ApiError::NotFound) => {
-                    report.add_error(by_id, UNKNOWN);
+                Err(error) if error.is_not_found() => {
+                    report.add_error(by_id, problem::file_unknown());
                     return Ok(None);
                 }
                 Err(error) => return Err(error),
             },
             (None, Some(link)) => (FileSource::Link(link), by_link),
             (Some(_), Some(_)) => {
-                report.add_error(by_link, "must not be present beside media id.");
+                report.add_error(by_link, problem::beside("media id"));
                 return Ok(None);
             }
             (None, None) => {
                 if !report.has(&by_id) && !report.has(&by_link) {
-                    report.add_error(by_id, "is required when link is not present.");
+                    report.add_error(by_id, problem::required_without("link"));
                 }
                 return Ok(None);
             }

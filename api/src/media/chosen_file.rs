@@ -7,6 +7,7 @@ use std::time::Duration;
 use zajil_actors::media::{MediaError, StoredMedia, Target};
 use zajil_model::instance::Instance;
 use zajil_model::message::{MediaFile, MediaKind, MediaMessage, Payload, file_name, limits};
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 
 use super::file_rules::FileRules;
@@ -17,9 +18,6 @@ use crate::state::ApiState;
 /// A download must end this long before the time limit of the request, so that there is time to
 /// store the messages.
 const ACCEPT_TIME: Duration = Duration::from_secs(10);
-
-/// Error of a field with an unknown file id.
-pub(super) const UNKNOWN: &str = "is not the id of one of your files.";
 
 /// The file that a request names. It is neither downloaded nor checked by the channel yet.
 #[derive(Debug)]
@@ -56,8 +54,7 @@ impl ChosenFile {
                 let message = self.message(&stored.file, stored.name.as_deref());
                 let name = message.file_name.as_deref().unwrap_or_default();
                 if let Err(why) = file_name::check(name, &stored.file.mime_type) {
-                    let error = format!("names a wrong file: {why}. Correct the file or filename.");
-                    return Err(ApiError::field(&self.field, error));
+                    return Err(ApiError::field(&self.field, problem::wrong_file_named(why)));
                 }
                 let fits = rules.check(&message);
                 fits.map_err(|unfit| rules.refusal(&self.field, unfit))?;
@@ -87,7 +84,7 @@ impl ChosenFile {
             }
         }
         kept.map_err(|error| match error {
-            MediaError::NotFound => ApiError::field(&self.field, UNKNOWN),
+            MediaError::NotFound => ApiError::field(&self.field, problem::file_unknown()),
             error => error.into(),
         })?;
         Ok(message)
@@ -107,21 +104,18 @@ impl ChosenFile {
         let error = match tokio::time::timeout(limit, download).await {
             Ok(Ok(stored)) => return Ok(stored),
             Ok(Err(MediaError::Unfit(unfit))) => return Err(rules.refusal(&self.field, unfit)),
-            Ok(Err(MediaError::WrongContent(why))) => {
-                format!("{why}; check that the link leads to the file without a login")
-            }
+            Ok(Err(MediaError::WrongContent(why))) => problem::link_may_need_login(why),
             Ok(Err(MediaError::Link(reason))) => reason,
             Ok(Err(
                 error @ (MediaError::Empty | MediaError::TooLarge | MediaError::Interrupted(_)),
-            )) => error.to_string(),
+            )) => problem::quoted(error),
             Ok(Err(error)) => return Err(error.into()),
-            Err(_) => format!(
-                "it took longer than {} seconds; upload the file with POST /media instead",
-                limit.as_secs()
-            ),
+            Err(_) => problem::download_too_slow(limit.as_secs()),
         };
-        let error = format!("cannot be downloaded: {error}.");
-        Err(ApiError::field(&self.field, error))
+        Err(ApiError::field(
+            &self.field,
+            problem::download_failed(error),
+        ))
     }
 
     fn message(&self, file: &MediaFile, own_name: Option<&str>) -> MediaMessage {
@@ -138,7 +132,7 @@ impl ChosenFile {
 
 /// Turns a text message into a file with the text as its caption, or puts the file into the header
 /// of a template. Returns the errors of the new message, by field.
-pub(crate) fn attach(file: &MediaMessage, payload: &mut Payload) -> Vec<(String, String)> {
+pub(crate) fn attach(file: &MediaMessage, payload: &mut Payload) -> Vec<Problem> {
     if let Payload::Template(template) = payload {
         template.header = Some(Box::new(file.clone()));
     }

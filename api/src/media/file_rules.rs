@@ -5,6 +5,7 @@ use std::sync::Arc;
 use zajil_model::instance::Instance;
 use zajil_model::message::{MediaMessage, Payload};
 use zajil_model::phone::Phone;
+use zajil_model::problem::Problem;
 use zajil_transport::{TransportFactory, Unfit};
 
 use crate::error::ApiError;
@@ -53,7 +54,7 @@ impl<'a> FileRules<'a> {
         let unfit = match unfit {
             Unfit::Fields(errors) => {
                 let errors = errors.into_iter();
-                let of_field = |(_, sentence)| (field.to_owned(), sentence);
+                let of_field = |problem: Problem| problem.at(field);
                 Unfit::Fields(errors.map(of_field).collect())
             }
             kinds @ Unfit::Kind(_) => kinds,

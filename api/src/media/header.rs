@@ -5,6 +5,7 @@ use zajil_contract::media::MediaChoice;
 use zajil_contract::validate::ValidationReport;
 use zajil_model::channel_template::{FILE_NAME, HEADER, TemplateSlots};
 use zajil_model::message::MediaKind;
+use zajil_model::problem;
 
 use super::choice::FileChoice;
 use super::choice::file_choice;
@@ -30,9 +31,7 @@ impl HeaderFields<'_> {
     ) -> Option<FileChoice> {
         let Some(kind) = slots.header_file() else {
             if self.media.is_some() {
-                let error = "must not be present: the header of the template has no picture, video \
-                             or document.";
-                report.add_error("media", error);
+                report.add_error("media", problem::header_without_file());
             }
             return None;
         };
@@ -46,9 +45,7 @@ impl HeaderFields<'_> {
         {
             file.paths[2] = self.path(FILE_NAME);
             if name.contains("{{") {
-                let error =
-                    "must have no placeholder: a stored file has one name for all messages.";
-                report.add_error(&file.paths[2], error);
+                report.add_error(&file.paths[2], problem::file_name_has_placeholder());
             }
             file.choice.filename = Some(name);
         }
@@ -62,11 +59,10 @@ impl HeaderFields<'_> {
         report: &mut ValidationReport,
     ) -> FileChoice {
         if self.take(HEADER).is_some() {
-            report.add_error(self.path(HEADER), "must not be present beside media.");
+            report.add_error(self.path(HEADER), problem::header_file_twice());
         }
         if media.r#type.is_some_and(|given| given != kind) {
-            let error = format!("must be {}, as the header of the template.", kind.label());
-            report.add_error("media.type", error);
+            report.add_error("media.type", problem::header_other_kind(kind.label()));
         }
         file_choice(media, "media.")
     }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use zajil_actors::inbound;
 use zajil_actors::media::{InboundFile, StoredMedia};
 use zajil_model::id::{MediaId, MessageId};
+use zajil_model::problem;
 
 use crate::auth::Caller;
 use crate::error::ApiError;
@@ -28,18 +29,16 @@ pub(super) async fn find(
     let record = inbound::find(api.engine.rows(), caller.account, id).await?;
     let record = record
         .filter(|record| caller.may_use(record.instance))
-        .ok_or(ApiError::NotFound)?;
+        .ok_or(ApiError::NOT_FOUND)?;
     let (library, mut waited) = (api.engine.media(), Duration::ZERO);
     loop {
         match library.inbound_file(caller.account, &record).await? {
             Some(InboundFile::Stored(stored)) => return Ok(stored),
-            Some(InboundFile::Gone) | None => return Err(ApiError::NotFound),
+            Some(InboundFile::Gone) | None => return Err(ApiError::NOT_FOUND),
             Some(InboundFile::Awaited) => {}
         }
         if waited >= MAX_WAIT || api.engine.is_stopping() {
-            return Err(ApiError::unavailable(
-                "the file has not yet arrived from WhatsApp",
-            ));
+            return Err(problem::file_awaited().into());
         }
         let pause = waited.clamp(FIRST_PAUSE, MAX_PAUSE);
         tokio::time::sleep(pause).await;

@@ -8,8 +8,9 @@ use zajil_contract::validate::ValidationReport;
 use zajil_model::id::MediaId;
 use zajil_model::instance::Instance;
 use zajil_model::message::{MediaKind, Message, Payload, RawFile, RawMessage};
+use zajil_model::problem;
 
-use super::chosen_file::{ChosenFile, FileSource, UNKNOWN, attach};
+use super::chosen_file::{ChosenFile, FileSource, attach};
 use super::find_by_id;
 use crate::auth::Caller;
 use crate::error::ApiError;
@@ -39,7 +40,7 @@ pub(crate) async fn attach_raw_files(
     let Some(content) = content else {
         return Ok(());
     };
-    let json: Value = serde_json::from_str(&content.json).map_err(|_| ApiError::Internal)?;
+    let json: Value = serde_json::from_str(&content.json).map_err(|_| ApiError::INTERNAL)?;
     let mut all = Vec::new();
     collect(
         &json,
@@ -48,8 +49,10 @@ pub(crate) async fn attach_raw_files(
         &mut all,
     );
     if all.len() > MAX_FILES {
-        let error = format!("must not name more than {MAX_FILES} files.");
-        return Err(ApiError::field(&content.kind, error));
+        return Err(ApiError::field(
+            &content.kind,
+            problem::too_many_files(MAX_FILES),
+        ));
     }
     for named in all {
         let chosen = named.find(api, caller, &content.kind).await?;
@@ -88,9 +91,11 @@ impl NamedFile<'_> {
             .to_string()
             .trim_matches('"')
             .parse::<MediaId>();
-        let id = id.map_err(|_| ApiError::field(&field, UNKNOWN))?;
+        let id = id.map_err(|_| ApiError::field(&field, problem::file_unknown()))?;
         let stored = match find_by_id(api, caller, id).await {
-            Err(ApiError::NotFound) => return Err(ApiError::field(&field, UNKNOWN)),
+            Err(error) if error.is_not_found() => {
+                return Err(ApiError::field(&field, problem::file_unknown()));
+            }
             found => found?,
         };
         Ok(ChosenFile {

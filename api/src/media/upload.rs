@@ -12,6 +12,7 @@ use zajil_contract::media::{Media, UploadMedia};
 use zajil_contract::validate::field;
 use zajil_model::message::limits::MAX_FILE_NAME;
 use zajil_model::message::link::base_name;
+use zajil_model::problem;
 
 use super::{MAX_FILE, show_media};
 use crate::auth::{Authorized, Caller};
@@ -64,7 +65,7 @@ pub(crate) async fn read(
             return store(api, caller, name.as_deref(), field.map_err(malformed)).await;
         }
     }
-    Err(ApiError::field("file", "is required."))
+    Err(ApiError::field("file", problem::required()))
 }
 
 /// Stores a file. If reading `pieces` fails, returns that error.

@@ -4,8 +4,9 @@ use axum::extract::State;
 use futures_util::future::join_all;
 use zajil_contract::json::JsonValue;
 use zajil_contract::messages::{GetMessageStatuses, MessageStatuses};
-use zajil_contract::validate::{FieldError, field};
+use zajil_contract::validate::field;
 use zajil_model::id::MessageId;
+use zajil_model::problem::{self, Problem};
 
 use super::view::{find_by_id, show_message_status};
 use crate::auth::Authorized;
@@ -21,13 +22,11 @@ const MAX_IDS: usize = 200;
 /// others.
 const MAX_CONCURRENT_READS: usize = 20;
 
-fn message_ids(value: JsonValue<'_>) -> Result<Vec<MessageId>, FieldError> {
+fn message_ids(value: JsonValue<'_>) -> Result<Vec<MessageId>, Problem> {
     let text = field::any_text(value)?;
     let ids: Result<Vec<MessageId>, _> = text.split(',').map(|id| id.trim().parse()).collect();
     let ids = ids.ok().filter(|ids| ids.len() <= MAX_IDS);
-    ids.ok_or_else(|| {
-        format!("must be 1 to {MAX_IDS} message ids with commas between them.").into()
-    })
+    ids.ok_or_else(|| problem::not_message_ids(MAX_IDS))
 }
 
 pub(super) async fn get_message_statuses(

@@ -118,8 +118,7 @@ pub(crate) fn show_message_detail(
         trace_id: trace_id.flatten(),
         remedy: state
             .final_failure()
-            .map(|failure| advice(failure).remedy)
-            .map(str::to_owned),
+            .map(|failure| advice(failure).remedy.to_string()),
         ..error
     });
     MessageDetail {
@@ -188,9 +187,9 @@ pub(crate) async fn find(
     caller: &Caller,
     id: &str,
 ) -> Result<MessageRecord, ApiError> {
-    let id = id.parse().map_err(|_| ApiError::NotFound)?;
+    let id = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
     let record = find_by_id(api, caller, id).await?;
-    record.ok_or(ApiError::NotFound)
+    record.ok_or(ApiError::NOT_FOUND)
 }
 
 pub(super) async fn find_by_id(

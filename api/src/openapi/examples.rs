@@ -3,11 +3,11 @@
 use serde_json::{Value, json};
 use zajil_actors::directory::Role;
 use zajil_contract::route::Access;
+use zajil_model::problem;
 
 use crate::auth::AuthScheme;
 use crate::body::MAX_BODY;
 use crate::error::ApiError;
-use crate::request;
 
 pub(super) fn add(operation: &mut Value, access: Access, root: &str, schemas: &Value) {
     let role = access.role().unwrap_or_default();
@@ -21,35 +21,41 @@ pub(super) fn add(operation: &mut Value, access: Access, root: &str, schemas: &V
             error.status().as_u16()
         );
         if let Some(content) = operation.pointer_mut(&at) {
-            content["example"] = json!(error.body());
+            content["example"] = json!(error.body(None));
         }
     }
 }
 
 fn errors(scheme: AuthScheme, role: Role, invalid: ApiError) -> [ApiError; 11] {
     let (unknown, forbidden) = match (scheme, role) {
-        (AuthScheme::Public, _) => (ApiError::InvalidCredentials, ApiError::Suspended),
-        (AuthScheme::ApiKey | AuthScheme::AccessToken, _) => {
-            (ApiError::InvalidKey, ApiError::IpNotAllowed)
+        (AuthScheme::Public, _) => (
+            problem::invalid_credentials().into(),
+            problem::account_suspended().into(),
+        ),
+        (AuthScheme::ApiKey | AuthScheme::AccessToken, _) => (
+            problem::invalid_key().into(),
+            problem::ip_not_allowed().into(),
+        ),
+        (AuthScheme::Session, Role::Viewer) => {
+            (ApiError::NO_SESSION, problem::account_suspended().into())
         }
-        (AuthScheme::Session, Role::Viewer) => (ApiError::InvalidSession, ApiError::Suspended),
         (AuthScheme::Session, role) => (
-            ApiError::InvalidSession,
-            ApiError::MissingRole(Role::Viewer, role),
+            ApiError::NO_SESSION,
+            problem::missing_role(Role::Viewer.label(), role.label()).into(),
         ),
     };
     [
-        ApiError::Malformed(request::WRONG_KEY.to_owned()),
+        problem::idempotency_key_malformed().into(),
         unknown,
         forbidden,
-        ApiError::NotFound,
-        ApiError::TooSlow,
-        ApiError::IdempotencyInFlight,
-        ApiError::TooLarge(MAX_BODY),
-        ApiError::UnsupportedMediaType("application/json"),
+        ApiError::NOT_FOUND,
+        problem::body_too_slow().into(),
+        problem::idempotency_in_flight().into(),
+        problem::body_too_large(MAX_BODY).into(),
+        problem::wrong_media_type("application/json").into(),
         invalid,
-        ApiError::RateLimited(1),
-        ApiError::unavailable("too many requests are in progress"),
+        ApiError::rate_limited(1),
+        problem::requests_in_progress().into(),
     ]
 }
 
@@ -61,7 +67,7 @@ fn invalid(operation: &Value, schemas: &Value) -> ApiError {
         .unwrap_or_default()];
     let mut parts = std::iter::once(schema).chain(schema["allOf"].as_array().into_iter().flatten());
     let required = parts.find_map(|part| part["required"][0].as_str());
-    required.map_or(ApiError::IdempotencyMismatch, |name| {
-        ApiError::field(name, "is required.")
+    required.map_or(problem::idempotency_mismatch().into(), |name| {
+        ApiError::field(name, problem::required())
     })
 }

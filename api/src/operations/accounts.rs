@@ -14,6 +14,7 @@ use zajil_contract::users::AccountUser;
 use zajil_contract::validate::field;
 use zajil_contract::words::AuditAction;
 use zajil_model::access::Role;
+use zajil_model::problem;
 
 use super::OpsState;
 use crate::accounts::record;
@@ -66,10 +67,7 @@ pub(super) async fn change_account(
     let request = WriteRequest::json(&ops.api, request, MAX_BODY).await?;
     let (body, mut report) = request.parse::<AccountChange>()?;
     if record::is_empty(&body) && report.is_clean() {
-        report.add_error(
-            "on_ambiguous",
-            "is required when no other setting is present.",
-        );
+        report.add_error("on_ambiguous", problem::setting_needed());
     }
     let warnings = report.into_warnings()?;
     let named = body.account_id.as_ref().map(|named| named.0.as_str());
@@ -124,12 +122,7 @@ pub(super) async fn suspend(
     );
     let barrier = api.engine.instances().hold_account(id, suspended).await?;
     caller.changed(id, None);
-    warnings.extend(
-        barrier
-            .missing
-            .iter()
-            .map(|name| format!("{name} has not confirmed this yet.")),
-    );
+    warnings.extend(barrier.missing.iter().map(problem::not_confirmed));
     envelope::data(show_account(&account))
         .warnings(warnings)
         .answer()

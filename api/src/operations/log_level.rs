@@ -3,6 +3,7 @@
 use axum::extract::{Request, State};
 use zajil_contract::operations::NewLevel;
 use zajil_contract::operations::{GetLogLevel, LogLevel, SetLogLevel};
+use zajil_model::problem;
 
 use super::OpsState;
 use crate::auth::Operator;
@@ -23,7 +24,7 @@ pub(super) async fn show(
     State(ops): State<OpsState>,
     _operator: Operator<GetLogLevel>,
 ) -> HandlerResult<LogLevel> {
-    let filter = ops.log_filter.ok_or(ApiError::NotFound)?;
+    let filter = ops.log_filter.ok_or(ApiError::NOT_FOUND)?;
     envelope::data(LogLevel {
         level: filter.get(),
     })
@@ -35,14 +36,14 @@ pub(super) async fn set(
     _operator: Operator<SetLogLevel>,
     request: Request,
 ) -> HandlerResult<LogLevel> {
-    let filter = ops.log_filter.as_ref().ok_or(ApiError::NotFound)?;
+    let filter = ops.log_filter.as_ref().ok_or(ApiError::NOT_FOUND)?;
     let (body, report) = WriteRequest::json(&ops.api, request, MAX_BODY)
         .await?
         .parse::<NewLevel>()?;
     report.into_warnings()?;
     filter
         .set(&body.level.0)
-        .map_err(|valid| ApiError::field("level", format!("must be {valid}.")))?;
+        .map_err(|valid| ApiError::field("level", problem::not_a_log_level(valid)))?;
     tracing::warn!(to = body.level.0, "an operator changed the log level");
     envelope::data(LogLevel {
         level: filter.get(),

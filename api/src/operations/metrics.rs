@@ -38,7 +38,7 @@ pub(super) async fn get_metrics(
         cpu_time::replace(&mut page, cpu_time::seconds());
         page
     });
-    rendered.await.map(text).map_err(|_| ApiError::Internal)
+    rendered.await.map(text).map_err(|_| ApiError::INTERNAL)
 }
 
 pub(super) async fn get_instance_metrics(

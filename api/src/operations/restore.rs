@@ -13,6 +13,7 @@ use zajil_contract::operations::{
     RestorePreview, Source, UnconfirmedBatch, WaitingQuery,
 };
 use zajil_contract::time::optional_time;
+use zajil_model::problem;
 use zajil_model::restore::Waiting;
 
 use super::OpsState;
@@ -32,11 +33,11 @@ pub(super) async fn backup(
     let warnings = report.into_warnings()?;
     let file = PathBuf::from(body.file.0);
     if !file.is_absolute() {
-        return Err(ApiError::field("file", "must be an absolute path."));
+        return Err(ApiError::field("file", problem::path_not_absolute()));
     }
     ops.api.engine.backup(&file).await.map_err(|error| {
         tracing::error!(%error, "a backup failed");
-        ApiError::WrongState(format!("The backup failed: {error}.").into())
+        ApiError::from(problem::backup_failed(error))
     })?;
     envelope::data(Backup { file })
         .message("Backup written")
@@ -151,7 +152,7 @@ pub(super) async fn carry_over(
     directory
         .account(account_id)
         .await?
-        .ok_or(ApiError::NotFound)?;
+        .ok_or(ApiError::NOT_FOUND)?;
     let caller = operator.acting_for(&ops.api, account_id).await?;
     let carried = engine.people().carry_over(account_id, requests).await;
     let carried = carried.inspect_err(|_| caller.may_have_changed())?;
@@ -223,8 +224,8 @@ pub(super) async fn carry_over_outcomes(
 impl From<RestoreError> for ApiError {
     fn from(error: RestoreError) -> Self {
         match error {
-            RestoreError::NotAlone => EngineError::Unavailable(error.to_string().into()).into(),
-            RestoreError::Refused(why) => Self::WrongState(why.into()),
+            RestoreError::NotAlone => problem::not_alone().into(),
+            RestoreError::Refused(why) => why.into(),
             // Each step consists of many writes.
             RestoreError::Batch(_) | RestoreError::Engine(_) | RestoreError::Store(_) => {
                 tracing::error!(?error, "a step after a restore was interrupted; repeat it");
@@ -237,7 +238,7 @@ impl From<RestoreError> for ApiError {
 async fn plain_body<T: DeserializeOwned>(ops: &OpsState, request: Request) -> Result<T, ApiError> {
     let request = WriteRequest::json(&ops.api, request, MAX_BODY).await?;
     serde_json::from_slice(&request.body)
-        .map_err(|error| ApiError::Malformed(format!("The body is not valid: {error}.")))
+        .map_err(|error| ApiError::from(problem::body_not_valid(error)))
 }
 
 fn show_plan(plan: &restore::ReleasePlan) -> ReleasePlan {

@@ -10,6 +10,7 @@ use zajil_contract::lists::Imported;
 use zajil_contract::opt_outs::{ImportSuppressions, MAX_REASON, PreviewSuppressionImport};
 use zajil_contract::validate::field;
 use zajil_contract::words::OptOutScope;
+use zajil_model::problem::Problem;
 
 use crate::accounts::country::{self, default_country};
 use crate::auth::{Authorized, Caller};
@@ -56,7 +57,7 @@ async fn run(
     url: &RequestUrl,
     request: Request,
     mode: Mode,
-) -> Result<(Imported, Vec<String>), ApiError> {
+) -> Result<(Imported, Vec<Problem>), ApiError> {
     let country = default_country(api, caller).await?;
     let (scope, reason, country, options) = validate::query(url.uri(), |form| {
         let scope = form.optional("scope", field::choice(OptOutScope::CHOICES));

@@ -13,6 +13,7 @@ use zajil_contract::validate::field;
 use zajil_contract::validate::typed::read_strictly;
 use zajil_model::address::Address;
 use zajil_model::phone::Country;
+use zajil_model::problem;
 use zajil_model::suppression::Decision;
 
 use super::{cursor_key, read_page};
@@ -24,9 +25,6 @@ use crate::error::ApiError;
 use crate::page;
 use crate::request::{RequestUrl, WriteRequest};
 use crate::state::ApiState;
-
-const NOTHING_TO_DECIDE: &str = "The recipient has no possible opt-out: it may be decided already. \
-                                 GET /possible-opt-outs lists those that wait.";
 
 pub(crate) async fn of_person(
     api: &ApiState,
@@ -96,9 +94,7 @@ async fn decide(
     caller.intends(api, None, address.masked()).await?;
     let opt_outs = api.engine.opt_outs();
     let decided = opt_outs.decide(caller.account, &address, decision, caller.source());
-    let barrier = decided
-        .await?
-        .ok_or(ApiError::WrongState(NOTHING_TO_DECIDE.into()))?;
+    let barrier = decided.await?.ok_or(problem::decided_already())?;
     if let Decision::Confirm(scope) = decision {
         caller.changed(address.masked(), Some(scope.label().into()));
     }

@@ -2,9 +2,9 @@
 
 use std::fmt;
 
-use zajil_contract::validate::ValidationReport;
 use zajil_model::instance::Instance;
 use zajil_model::message::{Message, Payload};
+use zajil_model::problem::{self, Problem};
 use zajil_transport::{Capabilities, TransportFactory, Unfit};
 
 use crate::error::ApiError;
@@ -40,9 +40,10 @@ impl<'a> ChannelRules<'a> {
     pub(crate) async fn check(&self, message: &mut Message) -> Result<(), ApiError> {
         let is_reaction = matches!(message.payload, Payload::Reaction(_));
         if is_reaction && message.recipient.needs_linked_phone() && !self.capabilities.is_device {
-            let error = "must be like 966501234567@s.whatsapp.net: only the channel web reaches \
-                         groups and hidden ids.";
-            return Err(ApiError::field("message_key.remoteJid", error));
+            return Err(ApiError::field(
+                "message_key.remoteJid",
+                problem::chat_needs_linked_phone(),
+            ));
         }
         if matches!(message.payload, Payload::TextWithPreview(_)) {
             self.check_link_preview()?;
@@ -60,16 +61,18 @@ impl<'a> ChannelRules<'a> {
         accepted.map_err(|unfit| refusal(self.instance.transport, message.payload.kind(), unfit))
     }
 
-    pub(crate) fn warning(&self, message: &Message) -> Option<String> {
-        self.channel.warning(message).map(str::to_owned)
+    pub(crate) fn warning(&self, message: &Message) -> Option<Problem> {
+        self.channel.warning(message)
     }
 
     fn check_link_preview(&self) -> Result<(), ApiError> {
         if !self.capabilities.is_device {
             return Ok(());
         }
-        let error = "is not supported by linked phones: leave it out.";
-        Err(ApiError::field("link_preview", error))
+        Err(ApiError::field(
+            "link_preview",
+            problem::not_for_linked_phones(),
+        ))
     }
 
     async fn channel_id(&self, field: &str, named: &str) -> Result<Box<str>, ApiError> {
@@ -82,11 +85,7 @@ impl<'a> ChannelRules<'a> {
         if channel_id.is_none() && self.defers_ids {
             return Ok(named.into());
         }
-        channel_id.ok_or_else(|| {
-            let error =
-                "names a message that the channel did not report as sent within the last 7 days.";
-            ApiError::field(field, error)
-        })
+        channel_id.ok_or_else(|| ApiError::field(field, problem::message_not_reported()))
     }
 
     /// Whether the channel accepts the message now. Some channels accept free-form messages only
@@ -119,25 +118,14 @@ pub(crate) fn channel_of<'a>(
     let kind = instance.transport;
     match api.engine.channels().get(kind) {
         Some(channel) => Ok(channel.as_ref()),
-        None => Err(ApiError::unavailable(format!(
-            "this node has no channel {kind}"
-        ))),
+        None => Err(problem::node_has_no_channel(kind).into()),
     }
 }
 
 /// Returns the response to a message of type `kind` that a channel cannot send.
 pub(crate) fn refusal(channel: impl fmt::Display, kind: &str, unfit: Unfit) -> ApiError {
     match unfit {
-        Unfit::Kind(kinds) => ApiError::UnsupportedByChannel(format!(
-            "The channel {channel} cannot send messages of type {kind}. It sends: {}.",
-            kinds.join(", ")
-        )),
-        Unfit::Fields(errors) => {
-            let mut report = ValidationReport::default();
-            for (path, sentence) in errors {
-                report.add_sentence(path, sentence);
-            }
-            ApiError::Invalid(report.field_errors())
-        }
+        Unfit::Kind(kinds) => problem::type_unsupported(channel, kind, kinds.join(", ")).into(),
+        Unfit::Fields(problems) => ApiError::Invalid(problems),
     }
 }

@@ -148,7 +148,7 @@ impl Export {
                     Some(Some(address)) => export.outbound(address, before).await,
                 };
                 let (messages, next) =
-                    step.map_err(|error| StreamError(error.code().to_string()))?;
+                    step.map_err(|error| StreamError(error.error_code().label().to_owned()))?;
                 left.pop_if(|_| next.is_none());
                 Ok(Some((stream::iter(messages).map(Ok), (export, left, next))))
             },
@@ -192,7 +192,7 @@ impl Export {
                 .instances
                 .iter()
                 .find(|instance| instance.id == record.chunk.instance)
-                .ok_or(ApiError::Internal)?;
+                .ok_or(ApiError::INTERNAL)?;
             let particulars = self
                 .api
                 .engine

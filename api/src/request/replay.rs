@@ -36,7 +36,7 @@ pub(super) async fn without_erased(
     if !set.has_erasure_since(stored_at) {
         return Ok(body);
     }
-    let mut response: Value = serde_json::from_slice(&body).map_err(|_| ApiError::Internal)?;
+    let mut response: Value = serde_json::from_slice(&body).map_err(|_| ApiError::INTERNAL)?;
     let is_erased = |text: &str| {
         // Meta's format has numbers without a plus.
         let person = Address::parse(text).or_else(|_| Phone::from_digits(text).map(Address::Phone));

@@ -12,6 +12,7 @@ use zajil_contract::media::MediaChoice;
 use zajil_contract::sends::{BulkSent, OnInvalid, SendBulk};
 use zajil_contract::validate::{FieldPath, ValidationReport};
 use zajil_model::message::{DEFAULT_TTL_SECONDS, Lane, MediaMessage, Message, Payload, Purpose};
+use zajil_model::problem;
 use zajil_model::time::Timestamp;
 
 use super::request::template_purpose;
@@ -19,7 +20,7 @@ use crate::auth::{Authorized, Caller};
 use crate::body::MAX_BULK as MAX_BULK_BYTES;
 use crate::channel_templates::shared;
 use crate::envelope::HandlerResult;
-use crate::error::{ApiError, UNDECIDED};
+use crate::error::ApiError;
 use crate::media::choice::file_choice;
 use crate::media::chosen_file::attach;
 use crate::outgoing::channel_rules::ChannelRules;
@@ -145,7 +146,7 @@ pub(super) async fn send_bulk(
     let refuse = none_good || (some_bad && bulk.on_invalid == OnInvalid::Reject);
     merge_reports(&mut report, &mut bulk.items, refuse);
     let warnings = report.into_warnings()?;
-    let instance = instance.ok_or(ApiError::Internal)?;
+    let instance = instance.ok_or(ApiError::INTERNAL)?;
     let bytes = request.body.len();
     let plan = SendPlan {
         instance,
@@ -212,9 +213,9 @@ async fn validate_item(
     };
     let purpose = delivery.purpose.unwrap_or(Purpose::Service);
     if optouts.has_opted_out(&recipient, purpose) {
-        report.add_error("recipient", "has opted out.");
+        report.add_error("recipient", problem::opted_out());
     } else if optouts.suppresses(&recipient, purpose) {
-        report.add_error("recipient", UNDECIDED);
+        report.add_error("recipient", problem::possibly_opted_out());
     }
     if let Some(payload) = payload.filter(|_| report.is_clean()) {
         let client_ref = item.client_ref.take();
@@ -240,19 +241,11 @@ async fn check_channel(
 ) -> Result<(), ApiError> {
     match rules.check(message).await {
         Ok(()) => {}
-        Err(ApiError::Invalid(errors)) => {
-            for (path, sentences) in errors {
-                let each = sentences.into_iter();
-                each.for_each(|sentence| report.add_sentence(path.clone(), sentence));
-            }
-        }
+        Err(ApiError::Invalid(problems)) => report.add_all(problems),
         Err(error) => return Err(error),
     }
     if !rules.has_open_window(message).await? {
-        report.add_error(
-            "recipient",
-            "has not written within 24 hours: send a template instead.",
-        );
+        report.add_error("recipient", problem::window_closed());
     }
     Ok(())
 }

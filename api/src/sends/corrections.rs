@@ -8,6 +8,7 @@ use zajil_contract::sends::{DeleteMessage, EditMessage, MessageEdit, SentShort};
 use zajil_contract::validate::ValidationReport;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::{Edit, Lane, Payload, Purpose};
+use zajil_model::problem::{self, Problem};
 
 use super::{DraftBody, SendDraft, send, show_sent};
 use crate::auth::{Authorized, Caller};
@@ -44,7 +45,7 @@ pub(super) async fn edit_message(
         let (target, text) = (api.engine.wa_id(record.id()), body.content.0);
         DraftBody::Other(Payload::Edit(Box::new(Edit { target, text })))
     } else {
-        refused("Only a text that was sent in the last 15 minutes can be edited.")
+        refused(problem::not_editable())
     };
     let purpose = record
         .message()
@@ -65,12 +66,12 @@ pub(super) async fn delete_message(
     let request = WriteRequest::empty(&api, request).await?;
     let body = match record.message().payload {
         Payload::Edit(_) | Payload::Delete(_) | Payload::Reaction(_) => {
-            refused("Delete the original message instead. An empty reaction removes a reaction.")
+            refused(problem::not_deletable())
         }
         _ if is_sent(&record) || record.state.status == Status::Unknown => {
             DraftBody::Other(Payload::Delete(Box::new(api.engine.wa_id(record.id()))))
         }
-        _ => refused("The message was not sent. If it still waits, cancel it."),
+        _ => refused(problem::not_sent_yet()),
     };
     let draft = draft(&record, body, Purpose::Deletion);
     queue(&api, &caller, &request, draft, ValidationReport::default()).await
@@ -83,8 +84,8 @@ fn is_sent(record: &MessageRecord) -> bool {
     )
 }
 
-fn refused(why: &'static str) -> DraftBody {
-    DraftBody::Refused(ApiError::WrongState(why.into()))
+fn refused(why: Problem) -> DraftBody {
+    DraftBody::Refused(ApiError::from(why))
 }
 
 fn draft(record: &MessageRecord, body: DraftBody, purpose: Purpose) -> SendDraft {

@@ -11,6 +11,7 @@ use zajil_contract::sends::{RawRequest, SendRaw, SentShort};
 use zajil_contract::validate::ValidationReport;
 use zajil_model::instance::Instance;
 use zajil_model::message::{Payload, Purpose, RawContent, RawMessage, TemplateMessage};
+use zajil_model::problem;
 
 use super::request::template_purpose;
 use super::typed::TypedSend;
@@ -71,7 +72,7 @@ pub(super) async fn send_raw(
             let value = serde_json::from_str(&body.content.0).unwrap_or(JsonValue::Null);
             Content::read(&api, &instance, &body.r#type, value).await
         }
-        None => Err(ApiError::Invalid(message.report.field_errors())),
+        None => Err(ApiError::Invalid(message.report.problems())),
     };
     let draft = content.map_or_else(DraftBody::Refused, |content| {
         let asked = message.options.purpose;
@@ -131,9 +132,7 @@ impl Content {
             Reading::Known(payload) => (payload, None),
             Reading::File(caption, file) => (caption, Some(*file)),
             Reading::Template(_) | Reading::Unknown(_) => {
-                let sentence = "A linked phone cannot send this type of message: use a number of \
-                                the Cloud API.";
-                return Err(ApiError::UnsupportedByChannel(sentence.to_owned()));
+                return Err(problem::raw_type_unsupported().into());
             }
         };
         if matches!(payload, Payload::TextWithPreview(_)) {
@@ -141,7 +140,7 @@ impl Content {
         }
         let mut report = ValidationReport::default();
         for path in unread {
-            report.add_error(path, "is not supported by linked phones: leave it out.");
+            report.add_error(path, problem::not_for_linked_phones());
         }
         report.into_warnings()?;
         Ok(Self {
@@ -158,17 +157,14 @@ fn raw_content(kind: &str, value: &JsonValue<'_>) -> Result<RawContent, ApiError
         .bytes()
         .all(|byte| byte.is_ascii_lowercase() || byte == b'_');
     if !is_word || !(1..=MAX_KIND).contains(&kind.len()) || ENVELOPE.contains(&kind) {
-        let error = "must be one of Meta's types of messages in lower case, such as interactive.";
-        return Err(ApiError::field("type", error));
+        return Err(ApiError::field("type", problem::not_a_raw_type()));
     }
     if kind == "reaction" {
-        let error = "must not be reaction: use /messages/send-reaction.";
-        return Err(ApiError::field("type", error));
+        return Err(ApiError::field("type", problem::reaction_has_own_route()));
     }
     let json = value.to_json();
     if json.len() > MAX_JSON {
-        let error = format!("must not be longer than {MAX_JSON} bytes.");
-        return Err(ApiError::field(kind, error));
+        return Err(ApiError::field(kind, problem::too_many_bytes(MAX_JSON)));
     }
     Ok(RawContent {
         kind: kind.into(),
@@ -186,11 +182,13 @@ async fn check_template(
     let mut report = ValidationReport::default();
     let named = (&*message.name, Some(&*message.language));
     let found = find(api, instance, named, "template.", &mut report).await?;
-    let (template, slots) = found.ok_or_else(|| ApiError::Invalid(report.field_errors()))?;
+    let (template, slots) = found.ok_or_else(|| ApiError::Invalid(report.problems()))?;
     let missing = slots.missing_parts(message.components.as_deref().unwrap_or("[]"));
     if !missing.is_empty() {
-        let error = format!("lacks parts of the template: {}.", missing.join(", "));
-        return Err(ApiError::field("template.components", error));
+        return Err(ApiError::field(
+            "template.components",
+            problem::template_parts_missing(missing.join(", ")),
+        ));
     }
     message.language = template.language;
     Ok(template.category.purpose())
@@ -199,6 +197,7 @@ async fn check_template(
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
+    use zajil_model::problem::Problem;
 
     use super::*;
 
@@ -221,7 +220,9 @@ mod tests {
         assert_eq!(sent.file.unwrap().choice.filename.unwrap(), "a.pdf");
 
         let flow = on_linked_phone("interactive", &json!({ "type": "flow" }));
-        assert!(matches!(flow, Err(ApiError::UnsupportedByChannel(_))));
+        assert!(
+            flow.is_err_and(|error| error.error_code() == problem::ErrorCode::UnsupportedByChannel)
+        );
     }
 
     #[test]
@@ -247,7 +248,10 @@ mod tests {
             let Err(ApiError::Invalid(errors)) = on_linked_phone(kind, &content) else {
                 panic!("{path} is lost");
             };
-            assert_eq!(errors.into_keys().collect::<Vec<_>>(), [path]);
+            assert_eq!(
+                Vec::from_iter(errors.iter().filter_map(Problem::field)),
+                [path]
+            );
         }
     }
 }

@@ -4,6 +4,7 @@ use axum::extract::{Request, State};
 use zajil_contract::sends::{ReactionRequest, SendReaction, SentReaction};
 use zajil_model::message::MessageKey;
 use zajil_model::message::{Payload, Reaction, limits};
+use zajil_model::problem;
 
 use super::DraftBody;
 use super::typed::TypedSend;
@@ -18,7 +19,7 @@ pub(super) async fn send_reaction(
     request: Request,
 ) -> HandlerResult<SentReaction> {
     let (body, mut message) = TypedSend::read::<ReactionRequest>(&api, &caller, request).await?;
-    let key = body.message_key.ok_or_else(|| "is required.".into());
+    let key = body.message_key.ok_or(problem::required());
     let key = message.report.check("message_key", key).unwrap_or_default();
     let reaction = Reaction {
         key: MessageKey {

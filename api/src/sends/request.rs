@@ -5,6 +5,7 @@ use zajil_contract::validate::ValidationReport;
 use zajil_contract::validate::{ObjectReader, field};
 use zajil_model::id::TemplateId;
 use zajil_model::message::Purpose;
+use zajil_model::problem::{self, Problem};
 
 use crate::outgoing::{DeliveryOptions, RecipientRef, SendContext, TextSource};
 
@@ -32,7 +33,7 @@ pub(super) fn require_one_recipient(form: &ObjectReader<'_, '_>) {
 pub(super) fn allow_one_text(form: &ObjectReader<'_, '_>) -> bool {
     let (content, template) = (form.has("content"), form.has("template_id"));
     if content && template {
-        form.error("template_id", "must not be present beside content.");
+        form.error("template_id", problem::beside("content"));
     }
     content || template
 }
@@ -100,10 +101,10 @@ pub(super) fn template_purpose(asked: Option<Purpose>, own: Purpose) -> Purpose 
 }
 
 /// Returns the field and its error, unless exactly one of the two fields is set.
-const fn recipient_error(address: bool, contact: bool) -> Option<(&'static str, &'static str)> {
+fn recipient_error(address: bool, contact: bool) -> Option<(&'static str, Problem)> {
     match (address, contact) {
-        (false, false) => Some(("recipient", "is required when contact id is not present.")),
-        (true, true) => Some(("contact_id", "must not be present beside recipient.")),
+        (false, false) => Some(("recipient", problem::required_without("contact id"))),
+        (true, true) => Some(("contact_id", problem::beside("recipient"))),
         _ => None,
     }
 }

@@ -7,6 +7,7 @@ use zajil_contract::sends::{
 };
 use zajil_contract::validate::ValidationReport;
 use zajil_model::message::{Button, Buttons, ContactCard, LinkButton, Location, Payload};
+use zajil_model::problem;
 
 use super::typed::TypedSend;
 use crate::auth::Authorized;
@@ -49,8 +50,7 @@ pub(super) async fn send_contact(
 ) -> HandlerResult<SentShort> {
     let (body, mut message) = TypedSend::read::<ContactRequest>(&api, &caller, request).await?;
     if body.contacts.is_empty() && message.report.is_clean() {
-        let error = "must have at least 1 item.";
-        message.report.add_error("contacts", error);
+        message.report.add_error("contacts", problem::no_item());
     }
     let card = |contact: ContactBody| ContactCard {
         name: contact.name,
@@ -82,19 +82,16 @@ fn buttons(body: ButtonsRequest, report: &mut ValidationReport) -> Payload {
         }));
     }
     if links > 0 {
-        report.add_error(
-            "buttons",
-            "must have a single button if it opens a web page.",
-        );
+        report.add_error("buttons", problem::link_button_not_alone());
     }
     if !(1..=MAX_REPLIES).contains(&buttons.len()) && !report.has("buttons") {
-        report.add_error("buttons", format!("must have 1 to {MAX_REPLIES} items."));
+        report.add_error("buttons", problem::wrong_count(MAX_REPLIES));
     }
     let mut read = Vec::with_capacity(buttons.len());
     for (index, button) in buttons.into_iter().enumerate() {
         let id = button.id.unwrap_or_else(|| button.title.clone());
         if read.iter().any(|other: &Button| other.id == id) {
-            report.add_error(format_args!("buttons.{index}.id"), "has a duplicate value.");
+            report.add_error(format_args!("buttons.{index}.id"), problem::duplicate());
         }
         read.push(Button {
             id,
@@ -112,7 +109,7 @@ fn buttons(body: ButtonsRequest, report: &mut ValidationReport) -> Payload {
 /// Converts degrees to units of 1e-7.
 fn degrees(name: &str, value: f64, most: f64, report: &mut ValidationReport) -> i32 {
     if !(-most..=most).contains(&value) {
-        report.add_error(name, format!("must be between -{most} and {most}."));
+        report.add_error(name, problem::out_of_range(-most, most));
     }
     (value * 1e7).round() as i32
 }

@@ -5,6 +5,7 @@ use zajil_contract::sends::{SendTemplate, SentShort, TemplateRequest};
 use zajil_contract::validate::ValidationReport;
 use zajil_model::channel_template::{ParameterFault, TemplateSlots};
 use zajil_model::message::{Payload, TemplateMessage};
+use zajil_model::problem;
 
 use super::request::template_purpose;
 use super::typed::TypedSend;
@@ -65,14 +66,13 @@ fn fill(
     let mut parameters = body.parameters.clone().unwrap_or_default().0;
     if let Some(components) = &body.components {
         if !parameters.is_empty() {
-            report.add_error("parameters", "must not be present beside components.");
+            report.add_error("parameters", problem::beside("components"));
         }
         components.require_parts(&slots, "components", report);
         return (Some(components.0.clone()), None);
     }
     if let Some(part) = slots.unsupported_part() {
-        let error = format!("is required: the template has {part}, which parameters cannot fill.");
-        report.add_error("components", error);
+        report.add_error("components", problem::components_needed(part));
         return (None, None);
     }
     let header = HeaderFields {
@@ -94,7 +94,7 @@ fn fill(
     let components = slots.fill(value).map_err(|faults| {
         for fault in faults {
             let (name, error) = match fault {
-                ParameterFault::Missing(name) => (name, "is required.".to_owned()),
+                ParameterFault::Missing(name) => (name, problem::required()),
                 ParameterFault::Invalid(name, error) => (name, error),
             };
             report.add_error(format_args!("parameters.{name}"), error);

@@ -5,6 +5,7 @@ use zajil_contract::sends::{SendMessage, Sent, TextRequest};
 use zajil_contract::time::ApiTime;
 use zajil_contract::validate::ObjectReader;
 use zajil_contract::words::MessageType;
+use zajil_model::problem;
 
 use super::DraftBody;
 use super::request::{allow_one_text, require_one_recipient, text_source};
@@ -39,6 +40,6 @@ pub(super) async fn send_message(
 fn require_fields(form: &ObjectReader<'_, '_>) {
     require_one_recipient(form);
     if !allow_one_text(form) {
-        form.error("content", "is required when template id is not present.");
+        form.error("content", problem::required_without("template id"));
     }
 }

@@ -13,6 +13,7 @@ use zajil_contract::users::{
     UserSummary,
 };
 use zajil_contract::words::AuditAction;
+use zajil_model::problem::{self, ErrorCode};
 
 use crate::auth::{Anybody, Authorized, Caller, Identity};
 use crate::body::MAX_BODY;
@@ -62,8 +63,7 @@ pub(super) async fn change_password(
     request: Request,
 ) -> HandlerResult<Session> {
     let Identity::User(SessionUser { user, .. }, _) = &caller.identity else {
-        let remedy = "An operator has no password. To reset one, use PATCH /users/{id}.";
-        return Err(ApiError::WrongState(remedy.into()));
+        return Err(problem::operator_has_no_password().into());
     };
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
     let (body, report) = request.parse::<PasswordChange>()?;
@@ -75,7 +75,9 @@ pub(super) async fn change_password(
     {
         return Err(
             match refuse(&api, error, &user.email, caller.address).await {
-                ApiError::InvalidCredentials => ApiError::field("current_password", "is wrong."),
+                wrong if wrong.error_code() == ErrorCode::InvalidCredentials => {
+                    ApiError::field("current_password", problem::password_wrong())
+                }
                 other => other,
             },
         );
@@ -86,7 +88,7 @@ pub(super) async fn change_password(
     };
     let user = directory.change_user(user.account, user.id, change).await?;
     if user.disabled {
-        return Err(ApiError::InvalidSession);
+        return Err(ApiError::NO_SESSION);
     }
     caller.changed(&user.email, None);
     envelope::data(show_session(directory.begin_session(user).await?))
@@ -138,12 +140,15 @@ async fn refuse(api: &ApiState, error: LoginError, email: &str, address: IpAddr)
     let (refusal, why) = match error {
         LoginError::Wrong => (
             api.auth_failures
-                .record(address, ApiError::InvalidCredentials),
+                .record(address, ApiError::from(problem::invalid_credentials())),
             "wrong password",
         ),
-        LoginError::WrongWhileLimited(wait) => (ApiError::RateLimited(wait), "wrong password"),
-        LoginError::Suspended => (ApiError::Suspended, "the account is suspended"),
-        LoginError::Wait(seconds) => return ApiError::RateLimited(seconds),
+        LoginError::WrongWhileLimited(wait) => (ApiError::rate_limited(wait), "wrong password"),
+        LoginError::Suspended => (
+            ApiError::from(problem::account_suspended()),
+            "the account is suspended",
+        ),
+        LoginError::Wait(seconds) => return ApiError::rate_limited(seconds),
         LoginError::Store(error) => return error.into(),
     };
     if let Ok(Some(user)) = api.engine.directory().user_of_email(email).await {

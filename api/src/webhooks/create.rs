@@ -4,6 +4,7 @@ use axum::extract::{Request, State};
 use http::StatusCode;
 use zajil_actors::webhooks::{EndpointView, NewEndpoint};
 use zajil_contract::webhooks::{CreateWebhook, NewWebhook, ShownEndpoint};
+use zajil_model::problem;
 use zajil_model::webhook::Selection;
 
 use super::fields::{check_headers, check_url};
@@ -23,7 +24,7 @@ pub(super) async fn create_webhook(
 ) -> HandlerResult<ShownEndpoint> {
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
     let (body, mut report) = request.parse::<NewWebhook>()?;
-    let url = report.check("url", body.url.ok_or("is required.".into()));
+    let url = report.check("url", body.url.ok_or(problem::required()));
     let named = body.instances.unwrap_or_default().0;
     let instances = find_listed(&api, &caller, "instances", &named, &mut report).await?;
     let headers = check_headers(body.headers.unwrap_or_default(), &mut report);
@@ -32,7 +33,7 @@ pub(super) async fn create_webhook(
     }
     let warnings = report.into_warnings()?;
     let new = NewEndpoint {
-        url: url.ok_or(ApiError::Internal)?.0,
+        url: url.ok_or(ApiError::INTERNAL)?.0,
         format: body.format.unwrap_or_default(),
         verify_token: body.verify_token,
         selection: Selection {

@@ -5,6 +5,7 @@ use rustc_hash::FxHashMap;
 use zajil_actors::feed::FeedEvent;
 use zajil_actors::feed::events::AccountEvent;
 use zajil_actors::webhooks::{DeliveryRef, DeliveryView, FailedAttempt, ResponseSummary};
+use zajil_contract::causes::Cause;
 use zajil_contract::page::Paged;
 use zajil_contract::time::{ApiTime, optional_time};
 use zajil_contract::validate::field;
@@ -13,6 +14,7 @@ use zajil_contract::webhooks::{
 };
 use zajil_contract::words::DeliveryResult;
 use zajil_model::id::MessageId;
+use zajil_model::problem::Problem;
 use zajil_model::webhook::{DeliveryOutcome, EventKind};
 
 use super::endpoint_id;
@@ -35,8 +37,13 @@ pub(super) fn show_receiver_answer(summary: ResponseSummary) -> ReceiverAnswer {
         Some(_) => (text, None),
         None => (None, text),
     };
+    let code = summary.code.map(|code| *code);
+    let cause = error
+        .as_deref()
+        .map(|reason| Cause::from(&Problem::received(reason, code)));
     ReceiverAnswer {
         accepted,
+        cause,
         status: summary.status,
         duration_ms: summary.duration_ms,
         error,
@@ -154,6 +161,7 @@ mod tests {
             },
             at,
             response: ResponseSummary {
+                code: None,
                 status: is_delivered.then_some(200),
                 text: if is_delivered { "" } else { "no connection" }.into(),
                 duration_ms: 7,

@@ -1,6 +1,6 @@
 //! Checks of the URL and the headers of a webhook that need the engine.
 
-use zajil_actors::webhooks::{EndpointError, read_headers};
+use zajil_actors::webhooks::read_headers;
 use zajil_contract::validate::ValidationReport;
 use zajil_contract::webhooks::{Headers, ReceiverUrl};
 use zajil_transport::Secrets;
@@ -18,15 +18,15 @@ pub(super) async fn check_url(url: &ReceiverUrl, api: &ApiState, report: &mut Va
         return;
     }
     let checked = api.engine.webhooks().check_url(&url.0).await;
-    if let Err(EndpointError::Field { field, message }) = checked {
-        report.add_sentence(field.to_owned(), message);
+    if let Err(problem) = checked
+        && problem.field().is_some()
+    {
+        report.add(problem);
     }
 }
 
 /// Reports the first header that cannot be used.
 pub(super) fn check_headers(headers: Headers, report: &mut ValidationReport) -> Secrets {
-    if let Err(EndpointError::Field { field, message }) = read_headers(&headers.0) {
-        report.add_sentence(field.to_owned(), message);
-    }
+    report.add_all(read_headers(&headers.0).err());
     headers.0
 }

@@ -5,6 +5,7 @@ use zajil_actors::webhooks::DeliveryRef;
 use zajil_contract::route::Nothing;
 use zajil_contract::validate::ValidationReport;
 use zajil_contract::webhooks::{ResendWebhookEvents, WebhookResend};
+use zajil_model::problem;
 use zajil_model::time::Timestamp;
 
 use super::endpoint_id;
@@ -27,19 +28,17 @@ fn choose_events(
     report: &mut ValidationReport,
 ) -> Option<Choice> {
     let delivery = body.delivery_id.as_deref().and_then(|id| {
-        let id = id
-            .parse()
-            .map_err(|_| "must be the id of a delivery.".into());
+        let id = id.parse().map_err(|_| problem::not_a_delivery_id());
         report.check("delivery_id", id)
     });
     let has_errors = report.has("delivery_id") || report.has("since");
     match (delivery, body.since) {
         (Some(id), None) => return Some(Choice::One(id)),
         (None, Some(since)) if since <= now => return Some(Choice::Since(since)),
-        (None, Some(_)) => report.add_error("since", "must be in the past."),
-        (Some(_), Some(_)) => report.add_error("since", "must not be present beside delivery id."),
+        (None, Some(_)) => report.add_error("since", problem::time_ahead()),
+        (Some(_), Some(_)) => report.add_error("since", problem::beside("delivery id")),
         (None, None) if has_errors => {}
-        (None, None) => report.add_error("since", "is required when delivery id is not present."),
+        (None, None) => report.add_error("since", problem::required_without("delivery id")),
     }
     None
 }
@@ -58,7 +57,7 @@ pub(super) async fn resend_webhook_events(
     let (body, mut report) = request.parse::<WebhookResend>()?;
     let choice = choose_events(&body, api.now(), &mut report);
     let warnings = report.into_warnings()?;
-    let choice = choice.ok_or(ApiError::Internal)?;
+    let choice = choice.ok_or(ApiError::INTERNAL)?;
     request
         .run_once(&api, &caller, async {
             let message = match choice {

@@ -8,9 +8,10 @@ use axum::extract::{Request, State};
 use axum::response::IntoResponse;
 use axum::response::Response;
 use serde_json::Value;
-use zajil_actors::webhooks::{EndpointError, EndpointView};
+use zajil_actors::webhooks::EndpointView;
 use zajil_contract::webhooks::{RotateWebhookSecret, ShownEndpoint};
 use zajil_model::id::EndpointId;
+use zajil_model::problem::{self, ErrorCode};
 
 use super::{endpoint_id, show_webhook};
 use crate::auth::{Authorized, Caller};
@@ -32,17 +33,17 @@ pub(super) async fn reveal(
 ) -> HandlerResult<ShownEndpoint> {
     let (parts, body) = response.into_response().into_parts();
     let bytes = to_bytes(body, MAX_BODY).await;
-    let bytes = bytes.map_err(|_| ApiError::Internal)?;
-    let mut body: Value = serde_json::from_slice(&bytes).map_err(|_| ApiError::Internal)?;
+    let bytes = bytes.map_err(|_| ApiError::INTERNAL)?;
+    let mut body: Value = serde_json::from_slice(&bytes).map_err(|_| ApiError::INTERNAL)?;
     let id = body["data"]["id"].as_u64().and_then(EndpointId::new);
-    let id = id.ok_or(ApiError::Internal)?;
+    let id = id.ok_or(ApiError::INTERNAL)?;
     match api.engine.webhooks().secret(caller.account, id).await {
         Ok(secret) => body["data"]["secret"] = secret.reveal().into(),
         // This request is a repeated one, and the webhook was deleted after the first request.
-        Err(EndpointError::NotFound) => {}
+        Err(problem) if problem.error_code() == ErrorCode::NotFound => {}
         Err(error) => {
             tracing::warn!(endpoint = %id, %error, "cannot show the secret of a webhook");
-            return Err(ApiError::OutcomeUnknown);
+            return Err(problem::outcome_unknown().into());
         }
     }
     Ok(Reply::unchecked(Response::from_parts(

@@ -430,7 +430,7 @@ async fn interrupted_audience_blocks_the_start_until_it_is_repeated() {
     assert_eq!(take(&server, id, rows_of(source, "read")).await.status, 409);
     let retry = cancel_and_ask_for_retry(&server, source).await;
     assert_eq!(retry.status, 409);
-    assert!(retry.text.contains("is still copying"), "{}", retry.text);
+    assert!(retry.has_cause("follow_up_incomplete"), "{}", retry.text);
 
     assert_eq!(
         take(&server, id, rows_of(source, "all")).await.data()["taken"],

@@ -120,7 +120,7 @@ async fn lifted_block_has_an_entry_despite_the_conflict() {
     for is_first in [true, false] {
         let refused = server.delete(&path).await;
         assert_eq!(refused.status, 409);
-        assert_eq!(refused.text.contains("Stored before that"), is_first);
+        assert_eq!(refused.has_cause("partly_stored"), is_first);
     }
 
     let lifted = format!("suppression.deleted {} their own opt-out stays", masked());

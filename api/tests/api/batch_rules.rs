@@ -271,11 +271,7 @@ async fn start_in_the_past_is_never_silent() {
     );
     assert_eq!(change("2027-01-15T07:59:00Z").await.status, 200);
     let made = create(&server, "start_at", json!("2027-01-12T08:00:00Z")).await;
-    assert!(
-        made.text.contains("start_at is in the past"),
-        "{}",
-        made.text
-    );
+    assert!(made.has_cause("starts_at_once"), "{}", made.text);
 }
 
 #[tokio::test]

@@ -240,11 +240,11 @@ async fn batch_with_two_texts_or_instance_fields_is_refused() {
         twice.invalid_fields(),
         ["content", "instances", "instances.1"]
     );
-    let expected = json!({"channel_template": [
-        "The channel template field must not be present beside content or template id.",
-        "The channel template field must be an object.",
-    ]});
-    assert_eq!(texts.json()["errors"], expected, "{}", texts.text);
+    let expected = [
+        "channel_template: conflicting_fields",
+        "channel_template: wrong_type",
+    ];
+    assert_eq!(texts.field_causes(), expected);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -141,8 +141,8 @@ async fn batch_with_a_missing_card_is_refused() {
 
     let refused = server.post("/batches", carousel(&["{{photo"])).await;
 
-    for words in ["of the template: card 1", "is not closed"] {
-        assert!(refused.text.contains(words), "{}", refused.text);
+    for code in ["template_unsupported", "placeholder_malformed"] {
+        assert!(refused.has_cause(code), "{}", refused.text);
     }
 }
 

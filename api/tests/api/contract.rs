@@ -5,6 +5,7 @@ use zajil_contract::ROUTES;
 use zajil_contract::accounts::AccountSettings;
 use zajil_contract::instances::Pacing;
 use zajil_contract::route::{Access, RouteClass};
+use zajil_model::problem;
 
 use crate::support::TestServer;
 
@@ -24,7 +25,12 @@ async fn handlers_know_every_declared_filter() {
                 .dashboard(route.method.as_str(), &path, Value::Null)
                 .await;
 
-            assert!(!response.text.contains("not a known filter"), "{path}");
+            assert!(
+                !response
+                    .text
+                    .contains(&problem::unknown_filter().to_string()),
+                "{path}"
+            );
             tried += 1;
         }
     }

@@ -16,7 +16,7 @@ async fn same_day_as_from_and_to_is_refused() {
             .await;
 
         assert_eq!(day.invalid_fields(), ["to"], "{route}");
-        assert!(day.text.contains("it is exclusive"), "{}", day.text);
+        assert!(day.has_cause("period_empty"), "{}", day.text);
         assert_eq!(next.status, 200, "{}", next.text);
     }
 }

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 use zajil_actors::directory::Permission;
+use zajil_model::problem;
 
 use crate::people::receive;
 use crate::support::{self, TestResponse, TestServer, request};
@@ -116,7 +117,7 @@ async fn recipients_are_read_as_meta_reports_them() {
     );
     let refused = post(&server, &user).await.text;
     assert!(
-        refused.contains("the simulator supports no user ids"),
+        refused.contains(&problem::simulator_needs_phone().to_string()),
         "{refused}"
     );
 }
@@ -164,8 +165,16 @@ async fn wrong_and_unknown_fields_are_refused_by_name() {
     let server = TestServer::new().await;
     for (name, value, named) in [
         ("messaging_product", json!("sms"), "messaging product"),
-        ("to", json!("0501234567"), "no 0 before it"),
-        ("type", json!("reaction"), "reaction field is required"),
+        (
+            "to",
+            json!("0501234567"),
+            &*problem::phone_leading_zero().to_string(),
+        ),
+        (
+            "type",
+            json!("reaction"),
+            &*problem::required().in_field("reaction").to_string(),
+        ),
         ("biz_opaque_callback_data", json!("x".repeat(513)), "512"),
         ("recipient_identity_key_hash", json!("x"), "identity_key"),
     ] {

@@ -12,6 +12,7 @@ use zajil_actors::runtime::shard_router::ClusterAccess;
 use zajil_api::ApiConfig;
 use zajil_model::channel_template::ChannelTemplate;
 use zajil_model::instance::{TransportKind, TransportSettings};
+use zajil_model::problem::Problem;
 use zajil_model::time::Timestamp;
 use zajil_simulator::SimulatorFactory;
 use zajil_transport::{
@@ -65,7 +66,7 @@ impl Management for SlowFiles {
         Vec::new()
     }
 
-    async fn register(&self, _: &TransportSettings, _: &Secrets, _: &str) -> Answer<()> {
+    async fn register(&self, _: &TransportSettings, _: &Secrets, _: &str) -> Result<(), Problem> {
         Ok(())
     }
 

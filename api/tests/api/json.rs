@@ -2,6 +2,7 @@
 
 use axum::body::Body;
 use serde_json::json;
+use zajil_model::problem;
 
 use crate::support::{TestServer, request, text};
 
@@ -74,7 +75,7 @@ async fn reaction_must_be_an_emoji() {
     let emoji = server.post("/messages/send-reaction", reaction).await;
 
     assert!(
-        letter.text.contains("must be a single emoji"),
+        letter.text.contains(&problem::not_an_emoji().to_string()),
         "{}",
         letter.text
     );

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use crate::lists::{XLSX, batch, preview, sample, send, texts, upload};
 use crate::support::TestServer;
+use crate::support::cause_in;
 
 /// Returns the whole response to a preview in Saudi Arabia.
 async fn previewed(server: &TestServer, content: &str, list: impl AsRef<[u8]>) -> Value {
@@ -37,7 +38,7 @@ async fn hidden_rows_are_left_out_except_from_opt_outs() {
 
         assert_eq!(answer.data()[count], rows, "{path}");
         assert_eq!(answer.data()["hidden"], 5 - rows, "{path}");
-        assert_says(&answer.json()["warnings"], "2 (line 3, 6)");
+        assert_says(&answer.json()["causes"], r#""lines":"3, 6","rows":"2""#);
     }
     assert_eq!(texts(&server, &one).await, ["Sunday", "Sunday", "Monday"]);
 }
@@ -112,7 +113,10 @@ async fn formula_without_result_stays_refused_until_corrected() {
 
     assert_eq!(unused["data"]["counts"]["taken"], 1);
     assert_eq!(counts, [0, 0, 0, 1]);
-    assert_says(&again["data"]["refused"], "`total` has a formula without");
+    assert_eq!(
+        cause_in(&again, "cell_formula")["values"]["column"],
+        "total"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -126,8 +130,14 @@ async fn empty_values_and_other_phone_columns_cause_warnings() {
 
     assert_eq!(uploaded.data()["empty_values"], json!({"Amount": 1}));
     for answer in [uploaded.json(), previewed(&server, text, list).await] {
-        assert_says(&answer["warnings"], "not from `WhatsApp`");
-        assert_says(&answer["warnings"], "column `Amount`: 1.");
+        assert_eq!(
+            cause_in(&answer, "recipient_column_guessed")["values"]["columns"],
+            "`WhatsApp`"
+        );
+        assert_eq!(
+            cause_in(&answer, "empty_cells")["values"],
+            json!({"column": "Amount", "rows": "1"})
+        );
     }
 }
 
@@ -185,5 +195,8 @@ async fn name_of_a_country_causes_a_warning() {
     )
     .await;
 
-    assert_says(&answer["warnings"], "SA, whatever the column `Country`");
+    assert_eq!(
+        cause_in(&answer, "country_column_ignored")["values"],
+        json!({"column": "Country", "country": "SA"})
+    );
 }

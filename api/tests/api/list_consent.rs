@@ -93,7 +93,7 @@ async fn cells_are_obeyed_refused_or_pointed_out() {
         assert_eq!(shown.data()["counts"][count], 1, "{column} {cell}");
         assert_eq!(shown.data()["left_out"], u64::from(count == "suppressed"));
         assert_eq!(
-            shown.text.contains("not certain"),
+            shown.has_cause("consent_doubted"),
             is_doubted,
             "{column} {cell}"
         );
@@ -184,7 +184,7 @@ async fn refusal_of_marketing_warns_of_a_wider_scope() {
 
         let imported = send(&server, &path, "text/csv", list).await;
 
-        assert_eq!(imported.text.contains("--scope marketing"), warns);
+        assert_eq!(imported.has_cause("opt_outs_too_wide"), warns);
     }
 }
 
@@ -198,6 +198,9 @@ async fn refusal_covers_later_rows_and_warns_of_earlier_ones() {
     let uploaded = send(&server, &format!("{path}/recipients"), "text/csv", list).await;
 
     assert_eq!(uploaded.data()["left_out"], 3);
-    assert!(uploaded.text.contains("the first is +966501110002"));
+    assert_eq!(
+        uploaded.cause("consent_refused_late")["values"]["person"],
+        "+966501110002"
+    );
     assert_eq!(texts(&server, &path).await, ["Gold"]);
 }

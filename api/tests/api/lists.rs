@@ -3,6 +3,7 @@
 use axum::body::Body;
 use rust_xlsxwriter::Workbook;
 use serde_json::{Value, json};
+use zajil_model::problem;
 
 use crate::support::{TestResponse, TestServer};
 
@@ -382,7 +383,7 @@ async fn long_row_of_a_workbook_ends_upload_and_preview() {
     let previewed = preview(&server, &new, &file).await;
     let uploaded = send(&server, &path, XLSX, file).await;
 
-    let error = json!({"row": ["The row on line 3 is longer than 65536 bytes; shorten it."]});
+    let error = json!({"row": [problem::row_too_long(3, 65_536).into_sentence().to_string()]});
     assert_eq!(previewed.json()["errors"], error);
     assert_eq!(uploaded.json()["errors"], error);
 }

@@ -2,6 +2,7 @@
 //! errors.
 
 use serde_json::{Value, json};
+use zajil_model::problem;
 
 use crate::operations::ask;
 use crate::support::{OPERATOR, TestServer, text};
@@ -47,15 +48,17 @@ async fn formatted_numbers_are_accepted() {
 async fn error_of_an_invalid_number_names_the_cause() {
     let server = TestServer::new().await;
 
-    for (written, words) in [
-        ("+96650123456", "it has 8"),
-        ("+999501234567", "country code that exists"),
-        ("+966501234567 ::: +966509876543", "holds two"),
-        ("0501234567", "set country"),
-        ("9.66E+11", "spreadsheet"),
+    for (written, code) in [
+        ("+96650123456", "phone_length"),
+        ("+999501234567", "phone_unknown_code"),
+        ("+966501234567 ::: +966509876543", "phone_twice"),
+        ("0501234567", "phone_needs_country"),
+        ("9.66E+11", "phone_digits_lost"),
     ] {
-        let fault = send(&server, written, None).await;
-        assert!(fault.contains(words), "{written}: {fault}");
+        let mut body = text("Hello");
+        body["recipient"] = written.into();
+        let refused = server.post("/messages/send", body).await;
+        assert_eq!(refused.field_causes(), [format!("recipient: {code}")]);
     }
 }
 
@@ -74,7 +77,7 @@ async fn most_specific_country_wins() {
         assert!(
             send(&server, number.clone(), None)
                 .await
-                .contains("country")
+                .contains(&problem::phone_needs_country().to_string())
         );
     }
     set_country(&server, "SA").await;
@@ -159,7 +162,11 @@ async fn contacts_and_filters_read_numbers_alike() {
         assert_eq!(found.data()["total"], 1, "{query}: {}", found.text);
     }
     let national = server.get("/messages?recipient=0501234567").await;
-    assert!(national.text.contains("set country"), "{}", national.text);
+    assert!(
+        national.has_cause("phone_needs_country"),
+        "{}",
+        national.text
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

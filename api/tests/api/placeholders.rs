@@ -1,6 +1,7 @@
 //! Tests of placeholders such as `{{name}}` in the texts of batches, templates and messages.
 
 use serde_json::{Value, json};
+use zajil_model::problem;
 
 use crate::batches::upload;
 use crate::support::{TestResponse, TestServer, text};
@@ -77,7 +78,7 @@ async fn row_that_lacks_value_is_refused_alone() {
     let errors = &data["first_refusals"][0]["errors"];
     assert_eq!(
         errors["variables.name"][0],
-        "The variable name has no value."
+        problem::value_missing("name").to_string()
     );
 }
 
@@ -90,12 +91,14 @@ async fn malformed_placeholders_are_refused() {
     let template = server.post("/templates", template).await;
     let batch = server.post("/batches", batch).await;
 
-    assert!(
-        template.text.contains("{{name} is not closed"),
-        "{}",
-        template.text
+    assert_eq!(
+        template.cause("placeholder_malformed")["values"]["placeholder"],
+        "name}"
     );
-    assert!(batch.text.contains("{{}} has no name"), "{}", batch.text);
+    assert_eq!(
+        batch.cause("placeholder_malformed")["values"]["placeholder"],
+        ""
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

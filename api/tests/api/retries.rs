@@ -74,11 +74,7 @@ async fn retry_needs_an_instance_when_none_is_left() {
         started.json()["warnings"][0],
         "The instance my-instance was deleted."
     );
-    assert!(
-        started.text.contains("cancelled already: 40."),
-        "{}",
-        started.text
-    );
+    assert_eq!(started.cause("rows_cancelled")["values"]["rows"], "40");
     assert_eq!(refused.invalid_fields(), ["instances"]);
     assert_eq!(retry.data()["by_status"]["pending"], 40);
 }

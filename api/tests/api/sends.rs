@@ -408,15 +408,17 @@ async fn invalid_recipient_beside_contact_gets_both_errors() {
     body["contact_id"] = 1.into();
     body["ttl"] = "long".into();
 
-    let errors = server.post("/messages/send", body).await.json()["errors"].take();
+    let refused = server.post("/messages/send", body).await;
 
-    let expected = json!({
-        "recipient": ["The recipient field must be a string: a phone number like +966501234567."],
-        "contact_id": [
-            "The contact id field must not be present beside recipient.",
-            "The contact id field is not the id of one of your contacts.",
-        ],
-        "ttl": ["The ttl field must be an integer between 60 and 604800."],
-    });
-    assert_eq!(errors, expected);
+    let expected = [
+        "contact_id: conflicting_fields",
+        "contact_id: gone",
+        "recipient: wrong_type",
+        "ttl: not_whole_in_range",
+    ];
+    assert_eq!(refused.field_causes(), expected);
+    assert_eq!(
+        refused.cause("not_whole_in_range")["values"],
+        json!({"min": "60", "max": "604800"})
+    );
 }

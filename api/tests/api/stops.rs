@@ -113,14 +113,13 @@ async fn possible_opt_out_stops_marketing_until_it_is_dismissed() {
     assert!(
         send(&server, SARA, "marketing")
             .await
-            .text
-            .contains("confirm or dismiss")
+            .has_cause("possibly_opted_out")
     );
     assert_eq!(listed(&server).await, json!([[SARA, "wrong number"]]));
     let person = server.get(&format!("/people/{SARA}")).await.data();
     let removal = server.delete("/suppressions/SA.7").await;
     assert_eq!(removal.status, 409);
-    assert!(removal.text.contains("suppression dismiss"));
+    assert!(removal.has_cause("possibly_opted_out"));
     let events = changes(&server, "possibly_opted_out").await;
     assert_eq!(events.len(), 1);
     let event = &events[0];
@@ -284,7 +283,7 @@ async fn creation_and_preview_name_the_stop_button_or_warn() {
         ] {
             assert_eq!(answer.data()["stop_buttons"], buttons, "{}", answer.text);
             assert_eq!(
-                answer.text.contains("No button of this"),
+                answer.has_cause("stop_button_missing"),
                 buttons == json!([])
             );
         }

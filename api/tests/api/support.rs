@@ -135,6 +135,28 @@ impl TestResponse {
         json["error_code"].as_str().unwrap().to_owned()
     }
 
+    /// Returns the first cause with this code, or null. Tests check causes instead of sentences, so
+    /// that a sentence can be reworded.
+    pub(crate) fn cause(&self, code: &str) -> Value {
+        cause_in(&self.json(), code)
+    }
+
+    pub(crate) fn has_cause(&self, code: &str) -> bool {
+        !self.cause(code).is_null()
+    }
+
+    /// Returns the field and the code of each cause of an error, such as `name: too_long`.
+    pub(crate) fn field_causes(&self) -> Vec<String> {
+        let text = |value: &Value| value.as_str().unwrap().to_owned();
+        let line = |cause: &Value| format!("{}: {}", text(&cause["field"]), text(&cause["code"]));
+        self.json()["causes"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(line)
+            .collect()
+    }
+
     /// Returns the paths of the fields with errors.
     pub(crate) fn invalid_fields(&self) -> Vec<String> {
         self.json()["errors"]
@@ -356,4 +378,28 @@ pub(crate) fn text(content: &str) -> Value {
     serde_json::json!({
         "instance": "my-instance", "recipient": "+966501234567", "content": content,
     })
+}
+
+/// Collects the causes anywhere in a response: of its error, its warnings and its refused rows.
+fn collect_causes(json: &Value, causes: &mut Vec<Value>) {
+    match json {
+        Value::Object(_) if json["code"].is_string() && json["values"].is_object() => {
+            causes.push(json.clone());
+        }
+        Value::Object(members) => members
+            .values()
+            .for_each(|member| collect_causes(member, causes)),
+        Value::Array(items) => items.iter().for_each(|item| collect_causes(item, causes)),
+        _ => {}
+    }
+}
+
+/// Returns the first cause with this code in a part of a response, or null.
+pub(crate) fn cause_in(json: &Value, code: &str) -> Value {
+    let mut causes = Vec::new();
+    collect_causes(json, &mut causes);
+    causes
+        .into_iter()
+        .find(|cause| cause["code"] == code)
+        .unwrap_or_default()
 }

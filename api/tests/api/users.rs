@@ -307,8 +307,8 @@ async fn only_another_admin_takes_access_and_learns_of_keys() {
         server
             .dashboard("DELETE", &user, Value::Null)
             .await
-            .text
-            .contains("(hers). Rotate or revoke")
+            .cause("key_stays_valid")["values"]["name"]
+            == "hers"
     );
 }
 
@@ -391,7 +391,7 @@ async fn removal_names_the_keys_that_the_user_rotated() {
 #[tokio::test(start_paused = true)]
 async fn easy_passwords_get_a_warning_and_long_ones_work() {
     let server = TestServer::new().await;
-    let warns = |response: &TestResponse| response.text.contains("easy to guess");
+    let warns = |response: &TestResponse| response.has_cause("password_weak");
     let body = json!({ "email": "nadia@bakery", "password": "12345678" });
     let created = server.dashboard("POST", "/users", body).await;
     let user = format!("/users/{}", created.data()["id"]);

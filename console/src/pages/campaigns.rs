@@ -13,6 +13,7 @@ use zajil_contract::batches::{
     BatchChange, BatchDetail, BatchPause, BatchSummary, BatchTest, CancelBatch, GetBatchRefusals,
     GetBatchReport, PauseBatch, ResumeBatch, StartBatch, TestBatch, TestMessage, UpdateBatch,
 };
+use zajil_contract::causes::Cause;
 use zajil_contract::causes::Translator;
 use zajil_contract::overview::{CountedBatch, ListBatchProgress};
 use zajil_contract::route::{Call, Fields, Route};
@@ -87,7 +88,7 @@ pub(crate) async fn refused_rows(visit: &Visit) -> Outcome {
     let call = GetBatchRefusals::call(&visit.id).format("excel");
     let (reader, mut head) = (visit.with_form(Form::parse(b"")), visit.head.clone());
     // Spreadsheets may show the marks of direction as boxes.
-    let say = move |sentence: &str| reader.say(sentence).replace(['\u{2068}', '\u{2069}'], "");
+    let say = move |cause: &Cause| reader.say(cause).replace(['\u{2068}', '\u{2069}'], "");
     head.extensions.insert(Translator(Arc::new(say)));
     let api = Api {
         head: &head,

@@ -116,7 +116,7 @@ const fn state(webhook: &ShownEndpoint) -> &'static str {
 fn summary(visit: &Visit, answer: &ReceiverAnswer) -> String {
     match answer.status {
         Some(status) => format!("HTTP {status}"),
-        None => visit.say(answer.error.or_empty()),
+        None => String::from_iter(answer.cause.iter().map(|cause| visit.say(cause))),
     }
 }
 

@@ -2,6 +2,7 @@
 
 use askama::Template;
 use zajil_client::{Client, Reply};
+use zajil_contract::causes::Cause;
 use zajil_contract::route::{Call, JsonRoute};
 
 use crate::failure::Outcome;
@@ -15,7 +16,7 @@ pub(crate) struct Notice<'a> {
     done: &'a str,
     next: &'a str,
     lines: Vec<String>,
-    warnings: Vec<String>,
+    warnings: Vec<Cause>,
     /// Labels and texts to copy.
     secrets: Vec<(&'a str, String)>,
 }
@@ -27,7 +28,7 @@ impl<'a> Notice<'a> {
             done,
             next,
             lines: Vec::new(),
-            warnings: reply.warnings.clone(),
+            warnings: reply.causes.clone(),
             secrets: Vec::new(),
         }
     }

@@ -1,15 +1,13 @@
 //! The console's own words for the errors and warnings of the API, by their cause.
 
-use zajil_contract::causes::{Cause, OTHER};
+use zajil_contract::causes::{Cause, code, words};
 use zajil_contract::time::{self, ApiTime};
 
-use crate::texts::word;
+use crate::texts::{Language, word};
 use crate::view::OrEmpty;
 use crate::view::counts::Quantity;
 use crate::visit::Visit;
 
-#[cfg(test)]
-mod sources;
 #[cfg(test)]
 mod tests;
 
@@ -25,62 +23,51 @@ pub(crate) struct Told {
 }
 
 impl Visit {
+    /// Explains a cause. One without words, such as that of a newer node, is quoted in English.
     pub(crate) fn tell(&self, cause: &Cause) -> Told {
         let (text, quote) = match self.words_for(cause) {
-            Some(text) => (text, cause.values.get("quote")),
+            Some(text) => (Some(text), cause.values.get("quote")),
             None => (
-                self.word("sentence", OTHER).to_owned(),
+                self.catalogue_words(code::OTHER, cause),
                 Some(&cause.message),
             ),
         };
         Told {
             subject: self.subject(cause).unwrap_or_default(),
-            text,
+            text: text.unwrap_or_default(),
             quote: quote.cloned().unwrap_or_default(),
         }
     }
 
-    pub(crate) fn tell_sentence(&self, sentence: &str) -> Told {
-        self.tell(&Cause::of(sentence))
-    }
-
-    /// Translates a sentence of the API into one line. One without words stays as it is.
-    pub(crate) fn say(&self, sentence: &str) -> String {
-        let cause = Cause::of(sentence);
-        match (self.subject(&cause), self.words_for(&cause)) {
+    /// Explains a cause in one line. One without words keeps its English sentence.
+    pub(crate) fn say(&self, cause: &Cause) -> String {
+        match (self.subject(cause), self.words_for(cause)) {
             (Some(subject), Some(text)) => format!("{subject}: {text}"),
-            (_, text) => text.unwrap_or(cause.message),
+            (_, text) => text.unwrap_or_else(|| cause.message.clone()),
         }
     }
 
     fn words_for(&self, cause: &Cause) -> Option<String> {
         match cause.code.as_str() {
-            OTHER => None,
+            code::OTHER => None,
             TRANSLATED => Some(cause.message.clone()),
-            code if word("sentence", code).is_some() => {
-                // In one pass, so that a value with braces stays text.
-                let fill = |part: &str| {
-                    let (before, name) = part.strip_suffix('}')?.rsplit_once('{')?;
-                    Some(format!(
-                        "{before}\u{2068}{}\u{2069}",
-                        self.value_of(cause, name)?
-                    ))
-                };
-                let parts = self.word("sentence", code).split_inclusive('}');
-                Some(
-                    parts
-                        .map(|part| fill(part).unwrap_or_else(|| part.to_owned()))
-                        .collect(),
-                )
-            }
-            code => word("cause", code).map(|_| {
-                format!(
-                    "{}. {}",
-                    self.word("cause", code),
-                    self.word("remedy", code)
-                )
-            }),
+            code => self.catalogue_words(code, cause),
         }
+    }
+
+    fn catalogue_words(&self, code: &str, cause: &Cause) -> Option<String> {
+        let Some([english, arabic]) = &words(code)?.texts else {
+            // The code is also that of a state, such as a reason of failure.
+            let (state, remedy) = (self.word("cause", code), self.word("remedy", code));
+            return Some(format!("{state}. {remedy}"));
+        };
+        let text = match self.language {
+            Language::English => english,
+            Language::Arabic => arabic,
+        };
+        // These marks let each value keep its own direction of writing.
+        let value = |name: &str| Some(format!("\u{2068}{}\u{2069}", self.value_of(cause, name)?));
+        Some(text.fill(value))
     }
 
     fn value_of(&self, cause: &Cause, name: &str) -> Option<String> {

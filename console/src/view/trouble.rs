@@ -1,7 +1,6 @@
 //! Why messages fail or wait, and why rows of a list are refused.
 
 use zajil_contract::batches::{BatchWait, FailedRows};
-use zajil_contract::causes::Cause;
 use zajil_contract::instances::{DeliveryFault, HoldShown, Wait, WarningShown};
 use zajil_contract::lists::RefusedRowBody;
 use zajil_contract::messages::MessageFailure;
@@ -121,10 +120,11 @@ impl AsTrouble for WarningShown {
     fn trouble(&self) -> Trouble<'_> {
         Trouble {
             reason: self.kind.as_str(),
-            template: Cause::of(&self.message)
-                .values
-                .remove("template")
-                .unwrap_or_default(),
+            template: String::from_iter(
+                self.cause
+                    .iter()
+                    .filter_map(|cause| cause.values.get("template").cloned()),
+            ),
             quote: &self.message,
             ..Trouble::default()
         }
@@ -134,7 +134,7 @@ impl AsTrouble for WarningShown {
 pub(crate) fn refusals(visit: &Visit, rows: &[RefusedRowBody]) -> Vec<String> {
     let sentence = |row: &RefusedRowBody| {
         let line = visit.translate_with("Line {}", row.line.unwrap_or_default());
-        let errors = Vec::from_iter(row.errors.values().flatten().map(|error| visit.say(error)));
+        let errors = Vec::from_iter(row.causes.iter().map(|cause| visit.say(cause)));
         format!("{line}: {}", errors.join(" "))
     };
     rows.iter().take(SHOWN_ROWS).map(sentence).collect()

@@ -5,6 +5,7 @@ use std::fmt;
 use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 use zajil_model::column::are_same;
+use zajil_model::problem;
 
 use crate::names::{UNSUPPORTED, is_consent, is_time_of_sending};
 use crate::row::{RowContent, RowError, SOURCE_MEMBER, Source};
@@ -28,8 +29,8 @@ enum Value {
 impl Object {
     pub(super) fn parse(json: &str) -> Result<Self, RowError> {
         serde_json::from_str(json).map_err(|error| {
-            let problem = format!("the row is not a valid JSON object: {error}");
-            RowError::new("row", problem, "write each row as one object").with_text(json)
+            let problem = problem::row_not_json(error);
+            RowError::new("row", problem).with_text(json)
         })
     }
 
@@ -78,12 +79,8 @@ impl Object {
             }
         }
         if !has_recipient {
-            let problem = format!("the row has no member `{recipient}`");
-            return Err(RowError::new(
-                recipient,
-                problem,
-                "add it, with the phone number",
-            ));
+            let problem = problem::row_lacks_member(recipient);
+            return Err(RowError::new(recipient, problem));
         }
         Ok(row)
     }
@@ -94,14 +91,14 @@ impl Object {
 /// missing in the message.
 fn flat_variable(name: &str, value: &RawValue) -> Result<Option<(String, String)>, RowError> {
     if UNSUPPORTED.contains(&name) {
-        let problem = format!("`{name}` is not supported in rows");
-        return Err(RowError::new(name, problem, "remove it"));
+        let problem = problem::member_unsupported(name);
+        return Err(RowError::new(name, problem));
     }
     let misspelt = |member: &&str| *member != name && are_same(member, name);
     let meant = KNOWN.into_iter().find(misspelt);
-    let remedy = match meant {
-        _ if is_time_of_sending(name) => "remove it, and set `start_at` of the batch".to_owned(),
-        Some(meant) => format!("call it `{meant}`"),
+    let problem = match meant {
+        _ if is_time_of_sending(name) => problem::member_is_time(name),
+        Some(meant) => problem::member_misspelt(name, meant),
         None => {
             return Ok(match read(name, value)? {
                 Value::Text(text) => Some((name.to_owned(), text)),
@@ -109,21 +106,15 @@ fn flat_variable(name: &str, value: &RawValue) -> Result<Option<(String, String)
             });
         }
     };
-    Err(RowError::new(
-        name,
-        format!("`{name}` is not known"),
-        format!("{remedy}, or put it into `variables` if it is one"),
-    ))
+    Err(RowError::new(name, problem))
 }
 
 fn variables(value: &RawValue) -> Result<Vec<(String, String)>, RowError> {
     if value.get() == "null" {
         return Ok(Vec::new());
     }
-    let members: Object = serde_json::from_str(value.get()).map_err(|_| {
-        let remedy = "write it as an object such as {\"name\": \"Sara\"}";
-        RowError::new("variables", "`variables` is no object", remedy)
-    })?;
+    let members: Object = serde_json::from_str(value.get())
+        .map_err(|_| RowError::new("variables", problem::variables_not_object()))?;
     let texts = members
         .0
         .iter()
@@ -140,8 +131,8 @@ fn text(name: &str, value: &RawValue) -> Result<Option<String>, RowError> {
         Value::Absent => Ok(None),
         Value::Text(text) => Ok(Some(text)),
         Value::Nested => {
-            let problem = format!("`{name}` is an object or an array");
-            Err(RowError::new(name, problem, "write it as a text"))
+            let problem = problem::member_nested(name);
+            Err(RowError::new(name, problem))
         }
     }
 }
@@ -153,8 +144,8 @@ fn read(name: &str, value: &RawValue) -> Result<Value, RowError> {
         Some(b'n') => return Ok(Value::Absent),
         Some(b'{' | b'[') => return Ok(Value::Nested),
         Some(b'"') => serde_json::from_str(json).map_err(|error| {
-            let problem = format!("`{name}` is not a valid JSON text: {error}");
-            RowError::new(name, problem, "write it again")
+            let problem = problem::member_not_text(name, error);
+            RowError::new(name, problem)
         })?,
         _ => json.to_owned(),
     };

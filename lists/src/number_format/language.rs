@@ -17,9 +17,6 @@ pub struct Language {
 }
 
 impl Language {
-    /// Completes a sentence that begins with the name of a field.
-    pub const EXPECTED: &str = "must be a known language with its country, such as pt-BR or es-MX.";
-
     /// Finds a tag such as `pt-BR` or `pt_br`. A language alone stands for its first country, except
     /// Spanish: 1,500 is a thousand times more in Mexico than in Spain.
     #[must_use]

@@ -1,5 +1,7 @@
 //! Detects the format, delimiter and header of a text list from its first rows.
 
+use zajil_model::problem;
+
 use super::{Body, ListReader};
 use crate::csv::{CsvReader, Next};
 use crate::error::ListError;
@@ -62,7 +64,7 @@ impl ListReader {
             .text
             .head(if is_complete { length } else { HEAD_BYTES });
         if let Some(reason) = other_text(head.rest()) {
-            return Err(ListError::NotText { reason });
+            return Err(problem::not_a_list(reason).into());
         }
         match json_layout(&head, is_complete) {
             Some(layout) => self.begin_json(&head, is_complete, layout)?,
@@ -266,7 +268,7 @@ fn head_rows(head: &mut Text, is_complete: bool, delimiter: u8) -> Result<Vec<He
         });
     }
     if rows.is_empty() && !is_complete {
-        return Err(ListError::LongRow { line: head.line() });
+        return Err(ListError::long_row(head.line()));
     }
     Ok(rows)
 }

@@ -74,7 +74,7 @@ impl<'b> Archive<'b> {
         allowance.used = allowance.used.saturating_add(size);
         let Allowance { what, limit, used } = *allowance;
         if used > limit {
-            return Err(ListError::TooLarge { what, limit });
+            return Err(ListError::too_large(what, limit));
         }
         let entry = self.zip.get_entry(place).map_err(damaged)?;
         let unpacked: Part<'_> = match method {

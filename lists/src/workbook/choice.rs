@@ -1,10 +1,13 @@
 //! Chooses the worksheet of a workbook that contains the recipient list.
 
+use zajil_model::problem;
+
 use super::expansion::Expansion;
 use super::merges::Merges;
 use super::row_cells::RowCells;
 use super::sheet::{Sheet, SheetReceiver, Workbook};
 use crate::error::ListError;
+use crate::error::quoted;
 use crate::header::{HEAD_ROWS, HeadRow, Header};
 use crate::reader::ListOptions;
 
@@ -32,9 +35,9 @@ pub(super) fn choose(
     match &sheets[..] {
         [] => Err(ListError::Empty),
         [(sheet, _)] => Ok(sheet.clone()),
-        several => Err(ListError::SeveralWorksheets {
-            worksheets: names(several),
-        }),
+        several => Err(problem::several_worksheets(quoted(&names(several)))
+            .at("worksheet")
+            .into()),
     }
 }
 

@@ -29,10 +29,10 @@ impl Expansion {
     pub(super) fn add_cells(&mut self, bytes: u64) -> Result<(), ListError> {
         self.cell_bytes += bytes;
         if self.cell_bytes > MAX_UNPACKED_BYTES {
-            return Err(ListError::TooLarge {
-                what: "the unpacked workbook",
-                limit: MAX_UNPACKED_BYTES,
-            });
+            return Err(ListError::too_large(
+                "the unpacked workbook",
+                MAX_UNPACKED_BYTES,
+            ));
         }
         self.add(bytes)
     }
@@ -45,10 +45,10 @@ impl Expansion {
     fn add(&mut self, bytes: u64) -> Result<(), ListError> {
         self.row_bytes += bytes;
         if self.row_bytes > self.max_row_bytes {
-            return Err(ListError::TooLarge {
-                what: "the workbook with its repeated texts",
-                limit: self.max_row_bytes,
-            });
+            return Err(ListError::too_large(
+                "the workbook with its repeated texts",
+                self.max_row_bytes,
+            ));
         }
         Ok(())
     }

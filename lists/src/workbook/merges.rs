@@ -7,6 +7,8 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::rc::Rc;
 
+use zajil_model::problem;
+
 use super::cell::Cell;
 use super::row_cells::RowCells;
 use crate::error::ListError;
@@ -31,10 +33,7 @@ pub(super) struct Merges {
 impl Merges {
     pub(super) fn add(&mut self, range: MergedRange) -> Result<(), ListError> {
         if self.waiting.len() == MAX_MERGED_RANGES {
-            return Err(ListError::TooMany {
-                what: "merged ranges",
-                limit: MAX_MERGED_RANGES,
-            });
+            return Err(problem::workbook_too_complex(MAX_MERGED_RANGES, "merged ranges").into());
         }
         self.waiting.push(Reverse(range));
         Ok(())

@@ -73,9 +73,9 @@ impl RowCells {
         cell
     }
 
-    pub(super) const fn check_length(&self) -> Result<(), ListError> {
+    pub(super) fn check_length(&self) -> Result<(), ListError> {
         if self.bytes > MAX_ROW_BYTES {
-            return Err(ListError::LongRow { line: self.line });
+            return Err(ListError::long_row(self.line));
         }
         Ok(())
     }

@@ -15,10 +15,10 @@ impl SharedTexts {
     pub(super) fn push(&mut self, text: &str) -> Result<(), ListError> {
         let end = self.texts.len() + text.len();
         if (end + size_of_val(&self.ends[..])) as u64 > MAX_SHARED_TEXT_BYTES {
-            return Err(ListError::TooLarge {
-                what: "the text of the workbook",
-                limit: MAX_SHARED_TEXT_BYTES,
-            });
+            return Err(ListError::too_large(
+                "the text of the workbook",
+                MAX_SHARED_TEXT_BYTES,
+            ));
         }
         self.texts.push_str(text);
         self.ends.push(end as u32);

@@ -1,5 +1,7 @@
 //! What the readers of all workbook formats have in common.
 
+use zajil_model::problem;
+
 use super::merges::Merges;
 use super::row_cells::RowCells;
 use crate::error::ListError;
@@ -44,12 +46,9 @@ impl Sheet {
 }
 
 /// Limits the worksheets, and things of which each worksheet has one.
-pub(super) const fn check_count(count: usize) -> Result<(), ListError> {
+pub(super) fn check_count(count: usize) -> Result<(), ListError> {
     if count > MAX_WORKSHEETS {
-        return Err(ListError::TooMany {
-            what: "worksheets",
-            limit: MAX_WORKSHEETS,
-        });
+        return Err(problem::workbook_too_complex(MAX_WORKSHEETS, "worksheets").into());
     }
     Ok(())
 }

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use zajil_model::problem;
+
 use super::cell::Cell;
 use crate::cell_fault::CellFault;
 use crate::error::ListError;
@@ -41,10 +43,7 @@ impl Styles {
 
     pub(super) fn add_format(&mut self, id: u16, code: &str) -> Result<(), ListError> {
         if self.formats.len() >= MAX_NUMBER_FORMATS {
-            return Err(ListError::TooMany {
-                what: "number formats",
-                limit: MAX_NUMBER_FORMATS,
-            });
+            return Err(problem::workbook_too_complex(MAX_NUMBER_FORMATS, "number formats").into());
         }
         self.formats
             .insert(id, NumberFormat::parse(code, self.language));

@@ -5,6 +5,7 @@ use std::io::{Cursor, Read};
 
 use cfb::CompoundFile;
 use encoding_rs::{Encoding, WINDOWS_1252};
+use zajil_model::problem;
 
 use super::damaged;
 use super::shared_texts::SharedTexts;
@@ -144,8 +145,6 @@ fn unwrap_records(bytes: Vec<u8>) -> Result<Vec<u8>, ListError> {
         .or_else(|_| file.open_stream("Book"));
     let mut records = Vec::new();
     let read = stream.and_then(|mut stream| stream.read_to_end(&mut records));
-    read.map_err(|_| ListError::NotText {
-        reason: "it is a document of another program",
-    })?;
+    read.map_err(|_| problem::not_a_list("it is a document of another program"))?;
     Ok(records)
 }

@@ -14,10 +14,11 @@ mod worksheet;
 
 use links::Links;
 use text::CellText;
+use zajil_model::problem;
 
-const OTHER_ARCHIVE: ListError = ListError::NotText {
-    reason: "it is an archive, or a workbook of another format",
-};
+fn other_archive() -> ListError {
+    problem::not_a_list("it is an archive, or a workbook of another format").into()
+}
 
 pub(super) struct Xlsx<'a> {
     archive: &'a Archive<'a>,
@@ -32,7 +33,7 @@ impl<'a> Xlsx<'a> {
         let memory = &mut Allowance::for_memory();
         let main = Links::of(archive, "", memory)?.target("officeDocument", "xl/workbook.xml");
         if !archive.has(&main) || main.ends_with(".bin") {
-            return Err(OTHER_ARCHIVE);
+            return Err(other_archive());
         }
         let mut links = Links::of(archive, &main, memory)?;
         let mut workbook = Self {
@@ -43,7 +44,7 @@ impl<'a> Xlsx<'a> {
         };
         workbook.load_sheets(archive.open(&main, memory)?, &mut links)?;
         if workbook.sheets.is_empty() {
-            return Err(OTHER_ARCHIVE);
+            return Err(other_archive());
         }
         let styles = links.target("styles", "styles.xml");
         if archive.has(&styles) {

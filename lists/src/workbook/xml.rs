@@ -20,10 +20,9 @@ const MAX_TEXT: u64 = 1 << 20;
 /// 300 bytes.
 const MAX_OPEN_BYTES: usize = 16 << 10;
 
-const LONG_TEXT: ListError = ListError::TooLarge {
-    what: "a cell of the workbook",
-    limit: MAX_TEXT,
-};
+fn long_text() -> ListError {
+    ListError::too_large("a cell of the workbook", MAX_TEXT)
+}
 
 /// Names are without their prefix.
 #[derive(Clone, Copy)]
@@ -50,7 +49,7 @@ pub(super) fn each_node(
         reader.get_mut().set_limit(MAX_TEXT);
         let event = reader.read_event_into(&mut buffer);
         if reader.get_ref().limit() == 0 {
-            return Err(LONG_TEXT);
+            return Err(long_text());
         }
         wants_more = match event.map_err(damaged)? {
             _ if open > MAX_OPEN_BYTES => return Err(damaged("its XML is nested too deeply")),
@@ -79,7 +78,7 @@ pub(super) fn each_node(
 /// Adds a piece to a text, unless that becomes too long for any cell.
 pub(super) fn append(text: &mut String, piece: &str) -> Result<(), ListError> {
     if (text.len() + piece.len()) as u64 > MAX_TEXT {
-        return Err(LONG_TEXT);
+        return Err(long_text());
     }
     text.push_str(piece);
     Ok(())

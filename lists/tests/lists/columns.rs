@@ -1,6 +1,7 @@
 //! Tests of columns and cells that have a meaning beside filling placeholders.
 
 use zajil_lists::{CallingCodeName, ColumnReason, RowContent};
+use zajil_model::problem;
 
 use crate::support::{column, error, read, read_with};
 
@@ -31,7 +32,10 @@ fn cells_decide_between_usual_names() {
 fn second_phone_column_warns_unless_one_is_named() {
     let list = b"Phone,WhatsApp\n+966112345678,+966501110001\n";
 
-    assert!(read(list).unwrap().0.warnings()[0].contains("from `Phone`, not from `WhatsApp`"));
+    assert_eq!(
+        read(list).unwrap().0.warnings()[0],
+        problem::recipient_column_guessed("Phone", "`WhatsApp`")
+    );
     assert!(
         read_with(list, &column("Phone"))
             .unwrap()

@@ -1,8 +1,9 @@
 //! Tests of CSV lists, as spreadsheets, shops and CRMs export them.
 
 use zajil_lists::ExcelCsv;
+use zajil_model::problem;
 
-use crate::support::{CLEAN, error, file, read, rows};
+use crate::support::{CLEAN, error, file, read, refused, rows};
 
 #[test]
 fn usual_variants_read_like_the_clean_list() {
@@ -28,10 +29,7 @@ fn usual_variants_read_like_the_clean_list() {
 fn open_quote_costs_only_its_row() {
     let rows = rows(file("21-open-quote.csv"));
 
-    assert_eq!(
-        rows[0],
-        "line 2: the quote on line 2 is closed in the middle of a cell"
-    );
+    assert_eq!(rows[0], refused(2, &problem::quote_closed_in_cell(2)));
     assert_eq!(rows[1..], CLEAN[1..]);
 }
 
@@ -39,7 +37,7 @@ fn open_quote_costs_only_its_row() {
 fn open_quote_at_the_end_is_refused() {
     let rows = rows("phone,name\n+966501110001,Sara\n+966501110002,\"Ali\n+966501110003,Noor");
 
-    assert_eq!(rows[1], "line 3: the quote on line 3 is never closed");
+    assert_eq!(rows[1], refused(3, &problem::quote_never_closed(3)));
     assert_eq!([&rows[0], &rows[2]], [CLEAN[0], CLEAN[2]]);
 }
 
@@ -47,7 +45,7 @@ fn open_quote_at_the_end_is_refused() {
 fn rows_between_two_open_quotes_are_refused_one_by_one() {
     let rows = rows("phone,name\n+966501110001,\"\n+966501110002,\"\n+966501110003,Noor\n");
 
-    let problem = "the quote on line 2 is closed only behind what may be other rows";
+    let problem = problem::quote_spans_rows(2);
     assert_eq!(
         rows[..2],
         [2, 3].map(|line| format!("line {line}: {problem}"))
@@ -115,20 +113,14 @@ fn blank_lines_and_lines_of_spaces_are_no_rows() {
 fn text_behind_the_last_column_refuses_the_row() {
     let rows = rows("phone,name\n+966501110001,Ali, Jr\n+966501110002,Ali\n");
 
-    assert_eq!(
-        rows,
-        [
-            "line 2: the row has text behind its last column, 2",
-            CLEAN[1]
-        ]
-    );
+    assert_eq!(rows, [&*refused(2, &problem::row_too_wide(2)), CLEAN[1]]);
 }
 
 #[test]
 fn line_numbers_count_lines_inside_of_cells() {
     let list = "phone,text\r\n+966501110001,\"a\r\nb\"\r\n+966501110002,\"c\n";
 
-    assert_eq!(rows(list)[1], "line 4: the quote on line 4 is never closed");
+    assert_eq!(rows(list)[1], refused(4, &problem::quote_never_closed(4)));
 }
 
 #[test]
@@ -144,7 +136,10 @@ fn hundreds_of_empty_cells_are_nothing() {
 #[test]
 fn empty_file_is_an_error() {
     for empty in ["", "\u{feff}", "\r\n \n"] {
-        assert!(error(empty).contains("the list is empty"), "{empty:?}");
+        assert!(
+            error(empty).contains(&problem::list_empty().to_string()),
+            "{empty:?}"
+        );
     }
 }
 

@@ -2,8 +2,9 @@
 
 use encoding_rs::{Encoding, WINDOWS_1250, WINDOWS_1251, WINDOWS_1252, WINDOWS_1256};
 use zajil_lists::ListError;
+use zajil_model::problem;
 
-use crate::support::{error, file, read, read_pieces, rows, show};
+use crate::support::{error, file, read, read_pieces, refused, rows, show};
 
 const ARABIC: &str = "phone,الاسم\r\n+966501110001,سارة\r\n+966501110002,محمد عبد الله\r\n";
 const FRENCH: &str = "phone,prénom\r\n+33612345678,Hélène\r\n+33612345679,François\r\n";
@@ -106,7 +107,7 @@ fn damaged_character_refuses_its_row() {
     assert_eq!(
         rows(list),
         [
-            "line 2: the row has damaged characters",
+            &*refused(2, &problem::damaged_characters()),
             "+966501110002 name=سا"
         ]
     );

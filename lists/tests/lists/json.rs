@@ -1,6 +1,8 @@
 //! Tests of recipient lists in JSON.
 
-use crate::support::{column, error, file, read, read_with, rows, show};
+use zajil_model::problem;
+
+use crate::support::{column, error, file, read, read_with, refused, rows, show};
 
 #[test]
 fn numbers_and_booleans_become_texts_and_null_is_absent() {
@@ -31,19 +33,22 @@ fn send_at_is_part_of_the_row() {
 #[test]
 fn misspelt_members_are_refused_with_the_remedy() {
     let names = [
-        ("sendAt", "remove it"),
-        ("scheduled_at", "remove it"),
-        ("Start At", "remove it"),
-        ("clientRef", "call it `client_ref`"),
-        ("Variables", "call it `variables`"),
-        ("Recipient", "call it `recipient`"),
+        ("sendAt", None),
+        ("scheduled_at", None),
+        ("Start At", None),
+        ("clientRef", Some("client_ref")),
+        ("Variables", Some("variables")),
+        ("Recipient", Some("recipient")),
     ];
-    for (name, remedy) in names {
+    for (name, meant) in names {
         let list = format!(r#"{{"recipient":"+966501110001","{name}":"x"}}"#);
         let (_, rows) = read(list).unwrap();
         let error = rows[0].content.as_ref().unwrap_err();
-        assert_eq!(error.field, name);
-        assert!(error.remedy.starts_with(remedy), "{error}");
+        let expected = match meant {
+            Some(meant) => problem::member_misspelt(name, meant),
+            None => problem::member_is_time(name),
+        };
+        assert_eq!(error.problem, expected.at(name));
     }
 }
 
@@ -120,6 +125,6 @@ fn named_member_holds_the_phone_number() {
 fn row_without_a_phone_number_is_refused() {
     assert_eq!(
         rows(r#"{"name":"Sara"}"#),
-        ["line 1: the row has no member `recipient`"]
+        [refused(1, &problem::row_lacks_member("recipient"))]
     );
 }

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use zajil_lists::ListError;
 use zajil_lists::limits::{MAX_CELL_BYTES, MAX_COLUMNS, MAX_ROW_BYTES};
+use zajil_model::problem::{self, code};
 
-use crate::support::{read, read_pieces, rows};
+use crate::support::{read, read_pieces, refused, rows};
 
 #[test]
 fn long_cell_refuses_its_row() {
@@ -17,7 +18,7 @@ fn long_cell_refuses_its_row() {
     assert_eq!(
         rows,
         [
-            "line 2: `text` is longer than 32768 bytes",
+            &*refused(2, &problem::cell_too_long("text", 32_768)),
             "+966501110002 text=x"
         ]
     );
@@ -31,11 +32,17 @@ fn long_row_ends_the_list() {
         "{{\"recipient\":\"+966501110001\"}}\n{{\"recipient\":\"{long}\"}}\n"
     ));
 
-    assert_eq!(csv, Err(ListError::LongRow { line: 2 }));
-    assert_eq!(json, Err(ListError::LongRow { line: 2 }));
+    assert_eq!(
+        csv,
+        Err(ListError::from(problem::row_too_long(2, 65_536).at("row")))
+    );
+    assert_eq!(
+        json,
+        Err(ListError::from(problem::row_too_long(2, 65_536).at("row")))
+    );
     assert_eq!(
         read(format!("{long}{long}\n")),
-        Err(ListError::LongRow { line: 1 })
+        Err(ListError::from(problem::row_too_long(1, 65_536).at("row")))
     );
 }
 
@@ -76,7 +83,9 @@ fn open_quotes_cannot_stall_the_reader() {
     let (_, error) = read_pieces(list.as_bytes().chunks(1 << 20));
 
     assert!(
-        matches!(error, Some(ListError::OpenQuotes { .. })),
+        error
+            .as_ref()
+            .is_some_and(|error| error.problem().code() == code::LIST_DAMAGED),
         "{error:?}"
     );
     assert!(cpu_time() - begun < Duration::from_secs(20));

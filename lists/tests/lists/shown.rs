@@ -2,6 +2,7 @@
 
 use rust_xlsxwriter::Formula;
 use zajil_lists::ListOptions;
+use zajil_model::problem;
 
 use crate::support::{error, file, read, read_with, rows, show};
 use crate::workbooks::{guests, ods, table, xlsx, xlsx_of_rows};
@@ -24,7 +25,10 @@ fn every_format_gives_what_the_worksheet_shows() {
         let shown = show(&rows).join("\n").replace("#ERROR!", "#DIV/0!");
         assert_eq!(shown, expected.join("\n"), "{name}");
         assert_eq!((rows[2].number, rows[2].line), (2, 7));
-        assert!(summary.warnings()[0].contains("left out: 2 (line 3, 6)"));
+        assert_eq!(
+            summary.warnings()[0],
+            problem::hidden_rows_skipped(2, "3, 6")
+        );
     }
 }
 
@@ -54,7 +58,12 @@ fn repeated_filtered_rows_count_each() {
     let (summary, rows) = read(ods(&table("A", "", rows))).unwrap();
 
     assert_eq!((rows.len(), summary.hidden.count), (0, 30));
-    assert!(summary.warnings()[0].contains("20, 21, …)"));
+    assert!(
+        summary.warnings()[0]
+            .value("lines")
+            .unwrap()
+            .ends_with("20, 21, …")
+    );
 }
 
 #[test]

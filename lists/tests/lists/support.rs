@@ -4,6 +4,7 @@ use std::ops::ControlFlow;
 use std::path::Path;
 
 use zajil_lists::{ListError, ListOptions, ListReader, Row, Summary, read_list};
+use zajil_model::problem::Problem;
 
 /// Detected properties and rows of a list, or the error.
 pub(crate) type List = Result<(Summary, Vec<Row>), ListError>;
@@ -49,13 +50,18 @@ fn show_row(row: &Row) -> String {
             let variables = variables.map(|(name, value)| format!(" {name}={value}"));
             content.recipient.clone() + &variables.collect::<String>()
         }
-        Err(error) => format!("line {}: {}", row.line, error.problem),
+        Err(error) => refused(row.line, &error.problem),
     }
 }
 
 /// Returns the message of the error that ends the reading.
 pub(crate) fn error(bytes: impl AsRef<[u8]>) -> String {
     read(bytes).unwrap_err().to_string()
+}
+
+/// Returns a row that is refused for a problem, as [`rows`] shows it.
+pub(crate) fn refused(line: u64, problem: &Problem) -> String {
+    format!("line {line}: {problem}")
 }
 
 pub(crate) fn column(name: &str) -> ListOptions {

@@ -5,6 +5,7 @@ use std::process::Command;
 
 use zajil_lists::limits::{MAX_MERGED_RANGES, MAX_NUMBER_FORMATS, MAX_ROW_BYTES, MAX_WORKSHEETS};
 use zajil_lists::{ListError, ListOptions, read_list};
+use zajil_model::problem;
 
 use crate::support::{error, rows};
 use crate::workbooks::{
@@ -88,7 +89,7 @@ fn count(bytes: &[u8]) -> (u64, String) {
 #[test]
 fn row_limit_holds_in_every_workbook_format() {
     let longest = (MAX_ROW_BYTES - PHONE.len()) / 4;
-    let too_long = ListError::LongRow { line: 2 }.to_string();
+    let too_long = ListError::from(problem::row_too_long(2, 65_536).at("row")).to_string();
 
     for workbook in FORMATS {
         let read = |bytes| count(&workbook(&"x".repeat(bytes), 4, 3));
@@ -135,7 +136,10 @@ fn shared_text_is_not_copied_for_all_cells() {
     for workbook in FORMATS {
         let error = error(workbook(&"x".repeat(30_000), 199, 100));
 
-        assert_eq!(error, ListError::LongRow { line: 2 }.to_string());
+        assert_eq!(
+            error,
+            ListError::from(problem::row_too_long(2, 65_536).at("row")).to_string()
+        );
     }
 }
 

@@ -53,9 +53,6 @@ pub struct PartPacer {
 }
 
 impl BatchRate {
-    /// Completes a sentence that begins with the name of a field.
-    pub const EXPECTED: &str = "must be from 1 an hour to 1,000,000 a second.";
-
     pub fn is_valid(self) -> bool {
         (1.0 / 3_600.0..=MAX_RATE).contains(&(self.count / self.per.seconds()))
     }

@@ -2,6 +2,7 @@
 
 use super::TemplateStatus::{Approved, Archived, Disabled, Paused, Pending, Rejected};
 use super::{ChannelTemplate, TemplateDraft};
+use crate::problem::{self, Problem};
 
 #[derive(Clone, Debug)]
 pub enum TemplateCommand {
@@ -27,21 +28,20 @@ impl TemplateCommand {
         }
     }
 
-    /// Returns a sentence if the status of the template rules the change out.
-    pub fn obstacle(&self) -> Option<&'static str> {
+    /// Returns a problem if the status of the template rules the change out.
+    pub fn obstacle(&self) -> Option<Problem> {
         match self {
             Self::Edit(template, draft) => match template.status {
-                Pending => Some("The template is in review: edit it when the review has ended."),
-                Disabled => Some("The template is disabled: create one with another name."),
-                Archived => Some("The template is archived: unarchive it in WhatsApp Manager."),
-                Approved if draft.category != template.category => Some(
-                    "The category of an approved template cannot change: create one with another \
-                     name.",
-                ),
+                Pending => Some(problem::template_in_review()),
+                Disabled => Some(problem::template_disabled()),
+                Archived => Some(problem::template_archived()),
+                Approved if draft.category != template.category => {
+                    Some(problem::template_category_fixed())
+                }
                 Approved | Rejected | Paused => None,
             },
             Self::Unpause(template) if !template.status.takes_messages() => {
-                Some("The template is not paused, so it cannot be unpaused.")
+                Some(problem::template_not_paused())
             }
             Self::Create(_) | Self::Unpause(_) | Self::Delete(_) => None,
         }

@@ -7,6 +7,7 @@ use super::slots::{kind, named, variables};
 use super::{ChannelTemplate, HEADER, TemplateCategory, TemplateDetails, TemplateStatus};
 use crate::id::MediaId;
 use crate::message::MediaKind;
+use crate::problem::Problem;
 
 mod buttons;
 mod rules;
@@ -73,7 +74,7 @@ impl TemplateDraft {
     }
 
     /// Returns the path and the sentence of everything for which Meta would refuse the draft.
-    pub fn check(&self) -> Vec<(String, String)> {
+    pub fn check(&self) -> Vec<Problem> {
         rules::check(self)
     }
 

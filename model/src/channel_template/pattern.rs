@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::check_value;
 use crate::message::link;
+use crate::problem::{self, Problem};
 use crate::template::{MAX_PLACEHOLDERS, Template};
 
 /// Maximum size of `components` in bytes, also after filling: far more than fits into a template.
@@ -24,15 +25,7 @@ pub struct ComponentsPattern {
     /// The JSON after the last gap.
     end: String,
     /// The first string whose placeholders are not allowed.
-    error: Option<PatternError>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PatternError {
-    /// Such as `components.0.parameters.1.text`.
-    pub path: String,
-    /// Completes the sentence "The … field".
-    pub error: String,
+    error: Option<Problem>,
 }
 
 /// A string with placeholders.
@@ -67,8 +60,9 @@ impl ComponentsPattern {
         pattern
     }
 
-    /// Returns why a new pattern has to be refused.
-    pub const fn error(&self) -> Option<&PatternError> {
+    /// Returns why a new pattern has to be refused: a rule such as "must be the same for all rows.",
+    /// at a path such as `components.0.parameters.1.text`.
+    pub const fn error(&self) -> Option<&Problem> {
         self.error.as_ref()
     }
 
@@ -80,14 +74,13 @@ impl ComponentsPattern {
     ///
     /// # Errors
     /// The channel would refuse a value, or the result is too large.
-    pub fn fill(&self, values: &[String]) -> Result<Box<str>, PatternError> {
+    pub fn fill(&self, values: &[String]) -> Result<Box<str>, Problem> {
         let mut json = String::new();
         for (gap, value) in self.gaps.iter().zip(values) {
             let value = gap.kind.encode(value).map_err(|error| gap.error(error))?;
             json.extend([gap.before.as_str(), &value.to_string()]);
             if json.len() + self.end.len() > MAX_COMPONENTS {
-                let error = format!("makes the components longer than {MAX_COMPONENTS} bytes.");
-                return Err(gap.error(&error));
+                return Err(gap.error(problem::components_too_long(MAX_COMPONENTS)));
             }
         }
         Ok((json + &self.end).into())
@@ -122,10 +115,10 @@ impl ComponentsPattern {
     fn add_gap(&mut self, text: &str, path: &str, is_in_url: bool) {
         let (member, path) = (path.rsplit('.').next().unwrap_or_default(), path.to_owned());
         let error = match Template::strict(text) {
-            Err(error) => format!("is not valid: {error}."),
-            Ok(_) if STRUCTURE.contains(&member) => "must be the same for all rows.".to_owned(),
+            Err(error) => problem::not_valid(error),
+            Ok(_) if STRUCTURE.contains(&member) => problem::same_for_all(),
             Ok(_) if self.gaps.len() == MAX_PLACEHOLDERS => {
-                format!("is one too many: at most {MAX_PLACEHOLDERS} values have placeholders.")
+                problem::one_placeholder_too_many(MAX_PLACEHOLDERS)
             }
             Ok(text) => {
                 let kind = match member {
@@ -143,37 +136,33 @@ impl ComponentsPattern {
                 });
             }
         };
-        self.error.get_or_insert(PatternError { path, error });
+        self.error.get_or_insert(error.at(path));
     }
 }
 
 impl Gap {
-    fn error(&self, error: &str) -> PatternError {
+    fn error(&self, rule: Problem) -> Problem {
         let columns = self.text.variables().collect::<Vec<_>>().join("` and `");
-        PatternError {
-            path: self.path.clone(),
-            error: format!("{error} It is filled from the column `{columns}`."),
-        }
+        problem::filled_from(rule, columns).in_raw_field(&self.path)
     }
 }
 
 impl GapKind {
-    fn encode(self, value: &str) -> Result<Value, &'static str> {
+    fn encode(self, value: &str) -> Result<Value, Problem> {
         check_value(value)?;
         let bare = value.trim();
         match self {
-            _ if bare.is_empty() => Err("must not be empty."),
+            _ if bare.is_empty() => Err(problem::empty()),
             Self::Text => Ok(value.into()),
             Self::Link if link::is_url(bare) => Ok(link::encoded(bare).replace('#', "%23").into()),
-            Self::Link => Err("must be a URL that begins with https://."),
+            Self::Link => Err(problem::not_https()),
             Self::UrlEnd => Ok(link::encoded_end(bare).into()),
             Self::Time => {
                 let time = bare
                     .parse::<u64>()
                     .ok()
                     .filter(|millis| MILLISECONDS.contains(millis));
-                time.map(Value::from)
-                    .ok_or("must be milliseconds since 1970, such as 1798761600000.")
+                time.map(Value::from).ok_or(problem::not_milliseconds())
             }
         }
     }
@@ -186,7 +175,7 @@ mod tests {
 
     use super::*;
 
-    fn filled(pattern: &Value, value: &str) -> Result<Value, PatternError> {
+    fn filled(pattern: &Value, value: &str) -> Result<Value, Problem> {
         let pattern = ComponentsPattern::parse(&pattern.to_string());
         let json = pattern.fill(&vec![value.to_owned(); pattern.texts().count()])?;
         Ok(serde_json::from_str(&json).unwrap())
@@ -216,8 +205,8 @@ mod tests {
             ("expiration_time_ms", "1798761600"),
         ] {
             let error = filled(&json!([{ (member): "{{a}}" }]), value).unwrap_err();
-            assert_eq!(error.path, format!("components.0.{member}"));
-            assert!(error.error.ends_with("the column `a`."), "{error:?}");
+            assert_eq!(error.field().unwrap(), format!("components.0.{member}"));
+            assert!(error.to_string().contains("`a`"), "{error:?}");
         }
     }
 
@@ -231,9 +220,8 @@ mod tests {
             assert_eq!(
                 ComponentsPattern::parse(&json.to_string())
                     .error()
-                    .unwrap()
-                    .path,
-                path
+                    .and_then(Problem::field),
+                Some(path)
             );
         }
     }

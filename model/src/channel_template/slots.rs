@@ -18,7 +18,7 @@ use part::{ButtonKind, Part};
 mod fill;
 mod part;
 
-pub use fill::{NOT_A_FILE, ParameterFault, check_value};
+pub use fill::{ParameterFault, check_value};
 
 pub const HEADER: &str = "header";
 pub const FILE_NAME: &str = "header.filename";

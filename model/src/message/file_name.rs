@@ -1,6 +1,7 @@
 //! What the name of a file says about its content.
 
 use super::limits::MAX_FILE_NAME;
+use crate::problem::{self, Problem};
 
 /// Media types that WhatsApp accepts, with their file extensions.
 const EXTENSIONS: [(&str, &str); 18] = [
@@ -82,7 +83,7 @@ pub fn completed(name: &str, mime_type: &str) -> String {
 ///
 /// # Errors
 /// A clause that names both types.
-pub fn check(name: &str, mime_type: &str) -> Result<(), String> {
+pub fn check(name: &str, mime_type: &str) -> Result<(), Problem> {
     let Some(extension) = extension(name) else {
         return Ok(());
     };
@@ -95,9 +96,7 @@ pub fn check(name: &str, mime_type: &str) -> Result<(), String> {
     };
     if is_wrong {
         let said = extension.to_ascii_uppercase();
-        return Err(format!(
-            "its name says {said}, but its content is {mime_type}"
-        ));
+        return Err(problem::content_differs_from_name(said, mime_type));
     }
     Ok(())
 }

@@ -12,6 +12,7 @@ use unicode_segmentation::UnicodeSegmentation;
 use super::{List, MessageKey, Reaction};
 use crate::address::Address;
 use crate::phone::Phone;
+use crate::problem::{self, Problem};
 use crate::template::Template;
 use crate::time::Timestamp;
 
@@ -89,25 +90,25 @@ pub const MAX_BULK: usize = 100;
 /// Suffix of a person's address, after the digits.
 const PERSON: &str = "@s.whatsapp.net";
 
-pub fn check_text(content: &str) -> Result<(), String> {
+pub fn check_text(content: &str) -> Result<(), Problem> {
     check_length("content", content, MAX_CONTENT)
 }
 
 /// Checks the text of a template or batch, including its placeholders.
-pub fn check_template(content: &str) -> Result<(), String> {
+pub fn check_template(content: &str) -> Result<(), Problem> {
     check_text(content)?;
     let read = Template::strict(content);
     read.map(drop)
-        .map_err(|error| format!("The content field is not valid: {error}."))
+        .map_err(|error| problem::not_valid(error).in_field("content"))
 }
 
-pub fn check_client_ref(client_ref: &str) -> Result<(), String> {
+pub fn check_client_ref(client_ref: &str) -> Result<(), Problem> {
     check_at_most("client_ref", client_ref, MAX_CLIENT_REF)
 }
 
 /// Checks a time to live and returns it in seconds.
-pub fn check_ttl(seconds: i64) -> Result<u32, String> {
-    let fault = || between("ttl", MIN_TTL_SECONDS, MAX_TTL_SECONDS);
+pub fn check_ttl(seconds: i64) -> Result<u32, Problem> {
+    let fault = || problem::out_of_range(MIN_TTL_SECONDS, MAX_TTL_SECONDS).in_field("ttl");
     let seconds = u32::try_from(seconds).map_err(|_| fault())?;
     if (MIN_TTL_SECONDS..=MAX_TTL_SECONDS).contains(&seconds) {
         Ok(seconds)
@@ -124,18 +125,12 @@ pub fn check_due(
     due: Timestamp,
     ttl_seconds: u32,
     now: Timestamp,
-) -> Result<(), String> {
-    let field = display_name(field);
+) -> Result<(), Problem> {
     if due > now + MAX_SEND_AHEAD {
-        return Err(format!(
-            "The {field} field must not be more than 30 days ahead."
-        ));
+        return Err(problem::time_too_far().in_field(field));
     }
     if due + Duration::from_secs(ttl_seconds.into()) < now {
-        return Err(format!(
-            "The {field} field must not be more than {ttl_seconds} seconds (the ttl) in the \
-             past: check the day and the year."
-        ));
+        return Err(problem::expired_already(ttl_seconds).in_field(field));
     }
     Ok(())
 }
@@ -147,120 +142,101 @@ pub fn is_scheduled(send_at: Option<Timestamp>, created_at: Timestamp) -> bool {
 
 /// Checks a poll with the question `name` and the options `values`. `selectable_count` of them may
 /// be chosen; 0 means any number.
-pub fn check_poll<S: AsRef<str>>(
-    name: &str,
-    values: &[S],
-    selectable_count: i64,
-) -> Vec<(String, String)> {
+pub fn check_poll<S: AsRef<str>>(name: &str, values: &[S], selectable_count: i64) -> Vec<Problem> {
     let mut faults = FieldErrors::default();
-    faults.note("name", check_length("name", name, MAX_QUESTION));
+    faults.note(check_length("name", name, MAX_QUESTION));
     if values.len() < MIN_OPTIONS {
-        faults.add(
-            "values",
-            format!("The values field must have at least {MIN_OPTIONS} items."),
-        );
+        faults.add("values", problem::too_few(MIN_OPTIONS));
     }
     if values.len() > MAX_OPTIONS {
         // Options beyond the limit are not checked: there may be a million.
-        faults.add("values", too_many("values", MAX_OPTIONS));
+        faults.add("values", problem::too_many(MAX_OPTIONS));
     }
     let mut seen = FxHashSet::default();
     for (index, value) in values.iter().take(MAX_OPTIONS).enumerate() {
         let field = format!("values.{index}");
         let checked = check_length(&field, value.as_ref(), MAX_OPTION);
         if checked.is_ok() && !seen.insert(value.as_ref()) {
-            faults.add(&field, duplicate(&field));
+            faults.add(&field, problem::duplicate());
         }
-        faults.note(&field, checked);
+        faults.note(checked);
     }
     let most = values.len().clamp(MIN_OPTIONS, MAX_OPTIONS);
     if usize::try_from(selectable_count).map_or(true, |count| count > most) {
-        faults.add("selectable_count", between("selectable_count", 0, most));
+        faults.add("selectable_count", problem::out_of_range(0, most));
     }
     faults.0
 }
 
-pub fn check_list(list: &List) -> Vec<(String, String)> {
+pub fn check_list(list: &List) -> Vec<Problem> {
     let mut faults = FieldErrors::default();
-    faults.note("title", check_length("title", &list.title, MAX_LIST_TITLE));
-    faults.note(
+    faults.note(check_length("title", &list.title, MAX_LIST_TITLE));
+    faults.note(check_length(
         "description",
-        check_length("description", &list.description, MAX_LIST_DESCRIPTION),
-    );
-    faults.note(
+        &list.description,
+        MAX_LIST_DESCRIPTION,
+    ));
+    faults.note(check_length(
         "button_text",
-        check_length("button_text", &list.button_text, MAX_BUTTON_TEXT),
-    );
+        &list.button_text,
+        MAX_BUTTON_TEXT,
+    ));
     if let Some(footer) = &list.footer_text {
-        faults.note(
-            "footer_text",
-            check_at_most("footer_text", footer, MAX_FOOTER_TEXT),
-        );
+        faults.note(check_at_most("footer_text", footer, MAX_FOOTER_TEXT));
     }
     faults.count("sections", list.sections.len(), MAX_SECTIONS);
     let mut row_ids = FxHashSet::default();
     for (index, section) in list.sections.iter().take(MAX_SECTIONS).enumerate() {
         let field = format!("sections.{index}.title");
-        faults.note(&field, check_length(&field, &section.title, MAX_ROW_TITLE));
+        faults.note(check_length(&field, &section.title, MAX_ROW_TITLE));
         let field = format!("sections.{index}.rows");
         faults.count(&field, section.rows.len(), MAX_ROWS);
         for (index, row) in section.rows.iter().take(MAX_ROWS).enumerate() {
             let title = format!("{field}.{index}.title");
-            faults.note(&title, check_length(&title, &row.title, MAX_ROW_TITLE));
+            faults.note(check_length(&title, &row.title, MAX_ROW_TITLE));
             if let Some(text) = &row.description {
                 let description = format!("{field}.{index}.description");
                 let checked = check_at_most(&description, text, MAX_ROW_DESCRIPTION);
-                faults.note(&description, checked);
+                faults.note(checked);
             }
             let row_id = format!("{field}.{index}.rowId");
             let checked = check_length(&row_id, &row.row_id, MAX_ROW_ID);
             if checked.is_ok() && !row_ids.insert(row.row_id.as_str()) {
-                faults.add(&row_id, duplicate(&row_id));
+                faults.add(&row_id, problem::duplicate());
             }
-            faults.note(&row_id, checked);
+            faults.note(checked);
         }
     }
     faults.0
 }
 
 /// Checks the message that gets the reaction, and the emoji.
-pub fn check_reaction(reaction: &Reaction) -> Vec<(String, String)> {
+pub fn check_reaction(reaction: &Reaction) -> Vec<Problem> {
     let MessageKey { remote_jid, id, .. } = &reaction.key;
     let mut faults = FieldErrors::default();
-    faults.note(
-        "message_key.remoteJid",
-        recipient_of_jid(remote_jid).map(drop),
-    );
-    faults.note(
-        "message_key.id",
-        check_length("message_key.id", id, MAX_KEY_ID),
-    );
-    faults.note("reaction", check_emoji(&reaction.emoji));
+    faults.note(recipient_of_jid(remote_jid).map(drop));
+    faults.note(check_length("message_key.id", id, MAX_KEY_ID));
+    faults.note(check_emoji(&reaction.emoji));
     faults.0
 }
 
 /// Parses the address of a chat: `DIGITS@s.whatsapp.net`, a hidden id or a group.
-pub fn recipient_of_jid(remote_jid: &str) -> Result<Address, String> {
+pub fn recipient_of_jid(remote_jid: &str) -> Result<Address, Problem> {
     let person = match remote_jid.strip_suffix(PERSON) {
         Some(digits) => Phone::from_digits(digits).ok().map(Address::Phone),
         None => remote_jid.parse().ok().filter(Address::needs_linked_phone),
     };
-    person.ok_or_else(|| {
-        format!(
-            "The message_key.remoteJid field must be the digits of a phone number and {PERSON}, \
-             like 966501234567{PERSON}."
-        )
-    })
+    person.ok_or_else(|| problem::not_a_chat(PERSON).in_field("message_key.remoteJid"))
 }
 
 /// Checks that a text is a single emoji, or empty to remove a reaction.
-pub fn check_emoji(emoji: &str) -> Result<(), String> {
+pub fn check_emoji(emoji: &str) -> Result<(), Problem> {
     check_at_most("reaction", emoji, MAX_REACTION)?;
     let is_single = emoji.graphemes(true).nth(1).is_none();
     if emoji.is_empty() || is_single && emoji.contains(is_pictograph) {
         Ok(())
     } else {
-        Err("The reaction field must be a single emoji.".to_owned())
+        Err(problem::not_an_emoji().in_field("reaction"))
     }
 }
 
@@ -286,85 +262,48 @@ const fn is_pictograph(character: char) -> bool {
 /// Errors of a message, in the order of its fields. The implementations of channels (messaging
 /// services) use this type for their own limits, too.
 #[derive(Clone, Debug, Default)]
-pub struct FieldErrors(Vec<(String, String)>);
+pub struct FieldErrors(Vec<Problem>);
 
 impl FieldErrors {
-    /// Returns the errors as pairs of field and sentence.
-    pub fn into_vec(self) -> Vec<(String, String)> {
+    pub fn into_vec(self) -> Vec<Problem> {
         self.0
     }
 
-    pub fn add(&mut self, field: &str, message: String) {
-        self.0.push((field.to_owned(), message));
+    /// Adds a rule that a field breaks, such as "is required.".
+    pub fn add(&mut self, field: &str, rule: Problem) {
+        self.0.push(rule.in_field(field));
     }
 
     /// Adds the error of a check, if there is one.
-    pub fn note(&mut self, field: &str, checked: Result<(), String>) {
-        if let Err(message) = checked {
-            self.add(field, message);
-        }
+    pub fn note(&mut self, checked: Result<(), Problem>) {
+        self.0.extend(checked.err());
     }
 
     /// Checks that there is at least one item, and no more than `most`.
     pub fn count(&mut self, field: &str, items: usize, most: usize) {
         if items == 0 {
-            self.add(field, required(field));
+            self.add(field, problem::required());
         }
         if items > most {
-            self.add(field, too_many(field, most));
+            self.add(field, problem::too_many(most));
         }
     }
 }
 
 /// Checks a required text of at most `most` characters.
-pub fn check_length(field: &str, text: &str, most: usize) -> Result<(), String> {
+pub fn check_length(field: &str, text: &str, most: usize) -> Result<(), Problem> {
     if text.is_empty() {
-        Err(required(field))
+        Err(problem::required().in_field(field))
     } else {
         check_at_most(field, text, most)
     }
 }
 
 /// Checks an optional text of at most `most` characters.
-pub fn check_at_most(field: &str, text: &str, most: usize) -> Result<(), String> {
+pub fn check_at_most(field: &str, text: &str, most: usize) -> Result<(), Problem> {
     // A text has at least as many bytes as characters, so most texts need not be counted.
     if text.len() <= most || text.chars().nth(most).is_none() {
         return Ok(());
     }
-    Err(format!(
-        "The {} field must not be greater than {most} characters.",
-        display_name(field)
-    ))
-}
-
-/// Returns the name of a field in a sentence: `client_ref` becomes "client ref". Paths stay as they
-/// are.
-fn display_name(field: &str) -> String {
-    if field.contains('.') {
-        field.to_owned()
-    } else {
-        field.replace('_', " ")
-    }
-}
-
-fn required(field: &str) -> String {
-    format!("The {} field is required.", display_name(field))
-}
-
-fn duplicate(field: &str) -> String {
-    format!("The {} field has a duplicate value.", display_name(field))
-}
-
-fn too_many(field: &str, most: usize) -> String {
-    format!(
-        "The {} field must not have more than {most} items.",
-        display_name(field)
-    )
-}
-
-fn between<N: std::fmt::Display>(field: &str, least: N, most: N) -> String {
-    format!(
-        "The {} field must be between {least} and {most}.",
-        display_name(field)
-    )
+    Err(problem::too_long(most).in_field(field))
 }

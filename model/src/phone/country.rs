@@ -8,15 +8,12 @@ use serde::{Deserialize, Serialize};
 
 use super::Phone;
 use super::calling_code::Parts;
+use crate::problem::{self, Problem};
 
 /// Two-letter country code of ISO 3166, for example `SA`.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Country(Region);
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("must be the two letters of a country in ISO 3166, like SA for Saudi Arabia")]
-pub struct InvalidCountry;
 
 impl Country {
     /// Returns the country of a number, or else the main one of its calling code.
@@ -34,22 +31,24 @@ impl Country {
 }
 
 impl FromStr for Country {
-    type Err = InvalidCountry;
+    type Err = Problem;
 
     /// Accepts upper and lower case.
-    fn from_str(text: &str) -> Result<Self, InvalidCountry> {
-        let region = Region::from_code(text).map_err(|_| InvalidCountry)?;
+    fn from_str(text: &str) -> Result<Self, Problem> {
+        let region = Region::from_code(text).map_err(|_| problem::unknown_country())?;
         let is_known = PHONE_NUMBER_UTIL
             .get_country_code_for_region(region)
             .is_some();
-        is_known.then_some(Self(region)).ok_or(InvalidCountry)
+        is_known
+            .then_some(Self(region))
+            .ok_or(problem::unknown_country())
     }
 }
 
 impl TryFrom<String> for Country {
-    type Error = InvalidCountry;
+    type Error = Problem;
 
-    fn try_from(text: String) -> Result<Self, InvalidCountry> {
+    fn try_from(text: String) -> Result<Self, Problem> {
         text.parse()
     }
 }

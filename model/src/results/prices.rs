@@ -43,10 +43,6 @@ impl Prices {
 pub struct Amount(u64);
 
 impl Amount {
-    /// Completes a sentence that begins with the name of a field.
-    pub const EXPECTED: &str =
-        "must be a price such as 0.0455, with at most six digits on each side of the point.";
-
     pub fn parse(text: &str) -> Option<Self> {
         let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
         let digits = format!("{whole}{fraction:0<DECIMALS$}");

@@ -1,6 +1,7 @@
 //! Templates whose placeholders have been matched with the columns of a list.
 
 use super::{Part, RenderError, join};
+use crate::problem::{self, Problem};
 
 /// A template for rows with the same columns. The names of the placeholders need not be looked up
 /// for each row.
@@ -18,15 +19,28 @@ struct BoundPart {
 
 /// Reason why a template does not match the columns.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{}", self.problem())]
 pub enum BindError {
     /// These placeholders have neither a column nor a default, in the order of the text.
-    #[error(
-        "there is no column {}: correct the name, or write a default like {{{{{}|friend}}}}",
-        .0.join(", "), .0.first().map_or("name", String::as_str)
-    )]
     Unfilled(Vec<String>),
-    #[error("{{{{{name}}}}} can mean {}: write it exactly like one of them", columns.join(" or "))]
-    Ambiguous { name: String, columns: Vec<String> },
+    Ambiguous {
+        name: String,
+        columns: Vec<String>,
+    },
+}
+
+impl BindError {
+    pub fn problem(&self) -> Problem {
+        match self {
+            Self::Unfilled(names) => {
+                let first = names.first().map_or("name", String::as_str);
+                problem::column_missing(names.join(", "), first)
+            }
+            Self::Ambiguous { name, columns } => {
+                problem::column_ambiguous(name, columns.join(" or "))
+            }
+        }
+    }
 }
 
 impl BoundTemplate {

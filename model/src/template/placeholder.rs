@@ -1,8 +1,9 @@
 //! Parser for placeholders in double braces, and the search for their columns.
 
-use super::{InvalidTemplate, MAX_PLACEHOLDER, excerpt};
+use super::{MAX_PLACEHOLDER, excerpt};
 use crate::column::are_same;
 use crate::invisible::is_invisible;
+use crate::problem::{self, Problem};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Token<'t> {
@@ -48,9 +49,9 @@ pub(super) struct Placeholder {
 
 impl Placeholder {
     /// Parses the text between double braces.
-    pub(super) fn read(inner: &str) -> Result<Self, InvalidTemplate> {
+    pub(super) fn read(inner: &str) -> Result<Self, Problem> {
         if inner.chars().count() > MAX_PLACEHOLDER {
-            return Err(InvalidTemplate::TooLong);
+            return Err(problem::placeholder_too_long(MAX_PLACEHOLDER));
         }
         let (name, default) = match inner.split_once('|') {
             Some((name, default)) => (name, Some(default.trim().into())),
@@ -58,7 +59,7 @@ impl Placeholder {
         };
         let name = trim(name);
         if name.is_empty() {
-            return Err(InvalidTemplate::Nameless(excerpt(inner)));
+            return Err(problem::placeholder_nameless(excerpt(inner)));
         }
         Ok(Self {
             written: trim(inner).into(),

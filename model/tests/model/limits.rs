@@ -5,6 +5,7 @@ use std::time::Duration;
 use zajil_model::message::limits::*;
 use zajil_model::message::{List, ListRow, MessageKey, Reaction, Section};
 use zajil_model::phone::Phone;
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 
 fn row(id: &str) -> ListRow {
@@ -41,8 +42,11 @@ fn reaction(remote_jid: &str, emoji: &str) -> Reaction {
     }
 }
 
-fn fields(faults: Vec<(String, String)>) -> Vec<String> {
-    faults.into_iter().map(|(field, _)| field).collect()
+fn fields(faults: Vec<Problem>) -> Vec<String> {
+    faults
+        .into_iter()
+        .map(|problem| problem.field().unwrap().to_owned())
+        .collect()
 }
 
 #[test]
@@ -50,19 +54,16 @@ fn text_length_is_counted_in_scalars() {
     assert_eq!(check_text(&"é".repeat(4_096)), Ok(()));
     assert_eq!(
         check_text(&"é".repeat(4_097)),
-        Err("The content field must not be greater than 4096 characters.".to_owned())
+        Err(problem::too_long(4_096).in_field("content"))
     );
-    assert_eq!(
-        check_text(""),
-        Err("The content field is required.".to_owned())
-    );
+    assert_eq!(check_text(""), Err(problem::required().in_field("content")));
 }
 
 #[test]
 fn time_to_live_is_a_minute_to_seven_days() {
     assert_eq!((check_ttl(60), check_ttl(604_800)), (Ok(60), Ok(604_800)));
     for seconds in [59, 604_801, -1, i64::MAX] {
-        let fault = "The ttl field must be between 60 and 604800.".to_owned();
+        let fault = problem::out_of_range(60, 604_800).in_field("ttl");
         assert_eq!(check_ttl(seconds), Err(fault));
     }
 }
@@ -76,9 +77,7 @@ fn message_is_due_within_its_ttl_and_30_days() {
 
     assert_eq!(check(now - Duration::from_secs(60)), Ok(()));
     let expired = check(now - Duration::from_secs(61)).unwrap_err();
-    assert!(
-        expired.contains("send at field must not be more than 60 seconds (the ttl) in the past")
-    );
+    assert!(expired == problem::expired_already(60).in_field("send_at"));
     assert_eq!(check(last), Ok(()));
     assert!(check(last + Duration::from_micros(1)).is_err());
 }
@@ -100,7 +99,7 @@ fn client_ref_may_be_empty_but_not_long() {
     assert_eq!(check_client_ref(""), Ok(()));
     assert_eq!(
         check_client_ref(&"x".repeat(129)),
-        Err("The client ref field must not be greater than 128 characters.".to_owned())
+        Err(problem::too_long(128).in_field("client_ref"))
     );
 }
 

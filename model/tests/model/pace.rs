@@ -362,7 +362,11 @@ fn all_errors_of_a_spec_are_returned() {
         singles_percent: 0,
     };
 
-    let fields: Vec<&str> = spec.check().into_iter().map(|(field, _)| field).collect();
+    let fields: Vec<String> = spec
+        .check()
+        .into_iter()
+        .map(|problem| problem.field().unwrap().to_owned())
+        .collect();
 
     assert_eq!(
         fields,

@@ -5,6 +5,7 @@ use zajil_client::{Refusal, ReplyError};
 use zajil_contract::envelope;
 use zajil_contract::validate::FieldErrors;
 use zajil_contract::words::ErrorCode;
+use zajil_model::problem;
 
 use super::FileError;
 use crate::exit::Failure;
@@ -194,7 +195,8 @@ const fn foreign(status: StatusCode, url: String, has_written: bool) -> RequestE
     }
 }
 
-/// Replaces the names of fields in a sentence of the API by the options that set them.
+/// Replaces the names of fields in a sentence of the API by the options that set them. The words to
+/// replace come from the catalogue, so this follows when they are reworded.
 pub fn with_options(text: &str) -> String {
     let options = [
         ("X-Account", "account"),
@@ -206,11 +208,15 @@ pub fn with_options(text: &str) -> String {
         ("rate limit", "limit"),
     ];
     let named = |text: String, (field, option)| {
-        text.replace(&format!("The {field} field"), &format!("--{option}"))
+        let beginning = problem::the_field(field, problem::quoted(""));
+        text.replace(&beginning.to_string(), &format!("--{option} "))
     };
-    options
-        .into_iter()
-        .fold(text.replace("set country", "set --country"), named)
+    let (of_api, of_command) = (
+        problem::phone_needs_country(),
+        problem::phone_needs_country_option(),
+    );
+    let text = text.replace(&of_api.to_string(), &of_command.to_string());
+    options.into_iter().fold(text, named)
 }
 
 fn describe(failure: &envelope::Failure) -> String {

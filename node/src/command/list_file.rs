@@ -16,6 +16,7 @@ use zajil_lists::limits::{MAX_ROW_BYTES, MAX_WORKBOOK_BYTES};
 use zajil_lists::{
     Language, ListError, ListOptions, Row, RowError, Summary, is_workbook, read_list,
 };
+use zajil_model::problem::{self, Problem};
 
 use crate::input::{name, open};
 use crate::output;
@@ -62,7 +63,7 @@ pub(super) struct RecipientFile {
     /// Number of hidden rows that were left out. Known at the end of the list.
     pub(super) hidden: u64,
     /// Known at the end of the list.
-    warnings: Vec<String>,
+    warnings: Vec<Problem>,
     /// Known at the end of the list.
     pub(super) summary: Option<Summary>,
 }
@@ -107,8 +108,8 @@ impl RecipientFile {
         let workbook = Arc::new(OnceLock::new());
         let (kept, own_options) = (Arc::clone(&workbook), options.clone());
         let reader = thread::Builder::new().name("list".into()).spawn(move || {
-            let input =
-                keep_workbook(input, &kept).map_err(|error| ListError::Io(error.to_string()))?;
+            let input = keep_workbook(input, &kept)
+                .map_err(|error| ListError::from(problem::list_unreadable(error)))?;
             read(input, &own_options, stored_rows, &sender)
         })?;
         Ok(Self {
@@ -127,7 +128,7 @@ impl RecipientFile {
     pub(super) fn print_warnings(&mut self) {
         self.warnings
             .drain(..)
-            .for_each(|text| output::warning(&text));
+            .for_each(|warning| output::warning(&warning.to_string()));
     }
 
     /// Returns the next block, or `None` at the end of the list.
@@ -227,12 +228,7 @@ fn write(row: Row, body: &mut Vec<u8>) {
     if body.len() - start > MAX_ROW_BYTES {
         body.truncate(start);
         let content = Err(match row.content {
-            Ok(_) => RowError {
-                field: "row".to_owned(),
-                problem: format!("the row takes more than {MAX_ROW_BYTES} bytes"),
-                remedy: "shorten it, or delete columns that no message needs".to_owned(),
-                text: String::new(),
-            },
+            Ok(_) => RowError::new("row", problem::row_too_large(MAX_ROW_BYTES)),
             Err(error) => RowError {
                 text: String::new(),
                 ..error

@@ -43,9 +43,9 @@ async fn batch_gets_the_daily_limit_that_its_preview_forecasts() -> Result<()> {
 
     assert_eq!(preview["expiring"], 50, "{preview}");
     assert!(
-        started["warnings"]
+        started["causes"]
             .to_string()
-            .contains("Rows that would expire: about"),
+            .contains(r#""code":"rows_expire""#),
         "{started}"
     );
     let waiting = async || customer.get(&batch).await.data()["waiting"][0]["rows"].clone();
@@ -68,11 +68,11 @@ async fn batch_gets_the_daily_limit_that_its_preview_forecasts() -> Result<()> {
         .await;
     let later = customer.post(&format!("{second}/start"), &json!({})).await;
     assert!(
-        later.text().contains("rows of other batches"),
+        later.text().contains(r#""code":"queue_shared""#),
         "{}",
         later.text()
     );
-    assert!(!started.to_string().contains("rows of other batches"));
+    assert!(!started.to_string().contains(r#""code":"queue_shared""#));
 
     let mut new = instance_request("other-waba", &phone_number_id(5));
     let settings = &mut new["transport_settings"];

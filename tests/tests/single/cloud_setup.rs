@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use zajil_graph_simulator::credentials::{
     ACCESS_TOKEN, APP_ID, VERIFY_TOKEN, WABA_ID, phone_number_id,
 };
+use zajil_model::problem;
 use zajil_tests::cloud_api::{CloudScenario, appointment_template, instance_request};
 use zajil_tests::customer::ids;
 use zajil_tests::eventually;
@@ -53,14 +54,18 @@ async fn check_passes_until_the_app_drops_messages() -> Result<()> {
     assert!(
         checks(&scenario, true)
             .await
-            .contains("None has arrived yet")
+            .contains(&problem::callback_never().to_string())
     );
 
     scenario
         .cloud_api
         .receive_text(&phone_number(1), "Hello")
         .await;
-    let has_arrived = async || checks(&scenario, true).await.contains("One arrived within");
+    let has_arrived = async || {
+        checks(&scenario, true)
+            .await
+            .contains(&problem::callback_recent().to_string())
+    };
     eventually(seconds(20), true, has_arrived).await;
 
     let setup = json!({ "webhook_fields": ["account_update"] });

@@ -6,6 +6,7 @@ use anyhow::Result;
 use http::Method;
 use serde_json::json;
 use zajil_model::lifecycle::Status;
+use zajil_model::problem;
 use zajil_tests::cloud_api::CloudScenario;
 use zajil_tests::customer::ids;
 use zajil_tests::eventually;
@@ -56,7 +57,13 @@ async fn rejected_template_shows_its_reason_and_can_be_edited() -> Result<()> {
         .command(Method::PUT, "setup", &setup)
         .await;
     run(&scenario, CREATE, &["--body", "Hello"], "pending").await;
-    run(&scenario, "edit sale --body Hi", &[], "is in review").await;
+    run(
+        &scenario,
+        "edit sale --body Hi",
+        &[],
+        &problem::template_in_review().to_string(),
+    )
+    .await;
 
     let verdict = json!({ "name": "sale", "status": "REJECTED", "reason": "INCORRECT_CATEGORY" });
     change(&scenario, verdict).await;
@@ -68,7 +75,13 @@ async fn rejected_template_shows_its_reason_and_can_be_edited() -> Result<()> {
         json!("incorrect_category"),
     )
     .await;
-    run(&scenario, "show sale", &[], "does not fit the category").await;
+    run(
+        &scenario,
+        "show sale",
+        &[],
+        &problem::rejected_category().to_string(),
+    )
+    .await;
     run(
         &scenario,
         "edit sale --body Hi --category utility",

@@ -3,6 +3,7 @@
 use anyhow::Result;
 use http::Method;
 use serde_json::json;
+use zajil_model::problem;
 use zajil_tests::customer::TextMessage;
 use zajil_tests::linked_phones::{PATIENCE, WebNode};
 use zajil_tests::program::{self, Program};
@@ -132,6 +133,10 @@ async fn pairings_are_checked_and_limited() -> Result<()> {
         .post("/batches", &batch)
         .await
         .expect_status(422);
-    assert!(refused.text().contains("more than one linked phone"));
+    assert!(
+        refused
+            .text()
+            .contains(&problem::one_linked_phone().to_string())
+    );
     Ok(())
 }

@@ -5,6 +5,7 @@ use std::process::Stdio;
 use anyhow::{Context, Result};
 use http::Method;
 use serde_json::json;
+use zajil_model::problem;
 use zajil_tests::eventually;
 use zajil_tests::http::RequestOptions;
 use zajil_tests::linked_phones::{PATIENCE, WebNode, own_number};
@@ -45,7 +46,7 @@ async fn terminal_states_the_risk_draws_the_code_and_links() -> Result<()> {
 
     let ended = pairing.wait_with_output().await?;
     assert!(ended.status.success(), "{ended:?}");
-    assert!(String::from_utf8(ended.stderr)?.contains("do not allow unofficial clients"));
+    assert!(String::from_utf8(ended.stderr)?.contains(&problem::phone_may_be_banned().to_string()));
     assert!(shown().ends_with(&format!("shop is linked to +{number}\n")));
     web.phones.await_state(instance, "open").await;
     assert_eq!(

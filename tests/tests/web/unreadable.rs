@@ -5,6 +5,7 @@ use std::time::UNIX_EPOCH;
 use anyhow::Result;
 use http::Method;
 use serde_json::{Value, json};
+use zajil_model::problem;
 use zajil_tests::linked_phones::PATIENCE;
 use zajil_tests::{eventually, program};
 use zajil_web_server::{Body, CallKind, Chat, Form, Incoming, OwnPhone, PastMessage};
@@ -176,7 +177,8 @@ async fn wait_for_the_history_is_named_wherever_it_shows() -> Result<()> {
         linked.console_page(&format!("/campaigns/{batch}")).await?,
     ] {
         assert!(
-            shown.contains("may have written STOP") && !shown.contains("Start or resume"),
+            shown.contains(&problem::awaits_history().to_string())
+                && !shown.contains(&problem::start_or_resume().to_string()),
             "{shown}"
         );
     }

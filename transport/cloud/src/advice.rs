@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use zajil_model::advice::{Advice, Resend};
+use zajil_model::problem;
 use zajil_model::refusal::{Failure, Reason, Refusal};
 
 use crate::errors::{self, CALL_LIMITS, DROPPED, INVALID_TOKEN, MAINTENANCE, MARKETING_STOPPED};
@@ -32,65 +33,24 @@ pub(crate) fn of(failure: Failure) -> Advice {
     };
     let usual = Advice::of(reason);
     let (resend, remedy) = match failure.code {
-        131_049 => (
-            Resend::After(PERSON_LIMIT_WAIT),
-            "Meta limits the marketing templates that one person gets. Wait 24 hours.",
-        ),
-        MARKETING_STOPPED => (
-            Resend::Never,
-            "The person has stopped your marketing messages. Send no more.",
-        ),
-        131_053 => (
-            Resend::Yes,
-            "Meta cannot fetch or read the file. Check its type and its size. If it is a link, \
-             send an uploaded file instead.",
-        ),
-        131_048 => (
-            usual.resend,
-            "Too many people have blocked or reported the number. Read its quality in WhatsApp \
-             Manager before you send more.",
-        ),
-        132_000 | 132_012 => (
-            usual.resend,
-            "The parameters do not fit the template. If it was edited, cancel the batch, and send \
-             the failed and cancelled rows of `zajil batch report` as a new one.",
-        ),
-        CLOSED_COUNTRY => (
-            usual.resend,
-            "The business account may not write to this country. Ask Meta's support why.",
-        ),
-        TEST_NUMBER => (
-            usual.resend,
-            "A test number writes only to the people listed in the Meta app. Use your own number.",
-        ),
-        131_063 => (
-            usual.resend,
-            "The business account sends marketing only through the Marketing Messages API: run \
-             `zajil instance options NAME marketing_messages=true`.",
-        ),
-        errors::INVALID_OR_SYNCING | 134_101 if reason == Reason::TemplateUnavailable => (
-            usual.resend,
-            "A new template needs up to ten minutes to reach the Marketing Messages API. Wait.",
-        ),
-        133_010 => (
-            usual.resend,
-            "Register the number with `zajil instance register NAME`.",
-        ),
-        code if CALL_LIMITS.contains(&code) => (
-            usual.resend,
-            "The app or its business account has reached Meta's rate limit for requests. Wait. If \
-             it recurs, look for other programs that use them.",
-        ),
-        code if MAINTENANCE.contains(&code) => (
-            usual.resend,
-            "The number is in maintenance at Meta, such as an upgrade. Wait a few minutes.",
-        ),
+        131_049 => (Resend::After(PERSON_LIMIT_WAIT), problem::person_limited()),
+        MARKETING_STOPPED => (Resend::Never, problem::marketing_stopped()),
+        131_053 => (Resend::Yes, problem::file_unreadable()),
+        131_048 => (usual.resend, problem::number_reported()),
+        132_000 | 132_012 => (usual.resend, problem::parameters_unfit()),
+        CLOSED_COUNTRY => (usual.resend, problem::country_closed()),
+        TEST_NUMBER => (usual.resend, problem::test_number()),
+        131_063 => (usual.resend, problem::marketing_api_only()),
+        errors::INVALID_OR_SYNCING | 134_101 if reason == Reason::TemplateUnavailable => {
+            (usual.resend, problem::template_is_new())
+        }
+        133_010 => (usual.resend, problem::register_number()),
+        code if CALL_LIMITS.contains(&code) => (usual.resend, problem::app_rate_limited()),
+        code if MAINTENANCE.contains(&code) => (usual.resend, problem::in_maintenance()),
         // Version 0.2 also stored dropped messages with this reason.
-        DROPPED if reason == Reason::InvalidContent => (
-            Resend::Yes,
-            "Meta names no cause. If WhatsApp Manager shows a review of the account, wait for its \
-             end. Otherwise check the parameters, or create the template again.",
-        ),
+        DROPPED if reason == Reason::InvalidContent => {
+            (Resend::Yes, problem::dropped_without_cause())
+        }
         _ => (usual.resend, usual.remedy),
     };
     Advice {
@@ -114,13 +74,13 @@ mod tests {
 
     #[test]
     fn rate_limits_and_maintenance_are_no_restrictions() {
-        for (code, reason, words) in [
-            (4, Reason::Throttled, "rate limit"),
-            (80_007, Reason::Throttled, "rate limit"),
-            (131_057, Reason::Temporary, "maintenance"),
+        for (code, reason, remedy) in [
+            (4, Reason::Throttled, problem::app_rate_limited()),
+            (80_007, Reason::Throttled, problem::app_rate_limited()),
+            (131_057, Reason::Temporary, problem::in_maintenance()),
         ] {
             assert_eq!(in_response(code).reason, reason);
-            assert!(in_response(code).remedy.contains(words), "{code}");
+            assert_eq!(in_response(code).remedy, remedy, "{code}");
         }
     }
 
@@ -137,7 +97,7 @@ mod tests {
     #[test]
     fn generic_error_in_a_response_names_both_causes() {
         let remedy = in_response(DROPPED).remedy;
-        assert!(remedy.contains("review") && remedy.contains("parameters"));
+        assert_eq!(remedy, problem::dropped_without_cause());
     }
 
     #[test]

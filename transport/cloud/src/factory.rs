@@ -11,6 +11,7 @@ use zajil_model::fault::CallbackNeed;
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::message::Message;
 use zajil_model::pace::PaceSpec;
+use zajil_model::problem;
 use zajil_model::refusal::Failure;
 use zajil_model::time::Clock;
 use zajil_transport::metrics::TransportMetrics;
@@ -146,12 +147,9 @@ impl TransportFactory for CloudFactory {
 
     fn accepts(&self, message: &Message) -> Result<(), Unfit> {
         if message.recipient.needs_linked_phone() {
-            let sentence = "The recipient field must not be a group or a hidden id (@lid): only the \
-                            channel web reaches them.";
-            return Err(Unfit::Fields(vec![(
-                "recipient".to_owned(),
-                sentence.to_owned(),
-            )]));
+            return Err(Unfit::Fields(vec![
+                problem::recipient_needs_linked_phone().in_field("recipient"),
+            ]));
         }
         limits::check(&message.payload)
     }
@@ -208,7 +206,7 @@ impl TransportFactory for CloudFactory {
         events: EventSink,
     ) -> Result<Arc<dyn Transport>, OpenError> {
         let access = Access::of(&spec.settings, &spec.secrets)
-            .map_err(|fault| OpenError::Settings(format!("{} {}", fault.field, fault.message)))?;
+            .map_err(|fault| OpenError::Settings(format!("{} {}", fault.field, fault.rule)))?;
         let messages = access
             .messages(&self.shared.graph)
             .ok_or_else(|| OpenError::Settings("invalid phone_number_id".to_owned()))?;

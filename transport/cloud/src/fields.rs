@@ -4,6 +4,7 @@ use http::{HeaderValue, Uri};
 use ring::hmac::{self, HMAC_SHA256, Key};
 use zajil_model::hex::hex;
 use zajil_model::instance::TransportSettings;
+use zajil_model::problem;
 use zajil_transport::{Field, FieldFault, Secrets};
 
 use crate::graph::{Graph, bearer};
@@ -169,20 +170,20 @@ pub(crate) fn check(settings: &TransportSettings, secrets: &Secrets) -> Vec<Fiel
         } else {
             settings.get(field.name)
         };
-        let fault = |message: &str| FieldFault {
+        let fault = |rule| FieldFault {
             field: field.name,
-            message: message.to_owned(),
+            rule,
         };
         let is_switch = [PROOF, MARKETING_MESSAGES].contains(&field.name);
         match value.filter(|value| !value.is_empty()) {
-            None if field.required => faults.push(fault("is required.")),
+            None if field.required => faults.push(fault(problem::required())),
             None if field.name == APP_SECRET && is_on(settings, PROOF) => {
-                faults.push(fault("is required if appsecret_proof is true."));
+                faults.push(fault(problem::app_secret_needed()));
             }
             Some("true" | "false") if is_switch => {}
-            Some(_) if is_switch => faults.push(fault("must be true or false.")),
+            Some(_) if is_switch => faults.push(fault(problem::not_boolean())),
             Some(id) if !field.secret && !is_id(id) => {
-                faults.push(fault("must be the digits that Meta shows as ID."));
+                faults.push(fault(problem::not_a_meta_id()));
             }
             Some(token) if field.name == ACCESS_TOKEN && bearer(token).is_none() => {
                 faults.push(malformed_token());
@@ -210,7 +211,7 @@ pub(crate) fn is_id(text: &str) -> bool {
 fn malformed_token() -> FieldFault {
     FieldFault {
         field: ACCESS_TOKEN,
-        message: "must not contain line breaks: copy the token again.".to_owned(),
+        rule: problem::token_has_breaks(),
     }
 }
 

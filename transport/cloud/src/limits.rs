@@ -3,6 +3,7 @@
 
 use zajil_model::message::limits::{FieldErrors, check_at_most, check_length};
 use zajil_model::message::{Buttons, ContactCard, LinkButton, List, Payload, Section};
+use zajil_model::problem;
 use zajil_transport::Unfit;
 
 mod media;
@@ -82,9 +83,7 @@ fn check_list(faults: &mut FieldErrors, list: &List) {
     faults.count("sections", list.sections.len(), MAX_SECTIONS);
     let rows: usize = list.sections.iter().map(|section| section.rows.len()).sum();
     if rows > MAX_ROWS {
-        let sentence =
-            format!("The sections field must not have more than {MAX_ROWS} rows in all sections.");
-        faults.add("sections", sentence);
+        faults.add("sections", problem::too_many_list_rows(MAX_ROWS));
     }
     for (index, section) in list.sections.iter().take(MAX_SECTIONS).enumerate() {
         check_section(faults, &format!("sections.{index}"), section);
@@ -122,9 +121,9 @@ fn check_buttons(faults: &mut FieldErrors, message: &Buttons) {
     faults.count("buttons", message.buttons.len(), MAX_BUTTONS);
     for (index, button) in message.buttons.iter().take(MAX_BUTTONS).enumerate() {
         let id = format!("buttons.{index}.id");
-        faults.note(&id, check_length(&id, &button.id, MAX_BUTTON_ID));
+        faults.note(check_length(&id, &button.id, MAX_BUTTON_ID));
         let title = format!("buttons.{index}.title");
-        faults.note(&title, check_length(&title, &button.title, MAX_LABEL));
+        faults.note(check_length(&title, &button.title, MAX_LABEL));
     }
 }
 
@@ -135,17 +134,16 @@ fn check_link(faults: &mut FieldErrors, message: &LinkButton) {
         &message.body,
         message.footer.as_deref(),
     );
-    faults.note("label", check_length("label", &message.label, MAX_LABEL));
+    faults.note(check_length("label", &message.label, MAX_LABEL));
     if !(message.url.starts_with("https://") || message.url.starts_with("http://")) {
-        let sentence = "The url field must begin with https:// or http://.";
-        faults.add("url", sentence.to_owned());
+        faults.add("url", problem::link_scheme());
     }
 }
 
 /// Checks header, body and footer of a message with buttons.
 fn check_frame(faults: &mut FieldErrors, header: Option<&str>, body: &str, footer: Option<&str>) {
     at_most(faults, "header", header.unwrap_or_default(), MAX_HEADER);
-    faults.note("body", check_length("body", body, MAX_BODY));
+    faults.note(check_length("body", body, MAX_BODY));
     at_most(faults, "footer", footer.unwrap_or_default(), MAX_FOOTER);
 }
 
@@ -154,16 +152,17 @@ fn check_contacts(faults: &mut FieldErrors, cards: &[ContactCard]) {
 }
 
 fn at_most(faults: &mut FieldErrors, field: &str, text: &str, max: usize) {
-    faults.note(field, check_at_most(field, text, max));
+    faults.note(check_at_most(field, text, max));
 }
 
 #[cfg(test)]
 mod tests {
     use zajil_model::message::{Button, ListRow, Poll};
+    use zajil_model::problem::Problem;
 
     use super::*;
 
-    fn faults(payload: &Payload) -> Vec<(String, String)> {
+    fn faults(payload: &Payload) -> Vec<Problem> {
         match check(payload) {
             Ok(()) => Vec::new(),
             Err(Unfit::Fields(faults)) => faults,
@@ -174,7 +173,7 @@ mod tests {
     fn fields(payload: &Payload) -> Vec<String> {
         faults(payload)
             .into_iter()
-            .map(|(field, _)| field)
+            .map(|problem| problem.field().unwrap().to_owned())
             .collect()
     }
 
@@ -213,11 +212,8 @@ mod tests {
         };
         assert_eq!(faults(&message(MAX_LABEL)), []);
 
-        let sentence = |field, max| {
-            let text = format!("The {field} field must not be greater than {max} characters.");
-            (String::from(field), text)
-        };
-        let expected = [sentence("body", 1_024), sentence("buttons.0.title", 20)];
+        let too_long = |field, max| problem::too_long(max).in_field(field);
+        let expected = [too_long("body", 1_024), too_long("buttons.0.title", 20)];
         assert_eq!(faults(&message(MAX_LABEL + 1)), expected);
     }
 

@@ -9,6 +9,7 @@ use zajil_model::channel_template::{ChannelTemplate, TemplateCommand};
 use zajil_model::hold::review::Health;
 use zajil_model::instance::TransportSettings;
 use zajil_model::message::MediaFile;
+use zajil_model::problem::Problem;
 use zajil_model::time::Timestamp;
 use zajil_transport::{Check, Management, ManagementError, MediaBytes, Secrets, UploadedMedia};
 
@@ -46,7 +47,7 @@ impl Management for CloudFactory {
         settings: &TransportSettings,
         secrets: &Secrets,
         pin: &str,
-    ) -> Result<(), ManagementError> {
+    ) -> Result<(), Problem> {
         registration::register(&self.shared.graph, &access(settings, secrets)?, pin).await
     }
 
@@ -130,7 +131,7 @@ pub(crate) fn access(
     secrets: &Secrets,
 ) -> Result<Access, ManagementError> {
     Access::of(settings, secrets)
-        .map_err(|fault| refused(format!("{} {}", fault.field, fault.message)))
+        .map_err(|fault| refused(format!("{} {}", fault.field, fault.rule)))
 }
 
 pub(crate) fn refused(message: String) -> ManagementError {

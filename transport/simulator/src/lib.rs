@@ -12,6 +12,7 @@ use tokio_util::task::TaskTracker;
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::message::Message;
 use zajil_model::phone::Phone;
+use zajil_model::problem;
 use zajil_model::time::Clock;
 
 use zajil_transport::{
@@ -159,7 +160,7 @@ impl TransportFactory for SimulatorFactory {
     fn check(&self, settings: &TransportSettings, _secrets: &Secrets) -> Vec<FieldFault> {
         let fault = |error: ScriptError| FieldFault {
             field: SCRIPT,
-            message: format!("is not usable: {}.", settings_fault(&error)),
+            rule: problem::script_unusable(settings_fault(&error)),
         };
         let is_unknown = |end: &&str| pairing::end_of(end, placeholder_phone(0)).is_none();
         let of_pairing = settings
@@ -167,9 +168,7 @@ impl TransportFactory for SimulatorFactory {
             .filter(is_unknown)
             .map(|_| FieldFault {
                 field: PAIRING,
-                message:
-                    "must be paired, expired, a phone number, or a reason such as passkey_required."
-                        .to_owned(),
+                rule: problem::unknown_pairing_end(),
             });
         let of_script = self.script(settings).err().map(fault);
         of_script.into_iter().chain(of_pairing).collect()
@@ -178,12 +177,9 @@ impl TransportFactory for SimulatorFactory {
     fn accepts(&self, message: &Message) -> Result<(), Unfit> {
         let phone = message.recipient.phone();
         if phone.is_none() {
-            let sentence =
-                "The recipient field must be a phone number: the simulator supports no user ids.";
-            return Err(Unfit::Fields(vec![(
-                "recipient".to_owned(),
-                sentence.to_owned(),
-            )]));
+            return Err(Unfit::Fields(vec![
+                problem::simulator_needs_phone().in_field("recipient"),
+            ]));
         }
         Ok(())
     }

@@ -11,6 +11,7 @@ use zajil_model::advice::Advice;
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::message::Message;
 use zajil_model::pace::PaceSpec;
+use zajil_model::problem::Problem;
 use zajil_model::refusal::Failure;
 use zajil_model::time::Clock;
 use zajil_transport::device::{Device, DeviceError};
@@ -122,7 +123,7 @@ impl TransportFactory for WebFactory {
         outbound::limits::check(message)
     }
 
-    fn warning(&self, message: &Message) -> Option<&'static str> {
+    fn warning(&self, message: &Message) -> Option<Problem> {
         outbound::plain_text::warning(&message.payload)
     }
 

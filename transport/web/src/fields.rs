@@ -2,6 +2,7 @@
 
 use zajil_model::first_contacts::Budget;
 use zajil_model::instance::TransportSettings;
+use zajil_model::problem;
 use zajil_transport::{Field, FieldFault};
 
 pub const FIELDS: &[Field] = &[
@@ -34,14 +35,14 @@ pub(crate) fn check(settings: &TransportSettings) -> Vec<FieldFault> {
             .get(field)
             .is_some_and(|value| count(value).is_none())
         {
-            let message = format!("must be a whole number from 1 to {}.", Budget::MAX);
-            faults.push(FieldFault { field, message });
+            let rule = problem::budget_not_whole(Budget::MAX);
+            faults.push(FieldFault { field, rule });
         }
     }
     if !matches!(settings.get(RECEIVE_GROUPS), None | Some("true" | "false")) {
         faults.push(FieldFault {
             field: RECEIVE_GROUPS,
-            message: "must be true or false.".to_owned(),
+            rule: problem::not_boolean(),
         });
     }
     faults

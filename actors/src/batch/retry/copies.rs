@@ -4,6 +4,7 @@ use zajil_model::batch::BatchState;
 use zajil_model::batch::retry::{RowIdentity, is_unsent};
 use zajil_model::lifecycle::Status;
 use zajil_model::message::Message;
+use zajil_model::problem;
 use zajil_storage::{ListFilter, ListRequest, MessageRecord, StoreError};
 
 use super::follow_ups::FollowedUp;
@@ -118,10 +119,7 @@ impl Batches {
             .retry_of
             .is_some_and(|of| of.not_before > ports.clock.now());
         if life.state == BatchState::Draft && life.sealed && !must_wait {
-            return Err(BatchError::NotPossible(format!(
-                "Batch {} is a retry of this batch: start it or cancel it.",
-                retry.id
-            )));
+            return Err(problem::retry_exists(retry.id).into());
         }
         self.add_held(retry, taken).await
     }

@@ -9,6 +9,7 @@ use zajil_model::batch::audience::{Audience, RowOutcome};
 use zajil_model::batch::retry::is_unsent;
 use zajil_model::id::BatchId;
 use zajil_model::message::Message;
+use zajil_model::problem;
 use zajil_storage::{MessageRecord, Table};
 
 use crate::batch::record::BatchText;
@@ -57,9 +58,7 @@ impl Batches {
         for id in FOLLOW_UPS.scan(source.id).all(self.store()).await? {
             let record = self.record(source.account, id).await?;
             if record.is_incomplete() {
-                return Err(BatchError::NotPossible(format!(
-                    "Batch {id} is still copying these rows: complete it or cancel it."
-                )));
+                return Err(problem::follow_up_incomplete(id).into());
             }
             let gives_back = record.life.state.is_ended()
                 && record.life.started_at.is_none()

@@ -4,12 +4,12 @@ use zajil_model::batch::pick_instance;
 use zajil_model::batch::retry::{AT_ONCE, Selection};
 use zajil_model::channel_template::TemplateSlots;
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_storage::MessageRecord;
 
 use super::copies::Copies;
 use super::{RETRIES, Retry, RetryRequest, not_after, too_old};
-use crate::batch::create::field;
 use crate::batch::record::Sender;
 use crate::batch::{BatchError, BatchRecord, Batches};
 use crate::rows::Version;
@@ -142,9 +142,7 @@ impl Batches {
             plan.waiting = Some((waiting.len() as u64, until));
         }
         if lacks_sender && plan.rows.is_empty() && resumed.is_none() {
-            let why = "The rows need an instance of the channel for which they were made: name one \
-                       in `instances` (`--instance`).";
-            return Err(field("instances", why));
+            return Err(problem::retry_needs_instance().at("instances").into());
         }
         plan.selection.ended_by = ended_by;
         plan.rows.sort_unstable();
@@ -165,9 +163,7 @@ impl Batches {
                 .await?;
             let current = stored.iter().find(|now| now.language == sent.language);
             if current.is_some_and(|now| !slots.has_same_variables(&TemplateSlots::of(now))) {
-                let why = "The template has other variables now. Send the rows as a new batch: the \
-                           report of this one lists them.";
-                return Err(BatchError::NotPossible(why.to_owned()));
+                return Err(problem::retry_template_changed().into());
             }
         }
         Ok(())
@@ -175,12 +171,9 @@ impl Batches {
 }
 
 impl RetryPlan {
-    pub fn why_left_to_follow_up(&self) -> Option<String> {
+    pub fn why_left_to_follow_up(&self) -> Option<Problem> {
         let (rows, id) = (self.followed_up.0, self.followed_up.1?);
-        Some(format!(
-            "Rows that are left out, because a follow-up has their people: {rows}. Retry batch \
-             {id} instead, or cancel it if it has not started."
-        ))
+        Some(problem::retry_followed_up(rows, id))
     }
 
     /// A row keeps its instance if it can. It always keeps its channel, which has checked it.
@@ -204,16 +197,11 @@ fn check_source(source: &BatchRecord, now: Timestamp) -> Result<(), BatchError> 
     let state = source.life.state;
     if !state.is_ended() {
         source.check_complete()?;
-        return Err(BatchError::NotPossible(format!(
-            "The batch is {state}. Let it finish, or cancel it, before you retry its rows."
-        )));
+        return Err(problem::retry_too_early(state).into());
     }
     // The rows of a retry that never started have gone back to the first batch.
     if let Some(retry) = source.retry_of.filter(|_| source.life.started_at.is_none()) {
-        return Err(BatchError::NotPossible(format!(
-            "This retry was cancelled before its start. Retry batch {} instead.",
-            retry.batch
-        )));
+        return Err(problem::retry_cancelled(retry.batch).into());
     }
     if now > not_after(source) {
         return Err(too_old());

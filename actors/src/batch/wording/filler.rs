@@ -1,9 +1,10 @@
 //! Fills the placeholders in the text or template of a batch with the values of each row.
 
 use zajil_model::channel_template::{
-    ComponentsPattern, HEADER, ParameterFault, PatternError, TemplateSlots, check_value,
+    ComponentsPattern, HEADER, ParameterFault, TemplateSlots, check_value,
 };
 use zajil_model::message::{Payload, TemplateMessage};
+use zajil_model::problem::{self, Problem};
 use zajil_model::template::{BindError, BoundTemplate, RenderError, Template};
 
 use super::{Values, Wording};
@@ -150,8 +151,7 @@ fn fill_components(
         text => text.map_err(|error| unrendered(&error, "components")),
     });
     let filled = pattern.fill(&values.collect::<Result<Vec<_>, _>>()?);
-    filled
-        .map_err(|PatternError { path, error }| fault(&path, &format!("The {path} field {error}")))
+    filled.map_err(|problem| vec![problem])
 }
 
 fn fill_parameters(
@@ -181,10 +181,7 @@ fn fill_parameters(
         let error = check_value(value)
             .err()
             .filter(|_| !name.contains('.') && *name != HEADER)?;
-        Some(ParameterFault::Invalid(
-            (*name).to_owned(),
-            error.to_owned(),
-        ))
+        Some(ParameterFault::Invalid((*name).to_owned(), error))
     });
     let filled = filled.and_then(|json| refused.map_or(Ok(json), |fault| Err(vec![fault])));
     let explain = |fault| unfilled(fault, parameters, &values);
@@ -196,56 +193,45 @@ fn unfilled(
     fault: ParameterFault,
     parameters: &[(String, Template)],
     values: &[(&str, String)],
-) -> (String, Vec<String>) {
-    let ((field, mut sentence), name) = match fault {
+) -> Problem {
+    let (mut problem, name) = match fault {
         ParameterFault::Missing(name) => (missing_value(&name), name),
-        ParameterFault::Invalid(name, error) => {
-            let sentence = format!("The parameters.{name} field {error}");
-            ((format!("parameters.{name}"), sentence), name)
+        ParameterFault::Invalid(name, rule) => {
+            (rule.in_field(format_args!("parameters.{name}")), name)
         }
     };
     let texts = parameters.iter().filter(|(other, _)| *other == name);
     let columns: Vec<_> = texts.flat_map(|(_, text)| text.variables()).collect();
     if columns.iter().any(|column| *column != name) {
-        sentence += &format!(
-            " It is filled from the column `{}`.",
-            columns.join("` and `")
-        );
+        problem = problem::filled_from(problem, columns.join("` and `"));
     }
     if values
         .iter()
         .any(|(other, value)| *other == name && check_value(value).is_err())
     {
-        sentence += " To send spaces instead, set `channel_template.replace_line_breaks` \
-                     (`--replace-line-breaks`).";
+        problem = problem::line_breaks_can_be_replaced(problem);
     }
-    (field, vec![sentence])
+    problem
 }
 
 fn unbound(wording: &Wording, error: &BindError) -> RowErrors {
     match error {
         BindError::Unfilled(names) => missing_values(names),
-        BindError::Ambiguous { .. } => fault(wording.field(), &error.to_string()),
+        BindError::Ambiguous { .. } => fault(wording.field(), error.problem()),
     }
 }
 
 fn unrendered(error: &RenderError, field: &str) -> RowErrors {
     match error {
         RenderError::Missing(names) => missing_values(names),
-        RenderError::Empty | RenderError::TooLong => fault(field, &error.to_string()),
+        RenderError::Empty | RenderError::TooLong => fault(field, error.problem()),
     }
 }
 
 fn missing_values(names: &[String]) -> RowErrors {
-    let errors = names.iter().map(|name| missing_value(name));
-    errors
-        .map(|(field, sentence)| (field, vec![sentence]))
-        .collect()
+    names.iter().map(|name| missing_value(name)).collect()
 }
 
-fn missing_value(name: &str) -> (String, String) {
-    (
-        format!("variables.{name}"),
-        format!("The variable {name} has no value."),
-    )
+fn missing_value(name: &str) -> Problem {
+    problem::value_missing(name).at(format_args!("variables.{name}"))
 }

@@ -6,6 +6,7 @@ use zajil_model::id::{AccountId, ContactId};
 use zajil_storage::WriteResult;
 
 use super::{PHONES, check, partitions, phone_row};
+use crate::directory::already_taken;
 use crate::directory::{Contact, ContactChange, Directory, DirectoryError};
 use crate::rows::MAX_UPDATE_ATTEMPTS;
 
@@ -80,7 +81,7 @@ impl Directory {
             match self.store().write(writes).await? {
                 WriteResult::Applied => return Ok(Some(result)),
                 WriteResult::Conflict { key, .. } if PHONES.matches(&key) => {
-                    return Err(DirectoryError::taken("phone_number"));
+                    return Err(already_taken("phone_number"));
                 }
                 WriteResult::Conflict { .. } => {}
             }

@@ -2,8 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 use zajil_model::id::{AccountId, ContactId};
+use zajil_model::problem;
 use zajil_storage::{StoreError, Table};
 
+use crate::directory::already_taken;
 use crate::directory::{Directory, DirectoryError};
 use crate::rows::TypedTable;
 
@@ -56,14 +58,13 @@ impl Directory {
         let add = |groups: &mut Vec<ContactGroup>| {
             groups.retain(|group| group.id != id);
             if groups.len() >= MAX_GROUPS {
-                let message = format!("An account can name {MAX_GROUPS} groups: delete one first.");
-                return Err(DirectoryError::field("name", message));
+                return Err(problem::too_many_group_names(MAX_GROUPS).at("name").into());
             }
             let at = groups.binary_search_by_key(&named.name.to_lowercase(), |group| {
                 group.name.to_lowercase()
             });
             groups.insert(
-                at.err().ok_or_else(|| DirectoryError::taken("name"))?,
+                at.err().ok_or_else(|| already_taken("name"))?,
                 named.clone(),
             );
             Ok(())

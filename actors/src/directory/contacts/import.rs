@@ -7,6 +7,7 @@ use zajil_model::id::{AccountId, ContactId};
 use zajil_model::phone::Phone;
 
 use super::index::by_bucket;
+use crate::directory::already_taken;
 use crate::directory::{Contact, Directory, DirectoryError, NewContact};
 use crate::rows::{MAX_UPDATE_ATTEMPTS, read_all};
 
@@ -137,7 +138,7 @@ impl ContactImport<'_> {
                 }
             } else {
                 match directory.create_contact(account, row.clone()).await {
-                    Err(error) if error == DirectoryError::taken("phone_number") => {}
+                    Err(error) if error == already_taken("phone_number") => {}
                     created => return created.map(|_| ImportOutcome::new_contact()),
                 }
             }

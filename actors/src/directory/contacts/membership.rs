@@ -1,6 +1,7 @@
 //! Puts contacts into groups, and takes them out.
 
 use zajil_model::id::{AccountId, ContactId};
+use zajil_model::problem;
 
 use super::index::by_bucket;
 use crate::directory::{Contact, Directory, DirectoryError};
@@ -30,11 +31,9 @@ impl Contact {
             0 => self.group_id = Some(group),
             1..MAX_GROUPS_OF_CONTACT => self.further_groups.push(group),
             _ => {
-                let message = format!(
-                    "Contact {} is in {MAX_GROUPS_OF_CONTACT} groups: remove it from one first.",
-                    self.id
-                );
-                return Err(DirectoryError::field("contact_ids", message));
+                return Err(problem::too_many_groups(self.id, MAX_GROUPS_OF_CONTACT)
+                    .at("contact_ids")
+                    .into());
             }
         }
         Ok(())

@@ -26,6 +26,7 @@ use zajil_transport::Quality;
 use crate::instance::actor::InstanceMsg;
 use crate::instance::actor::expiry_index::ExpiryIndex;
 use crate::instance::actor::pending_reports::PendingReports;
+use crate::runtime::shard_router::CarriesProblem;
 use crate::runtime::timer::Wake;
 
 /// Bit of `guards`: the handle is closed for ever, and callers need a new one.
@@ -330,6 +331,8 @@ impl Wake for InstanceHandle {
         self.send(InstanceMsg::Due);
     }
 }
+
+impl CarriesProblem for SessionStatus {}
 
 #[cfg(test)]
 mod tests {

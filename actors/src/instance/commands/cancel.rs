@@ -4,12 +4,14 @@ use serde::{Deserialize, Serialize};
 use zajil_cluster::link::Method;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::lifecycle::{MessageEvent, Status};
+use zajil_model::problem::{self, Problem};
 use zajil_storage::{MessageRecord, StoreError};
 
 use crate::batch::part_state;
 use crate::instance::actor::InstanceMsg;
 use crate::instance::{Instances, call_actor};
 use crate::runtime::EngineError;
+use crate::runtime::shard_router::CarriesProblem;
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
@@ -21,6 +23,16 @@ pub enum CancelError {
     TooLate(Status),
     #[error(transparent)]
     Engine(#[from] EngineError),
+}
+
+impl From<CancelError> for Problem {
+    fn from(error: CancelError) -> Self {
+        match error {
+            CancelError::NotFound => problem::not_found(),
+            CancelError::TooLate(status) => problem::message_too_late(status.label()),
+            CancelError::Engine(error) => error.into(),
+        }
+    }
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -117,5 +129,14 @@ impl Instances {
         };
         let part = part_state(&*self.node.store, batch, record.chunk.instance).await?;
         Ok(part.is_some_and(|part| part.rules.unconfirmed.is_some()))
+    }
+}
+
+impl CarriesProblem for CancelError {
+    fn problem(&mut self) -> Option<&mut Problem> {
+        match self {
+            Self::Engine(error) => error.problem(),
+            _ => None,
+        }
     }
 }

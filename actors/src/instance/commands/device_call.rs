@@ -6,12 +6,14 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use zajil_cluster::link::Method;
 use zajil_model::instance::{CloseReason, Instance, SessionState};
+use zajil_model::problem::Problem;
 use zajil_transport::device::{CallError, DeviceAnswer, DeviceCall};
 
 use super::NO_ANSWER;
 use crate::instance::actor::InstanceMsg;
 use crate::instance::{Instances, call_actor};
 use crate::runtime::EngineError;
+use crate::runtime::shard_router::CarriesProblem;
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 /// Time limit for WhatsApp's answer. A request between nodes has ten seconds.
@@ -71,5 +73,14 @@ impl Instances {
             .shard_router
             .execute(instance.id.shard(), request, self);
         answer.await.map_err(EngineError::from)?
+    }
+}
+
+impl CarriesProblem for DeviceCallError {
+    fn problem(&mut self) -> Option<&mut Problem> {
+        match self {
+            Self::Engine(error) => error.problem(),
+            _ => None,
+        }
     }
 }

@@ -7,8 +7,9 @@ use zajil_cluster::link::Method;
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::instance::Instance;
+use zajil_model::problem::{self, Problem};
 
-use crate::instance::{ChangeError, Instances};
+use crate::instance::Instances;
 use crate::rows::{SCAN_ROWS, run_all};
 use crate::runtime::EngineError;
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
@@ -26,7 +27,7 @@ impl OwnerRequest for EraseInDevice {
         let (instance, devices) = (self.0.id, Arc::clone(&instances.context.devices));
         devices.erase(self.0, self.1).await.map_err(|error| {
             tracing::warn!(%instance, %error, "cannot erase a person from a linked phone yet");
-            EngineError::unavailable("the rows of a linked phone cannot be changed")
+            EngineError::Unavailable(problem::device_rows_locked())
         })
     }
 }
@@ -37,7 +38,7 @@ impl Instances {
         &self,
         account: AccountId,
         person: &[Address],
-    ) -> Result<(), ChangeError> {
+    ) -> Result<(), Problem> {
         let (mut steps, mut after) = (Vec::new(), None);
         loop {
             let page = self

@@ -7,11 +7,12 @@ use zajil_cluster::link::Method;
 use zajil_model::instance::{DesiredSession, Instance};
 use zajil_model::pairing::Pairing;
 use zajil_model::phone::Phone;
+use zajil_model::problem::Problem;
 use zajil_model::time::Timestamp;
 
 use super::NO_ANSWER;
 use crate::instance::actor::InstanceMsg;
-use crate::instance::{ChangeError, Instances, call_actor};
+use crate::instance::{Instances, call_actor};
 use crate::runtime::EngineError;
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
@@ -68,7 +69,7 @@ impl Instances {
         &self,
         instance: &Arc<Instance>,
         action: PairingAction,
-    ) -> Result<Result<PairingView, PairingRefusal>, ChangeError> {
+    ) -> Result<Result<PairingView, PairingRefusal>, Problem> {
         if !self.context.channels.is_device(instance) {
             return Ok(Err(PairingRefusal::NoDevice));
         }

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 use zajil_cluster::link::Method;
 use zajil_model::id::{BatchId, InstanceId};
+use zajil_model::problem;
 
 use crate::instance::actor::InstanceMsg;
 use crate::instance::actor::handle::InstanceGuard;
@@ -89,7 +90,7 @@ impl Instances {
         self.node.clocks.ensure_available(guard.shard(), 1).await?;
         match call_actor(guard, InstanceMsg::Purge).await {
             Some(result) => Ok(result?),
-            None => Err(EngineError::unavailable("the instance does not respond")),
+            None => Err(EngineError::Unavailable(problem::instance_silent())),
         }
     }
 }

@@ -4,6 +4,7 @@
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
 use zajil_egress::{EgressConfig, SystemResolver, Target};
+use zajil_model::problem;
 
 use super::*;
 
@@ -118,7 +119,8 @@ async fn redirect_is_checked_like_the_link() {
     let reason = download(&fixture, &link).await.unwrap_err().to_string();
 
     assert!(
-        reason.contains("127.0.0.2: the host is not at a public"),
+        reason
+            .contains(&problem::redirect_failed("127.0.0.2", problem::link_private()).to_string()),
         "{reason}"
     );
 }
@@ -148,7 +150,10 @@ async fn refused_link_suggests_what_its_sender_can_do() {
     let address = listener.local_addr().unwrap();
     let link = format!("http://{address}/a.txt").parse().unwrap();
 
-    for (own_listeners, remedy) in [(vec![], "POST /media"), (vec![address], "media_id")] {
+    for (own_listeners, remedy) in [
+        (vec![], problem::link_private()),
+        (vec![address], problem::link_to_own_listener()),
+    ] {
         let fixture = fixture_with(EgressConfig {
             allow_networks: Vec::new(),
             own_listeners,
@@ -158,7 +163,7 @@ async fn refused_link_suggests_what_its_sender_can_do() {
             panic!("no error");
         };
 
-        assert!(reason.contains(remedy), "{reason}");
+        assert_eq!(reason, remedy);
     }
 }
 

@@ -1,6 +1,7 @@
 //! Tests of the log of attempts: pages, single attempts and deletion.
 
 use zajil_model::id::InstanceId;
+use zajil_model::problem;
 use zajil_storage::MemoryStore;
 
 use super::*;
@@ -33,7 +34,7 @@ pub(in crate::webhooks) fn attempt(serial: u64) -> LoggedDelivery {
             instance: Some(instance),
         },
         at: NOW,
-        response: PostResult::none("no response in time", Duration::ZERO).summary,
+        response: PostResult::none(&problem::server_slow(), Duration::ZERO).summary,
         outcome: DeliveryOutcome::GivenUp,
     }
 }

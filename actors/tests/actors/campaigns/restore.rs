@@ -10,6 +10,7 @@ use zajil_model::batch::hours::{SendingHours, Window};
 use zajil_model::batch::{BatchCommand, BatchState, MAX_BATCH_AGE};
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::lifecycle::{MessageEvent, Status};
+use zajil_model::problem::{self, code};
 use zajil_model::restore::Tally;
 use zajil_model::results::MessageResult;
 use zajil_model::zone::Zone;
@@ -197,7 +198,7 @@ async fn resend_pauses_batches_and_never_reports_expiry() {
         .command(world.account, running, BatchCommand::Resume)
         .await;
     assert!(
-        matches!(resumed, Err(BatchError::NotPossible(why)) if why.contains("restore confirm"))
+        matches!(resumed, Err(BatchError::NotPossible(why)) if why.code() == code::BATCH_RESTORED)
     );
     for (id, status) in [(running, Status::Sent), (over, Status::Unknown)] {
         world.confirm_batch(id, false).await.unwrap();
@@ -375,7 +376,9 @@ async fn draft_with_a_receipt_is_not_confirmed() {
         .await;
 
     let refused = world.confirm_batch(draft, false).await;
-    assert!(matches!(refused, Err(RestoreError::Refused(why)) if why.contains("was started")));
+    assert!(
+        matches!(refused, Err(RestoreError::Refused(why)) if why == problem::started_after_backup())
+    );
 }
 
 #[tokio::test(start_paused = true)]

@@ -8,6 +8,7 @@ use zajil_actors::directory::PageRequest;
 use zajil_model::batch::BatchCommand;
 use zajil_model::batch::retry::Ending;
 use zajil_model::id::BatchId;
+use zajil_model::problem;
 use zajil_model::refusal::{Reason, Refusal};
 use zajil_model::time::Timestamp;
 use zajil_storage::MemoryStore;
@@ -281,12 +282,7 @@ async fn incomplete_retry_starts_neither_by_command_nor_by_time() {
             .command(world.account, retry, command)
             .await
             .unwrap_err();
-        assert!(
-            refused
-                .to_string()
-                .ends_with(&format!("zajil batch retry {id}")),
-            "{refused}"
-        );
+        assert!(refused == problem::retry_incomplete(id).into(), "{refused}");
     }
     seconds(5).await;
     assert_eq!(world.batch(retry).await.record.life.started_at, None);

@@ -300,9 +300,9 @@ async fn invalid_batch_is_refused_by_field() {
             .create(fixture.account.id, new)
             .await
             .unwrap_err();
-        let BatchError::Field { field: named, .. } = refused else {
+        let BatchError::Field(problem) = refused else {
             panic!("{refused:?}")
         };
-        assert_eq!(named, field);
+        assert_eq!(problem.field(), Some(field));
     }
 }

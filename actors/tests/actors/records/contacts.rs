@@ -50,10 +50,7 @@ async fn phone_number_is_unique_within_an_account() {
     let taken = |result: Result<Contact, DirectoryError>| {
         matches!(
             result,
-            Err(DirectoryError::Field {
-                field: "phone_number",
-                ..
-            })
+            Err(DirectoryError::Field(ref problem)) if problem.field() == Some("phone_number")
         )
     };
 

@@ -84,10 +84,7 @@ async fn instance_name_is_unique_and_free_after_a_change() {
         let refused = directory.create_instance(one.id, new_instance(name)).await;
         let field = matches!(
             refused,
-            Err(DirectoryError::Field {
-                field: "instance_name",
-                ..
-            })
+            Err(DirectoryError::Field(ref problem)) if problem.field() == Some("instance_name")
         );
         assert!(field, "{name}: {refused:?}");
     }
@@ -276,10 +273,7 @@ async fn invalid_change_keeps_the_old_secrets() {
     assert!(
         matches!(
             refused,
-            DirectoryError::Field {
-                field: "instance_name",
-                ..
-            }
+            DirectoryError::Field(ref problem) if problem.field() == Some("instance_name")
         ),
         "{refused}"
     );

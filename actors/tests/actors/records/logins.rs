@@ -171,16 +171,13 @@ async fn email_address_belongs_to_one_user() {
         .await;
 
     assert!(
-        matches!(taken, Err(DirectoryError::Field { field: "email", .. })),
+        matches!(taken, Err(DirectoryError::Field(ref problem)) if problem.field() == Some("email")),
         "{taken:?}"
     );
     assert!(
         matches!(
             short,
-            Err(DirectoryError::Field {
-                field: "password",
-                ..
-            })
+            Err(DirectoryError::Field(ref problem)) if problem.field() == Some("password")
         ),
         "{short:?}"
     );

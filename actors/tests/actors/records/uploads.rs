@@ -7,6 +7,7 @@ use zajil_model::batch::BatchCommand;
 use zajil_model::channel_template::{ChannelTemplate, TemplateCategory, TemplateStatus};
 use zajil_model::id::BatchId;
 use zajil_model::lifecycle::Status;
+use zajil_model::problem;
 use zajil_model::suppression::OptOutScope;
 use zajil_model::time::Clock;
 use zajil_storage::{RowKey, RowWrite, Table};
@@ -111,7 +112,7 @@ async fn refused_rows_are_counted_and_reported() {
         variables: Vec::new(),
         ..row(4).unwrap()
     };
-    let unreadable = vec![("recipient".to_owned(), vec!["is no phone".to_owned()])];
+    let unreadable = vec![problem::phone_twice().at("recipient")];
     let block = vec![
         row(1),
         row(2),
@@ -144,7 +145,7 @@ async fn refused_rows_are_counted_and_reported() {
         .unwrap();
     assert_eq!(refused, result.first_refusals);
     assert_eq!(
-        (refused[0].row, refused[0].errors[0].0.as_str()),
+        (refused[0].row, refused[0].errors[0].field().unwrap()),
         (4, "variables.name")
     );
     assert_eq!((refused[1].row, &refused[1].errors), (5, &unreadable));
@@ -200,10 +201,11 @@ async fn rows_without_a_parameter_of_the_template_name_it() {
     let upload = fixture.batches.upload(account, created.record.id, 0).await;
     let refused = upload.unwrap().append_rows(rows(0..2)).await.unwrap_err();
 
-    let message = refused.to_string();
-    for words in ["needs parameter 2:", "--parameter 2=…", "columns are: name"] {
-        assert!(message.contains(words), "{message}");
-    }
+    let expected = problem::cannot_be_filled(
+        problem::parameter_missing(2, 2),
+        problem::listed_columns("name"),
+    );
+    assert_eq!(refused, expected.in_field("channel_template").into());
 }
 
 #[tokio::test]

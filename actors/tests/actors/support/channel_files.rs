@@ -15,6 +15,7 @@ use zajil_model::hold::review::Health;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::TransportSettings;
 use zajil_model::message::{MediaFile, Payload};
+use zajil_model::problem::Problem;
 use zajil_model::time::{Clock, Timestamp};
 use zajil_transport::{
     Check, Management, ManagementError, MediaBytes, MediaIds, Outbound, Secrets, UploadedMedia,
@@ -151,12 +152,7 @@ impl Management for ChannelFiles {
         Vec::new()
     }
 
-    async fn register(
-        &self,
-        _: &TransportSettings,
-        _: &Secrets,
-        _: &str,
-    ) -> Result<(), ManagementError> {
+    async fn register(&self, _: &TransportSettings, _: &Secrets, _: &str) -> Result<(), Problem> {
         Ok(())
     }
 

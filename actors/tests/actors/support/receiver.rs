@@ -12,11 +12,11 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use zajil_actors::engine::Engine;
 use zajil_actors::webhooks::{
-    EndpointError, EndpointPorts, EndpointRecord, EndpointSecret, EventDetails, EventFormat,
-    NewEndpoint,
+    EndpointPorts, EndpointRecord, EndpointSecret, EventDetails, EventFormat, NewEndpoint,
 };
 use zajil_egress::{Egress, EgressConfig, SystemResolver};
 use zajil_model::id::AccountId;
+use zajil_model::problem::Problem;
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{EventKind, Selection, WebhookFormat};
 use zajil_transport::Secrets;
@@ -115,7 +115,7 @@ impl Receiver {
         engine: &Engine,
         account: AccountId,
         events: &[EventKind],
-    ) -> Result<(EndpointRecord, EndpointSecret), EndpointError> {
+    ) -> Result<(EndpointRecord, EndpointSecret), Problem> {
         let new = NewEndpoint {
             url: format!("http://{}/hook", self.address).parse().unwrap(),
             selection: Selection {

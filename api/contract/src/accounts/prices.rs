@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use zajil_model::phone::Country;
+use zajil_model::problem::{self, Problem};
 use zajil_model::results::{self, Amount, Charge, MAX_PRICES, PriceCategory};
 
 use crate::json::JsonValue;
 use crate::schema::same_schema;
 use crate::validate::ValidationReport;
+use crate::validate::field;
 use crate::validate::typed::{FromValue, Items, request_body};
-use crate::validate::{FieldError, field};
 use crate::words;
 
 /// What an account pays for a delivered message. [`PricesFields`] describes the fields.
@@ -90,7 +91,7 @@ pub struct Decimal(pub Amount);
 impl PricesFields {
     pub fn check(self, report: &mut ValidationReport) -> results::Prices {
         let currency = report.check("prices.currency", currency_code(&self.currency));
-        let given = report.check("prices.rates", self.rates.0.ok_or("is required.".into()));
+        let given = report.check("prices.rates", self.rates.0.ok_or(problem::required()));
         let mut rates = BTreeMap::new();
         for (index, rate) in given.into_iter().flatten().enumerate() {
             if rates
@@ -100,7 +101,7 @@ impl PricesFields {
             {
                 report.add_error(
                     format_args!("prices.rates.{index}"),
-                    "repeats a category and country: remove one.",
+                    problem::price_repeated(),
                 );
             }
         }
@@ -114,7 +115,7 @@ impl PricesFields {
 impl PriceChange {
     pub fn check(&mut self, report: &mut ValidationReport) {
         if self.price.is_some() || self.currency.is_some() {
-            let price = self.price.as_ref().ok_or("is required.".into());
+            let price = self.price.as_ref().ok_or(problem::required());
             report.check("one_price.price", price);
             let code = currency_code(self.currency.as_deref().unwrap_or_default());
             self.currency = report.check("one_price.currency", code);
@@ -136,13 +137,9 @@ impl PriceChange {
 }
 
 impl FromValue for Category {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
-        let wrong = || {
-            format!(
-                "must be one of: {}.",
-                PriceCategory::ALL.map(PriceCategory::label).join(", ")
-            )
-        };
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
+        let wrong =
+            || problem::not_a_choice(PriceCategory::ALL.map(PriceCategory::label).join(", "));
         Ok(Self(
             PriceCategory::parse(&field::any_text(value)?).ok_or_else(wrong)?,
         ))
@@ -150,9 +147,9 @@ impl FromValue for Category {
 }
 
 impl FromValue for Decimal {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         Ok(Self(
-            Amount::parse(field::scalar(value)?.trim()).ok_or(Amount::EXPECTED)?,
+            Amount::parse(field::scalar(value)?.trim()).ok_or(problem::not_a_price())?,
         ))
     }
 }
@@ -171,9 +168,9 @@ impl From<results::Prices> for Prices {
     }
 }
 
-fn currency_code(text: &str) -> Result<String, FieldError> {
+fn currency_code(text: &str) -> Result<String, Problem> {
     let is_code = text.len() == 3 && text.bytes().all(|byte| byte.is_ascii_alphabetic());
     is_code
         .then(|| text.to_uppercase())
-        .ok_or("must be three letters, such as USD.".into())
+        .ok_or(problem::not_a_currency())
 }

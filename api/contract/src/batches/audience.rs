@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use zajil_model::batch::audience::{self, MAX_SOURCES, RowOutcome};
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 
 use super::new_batch::{check_new_batch, read_with_errors};
@@ -10,7 +11,7 @@ use super::{MAX_NAME, NewBatch};
 use crate::json::JsonValue;
 use crate::validate::typed::{FromValue, Items, read_strictly, request_body};
 use crate::validate::values::Text;
-use crate::validate::{self, FieldError, InvalidRequest, ValidationReport, field};
+use crate::validate::{self, InvalidRequest, ValidationReport, field};
 use crate::words;
 
 request_body! {
@@ -94,13 +95,13 @@ pub fn read_audience_preview(
             .into_iter()
             .filter(|name| !form.has(name))
         {
-            form.error(name, "is required.");
+            form.error(name, problem::required());
         }
         let body = AudiencePreviewRequest {
             batch: form.nested("batch", read_with_errors),
             audience: form.nested("audience", read_strictly),
         };
-        form.refuse_others("is not known: a preview has batch and audience.");
+        form.refuse_others(&problem::unknown_in_preview());
         body
     })?;
     if let Some(batch) = &mut body.batch {
@@ -134,20 +135,20 @@ impl Exclusion {
 }
 
 impl FromValue for AudienceGroups {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         let items = field::list(value)?;
         if items.len() > MAX_SOURCES {
-            return Err(format!("must not have more than {MAX_SOURCES} items.").into());
+            return Err(problem::too_many(MAX_SOURCES));
         }
         let ids = items.into_iter().map(i64::from_value);
         ids.collect::<Result<_, _>>()
             .map(Self)
-            .map_err(|_| "must have the ids of groups: see GET /contact-groups.".into())
+            .map_err(|_| problem::not_group_ids())
     }
 }
 
 impl FromValue for RowOutcome {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::choice(words::RowOutcome::CHOICES)(value)
     }
 }

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use zajil_model::batch::auto_pause::AutoPause;
+use zajil_model::problem;
 
 use crate::route::Fields;
 use crate::validate::typed::{FromObject, FromValue};
@@ -78,10 +79,7 @@ impl FromObject for AutoPauseRules {
             on_restriction: form.optional("on_restriction", bool::from_value) == Some(true),
         };
         // A misspelt rule would never pause.
-        form.refuse_others(
-            "is not known: the rules are failed_percent, limited_percent, opt_out_percent and \
-             on_restriction.",
-        );
+        form.refuse_others(&problem::unknown_rule());
         rules
     }
 }

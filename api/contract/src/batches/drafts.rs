@@ -5,10 +5,12 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use zajil_model::access::Role::{Sender, Viewer};
+use zajil_model::problem;
 use zajil_model::time::Timestamp;
 
 use super::new_batch::{check_new_batch, read_with_errors};
 use super::{Audience, MAX_NAME, NewBatch, Preview, Recipients, TestMessage};
+use crate::causes::Cause;
 use crate::lists::{RefusedRowBody, UploadResult};
 use crate::route::Access::User;
 use crate::route::{Content, Nothing, about, routes};
@@ -202,6 +204,8 @@ pub struct EqualRefusals {
     pub rows: u64,
     /// The first of them.
     pub first: RefusedRowBody,
+    /// The cause under which the rows are counted. The first row may have further ones.
+    pub cause: Option<Cause>,
 }
 
 request_body! {
@@ -263,7 +267,7 @@ pub fn read_draft_trial(
 ) -> Result<(DraftTrial, ValidationReport), InvalidRequest> {
     let (mut body, mut report) = validate::body(bytes, |form| {
         if !form.has("batch") {
-            form.error("batch", "is required.");
+            form.error("batch", problem::required());
         }
         let batch = form.nested("batch", read_with_errors);
         DraftTrial {

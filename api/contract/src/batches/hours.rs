@@ -9,13 +9,14 @@ use zajil_model::batch::hours::{
     self, DAYS, MAX_CLOSED_DATES, MAX_WINDOWS, MINUTES_PER_DAY, Window,
 };
 use zajil_model::phone::Country;
+use zajil_model::problem::{self, Problem};
 use zajil_model::zone::Zone;
 
 use crate::json::JsonValue;
 use crate::schema::same_schema;
 use crate::validate::ValidationReport;
+use crate::validate::field;
 use crate::validate::typed::{FromValue, Items, request_body};
-use crate::validate::{FieldError, field};
 
 pub const RECIPIENT: &str = "recipient";
 
@@ -102,7 +103,7 @@ impl SendingHoursFields {
             .or(base.map(|base| base.by_recipient))
             .unwrap_or(true);
         let mut zone = |path, name: Option<String>| {
-            report.check(path, Zone::named(&name?).ok_or(Zone::EXPECTED.into()))
+            report.check(path, Zone::named(&name?).ok_or(problem::unknown_zone()))
         };
         let fallback = zone("sending_hours.fallback_time_zone", self.fallback_time_zone);
         let zone = if by_recipient {
@@ -118,7 +119,7 @@ impl SendingHoursFields {
         });
         let windows = windows
             .or_else(|| Some(base?.windows.clone()))
-            .ok_or("is required.".into());
+            .ok_or(problem::required());
         let dates = self.except_dates.map(|dates| dates.0);
         hours::SendingHours {
             by_recipient,
@@ -142,12 +143,9 @@ impl SendingWindowFields {
         let [from_path, to_path] =
             ["from", "to"].map(|name| format!("sending_hours.windows.{index}.{name}"));
         if from == MINUTES_PER_DAY {
-            report.add_error(from_path, "must be before 24:00.");
+            report.add_error(from_path, problem::opens_at_midnight());
         } else if from == to && !report.has(&from_path) && !report.has(&to_path) {
-            report.add_error(
-                to_path,
-                "must differ from `from`: a whole day is 00:00 to 24:00.",
-            );
+            report.add_error(to_path, problem::hours_empty());
         }
         Window {
             days: self.days.0,
@@ -158,15 +156,14 @@ impl SendingWindowFields {
 }
 
 impl FromValue for Dates {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         let date = |item| {
             Date::strptime("%Y-%m-%d", field::any_text(item).ok()?)
                 .ok()
                 .filter(|date| date.year() >= 2000)
         };
         let dates: Option<BTreeSet<_>> = field::list(value)?.into_iter().map(date).collect();
-        let wrong =
-            || format!("must have at most {MAX_CLOSED_DATES} dates, written like 2027-03-10.");
+        let wrong = || problem::closed_dates(MAX_CLOSED_DATES);
         Ok(Self(
             dates
                 .filter(|dates| dates.len() <= MAX_CLOSED_DATES)
@@ -176,10 +173,8 @@ impl FromValue for Dates {
 }
 
 impl FromValue for Days {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
-        let (mut days, wrong) = ([false; 7], || {
-            format!("must list some of: {}.", DAYS.join(", "))
-        });
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
+        let (mut days, wrong) = ([false; 7], || problem::days_needed(DAYS.join(", ")));
         for item in field::list(value).map_err(|_| wrong())? {
             let name = field::any_text(item).unwrap_or_default();
             days[DAYS
@@ -187,22 +182,19 @@ impl FromValue for Days {
                 .position(|day| day.eq_ignore_ascii_case(&name))
                 .ok_or_else(wrong)?] = true;
         }
-        Ok(days
-            .contains(&true)
-            .then_some(Self(days))
-            .ok_or_else(wrong)?)
+        days.contains(&true).then_some(Self(days)).ok_or_else(wrong)
     }
 }
 
 impl FromValue for Minute {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         let text = field::any_text(value).unwrap_or_default();
         let parts = text.split_once(':').filter(|(_, minute)| minute.len() == 2);
         match parts.map(|(hour, minute)| (hour.parse::<u16>(), minute.parse::<u16>())) {
             Some((Ok(hour @ ..24), Ok(minute @ ..60)) | (Ok(hour @ 24), Ok(minute @ 0))) => {
                 Ok(Self(hour * 60 + minute))
             }
-            _ => Err("must be a time from 00:00 to 24:00.".into()),
+            _ => Err(problem::not_a_clock_time()),
         }
     }
 }

@@ -6,6 +6,7 @@ use zajil_model::batch::{DEFAULT_ROW_TTL_SECONDS, Duplicates, MAX_INSTANCES};
 use zajil_model::id::TemplateId;
 use zajil_model::message::{OnAmbiguous, Purpose, limits};
 use zajil_model::phone::Country;
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 
 use super::audience::means_exclude;
@@ -20,7 +21,7 @@ use crate::validate::typed::{
     FromMember, FromObject, FromValue, Setting, from_parts, read_values, request_body,
 };
 use crate::validate::values::{IdOrName, Text};
-use crate::validate::{self, FieldError, InvalidRequest, ObjectReader, field};
+use crate::validate::{self, InvalidRequest, ObjectReader, field};
 use crate::words;
 
 pub(crate) const MAX_NAME: usize = 255;
@@ -115,14 +116,14 @@ request_body! {
 pub struct InstanceList(pub Vec<IdOrName>);
 
 impl FromMember for Option<InstanceList> {
-    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, FieldError> {
+    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, Problem> {
         from_parts(value)
     }
 
     fn take(form: &mut ObjectReader<'_, '_>, name: &str) -> Self {
         let items = read_values(form, name)?;
         if !(1..=MAX_INSTANCES).contains(&items.len()) {
-            form.error(name, format!("must have 1 to {MAX_INSTANCES} items."));
+            form.error(name, problem::wrong_count(MAX_INSTANCES));
         }
         let items = items.into_iter().take(MAX_INSTANCES).flatten();
         Some(InstanceList(items.collect()))
@@ -130,7 +131,7 @@ impl FromMember for Option<InstanceList> {
 }
 
 impl FromValue for Duplicates {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::choice(words::Duplicates::CHOICES)(value)
     }
 }
@@ -150,18 +151,16 @@ pub fn read_new_batch(
 
 pub(super) fn check_new_batch(body: &mut NewBatch, report: &mut ValidationReport, now: Timestamp) {
     let ttl = body.ttl.map_or(DEFAULT_ROW_TTL_SECONDS, |ttl| ttl.0);
-    if let Some(at) = body.start_at
-        && let Err(sentence) = limits::check_due("start_at", at, ttl, now)
-    {
-        report.add_sentence("start_at".to_owned(), sentence);
+    if let Some(at) = body.start_at {
+        report.add_all(limits::check_due("start_at", at, ttl, now).err());
     }
     // A file can be sent without a text.
     let needs_text = body.media.is_none();
     let content = body.content.as_deref();
     let content = content.filter(|text| needs_text || !text.is_empty());
     let checked = content.map(limits::check_template);
-    if let Some(Err(sentence)) = checked {
-        report.add_sentence("content".to_owned(), sentence);
+    if let Some(Err(problem)) = checked {
+        report.add(problem);
         body.content = None;
     }
 }
@@ -181,9 +180,9 @@ fn refuse_ambiguity(form: &mut ObjectReader<'_, '_>) {
     let (one, several) = (form.has("instance"), form.has("instances"));
     if one == several {
         let error = if one {
-            "must not be present beside instance."
+            problem::beside("instance")
         } else {
-            "is required."
+            problem::required()
         };
         form.error("instances", error);
     }
@@ -191,8 +190,10 @@ fn refuse_ambiguity(form: &mut ObjectReader<'_, '_>) {
     let media = form.has("media");
     if form.has("channel_template") {
         if content || template {
-            let error = "must not be present beside content or template id.";
-            form.error("channel_template", error);
+            form.error(
+                "channel_template",
+                problem::beside("content or template id"),
+            );
         }
         // With `channel_template`, the client must leave out `content` and `template_id`. Remove
         // them, so that errors in their values are not reported.
@@ -200,9 +201,9 @@ fn refuse_ambiguity(form: &mut ObjectReader<'_, '_>) {
         form.take("template_id");
     } else if content == template && (content || !media) {
         let error = if content {
-            "must not be present beside template id."
+            problem::beside("template id")
         } else {
-            "is required when template id is not present."
+            problem::required_without("template id")
         };
         form.error("content", error);
     }

@@ -3,6 +3,7 @@
 use utoipa::ToSchema;
 use zajil_model::batch::MAX_TEST_ROW;
 use zajil_model::batch::retry::Ending;
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 
 use super::{AutoPauseRules, InstanceList, MAX_NAME, SendingHours, SendingHoursFields};
@@ -12,7 +13,7 @@ use crate::validate::typed::{
     FromMember, FromValue, Setting, from_parts, read_values, request_body,
 };
 use crate::validate::values::{Text, Whole};
-use crate::validate::{FieldError, ObjectReader, field};
+use crate::validate::{ObjectReader, field};
 
 /// Maximum number of reasons: more than a channel has codes.
 const MAX_REASONS: usize = 100;
@@ -45,24 +46,22 @@ request_body! {
 pub struct Endings(pub Vec<Ending>);
 
 impl FromMember for Option<Endings> {
-    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, FieldError> {
+    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, Problem> {
         from_parts(value)
     }
 
     fn take(form: &mut ObjectReader<'_, '_>, name: &str) -> Self {
         let items = read_values(form, name)?;
         if !(1..=MAX_REASONS).contains(&items.len()) {
-            form.error(name, format!("must have 1 to {MAX_REASONS} items."));
+            form.error(name, problem::wrong_count(MAX_REASONS));
         }
         Some(Endings(items.into_iter().flatten().collect()))
     }
 }
 
 impl FromValue for Ending {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
-        let wrong =
-            "must be expired, cancelled, or a reason or channel_code of the batch's failures.";
-        Self::parse(&field::scalar(value)?).ok_or(wrong.into())
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
+        Self::parse(&field::scalar(value)?).ok_or(problem::not_an_ending())
     }
 }
 
@@ -84,10 +83,10 @@ request_body! {
 pub struct Recipients(pub Vec<String>);
 
 impl FromValue for Recipients {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         let items = field::list(value)?;
         if !(1..=MAX_RECIPIENTS).contains(&items.len()) {
-            return Err(format!("must have 1 to {MAX_RECIPIENTS} items.").into());
+            return Err(problem::wrong_count(MAX_RECIPIENTS));
         }
         let texts = items
             .into_iter()

@@ -7,6 +7,7 @@ use utoipa::ToSchema;
 use super::{
     AutoPauseRules, BatchPause, BatchWait, ButtonTaps, Cost, Exclusion, FailedRows, SendingHours,
 };
+use crate::causes::Cause;
 use crate::instances::{InstanceName, Rate};
 use crate::stats::{Counts, InstanceStats};
 use crate::time::ApiTime;
@@ -78,6 +79,9 @@ pub struct BatchSummary {
     pub rate: Option<Rate>,
     /// After a restore: why the batch can neither send nor be retried, and what to do.
     pub unconfirmed: Option<String>,
+    /// `unconfirmed` with its code.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unconfirmed_cause: Option<Cause>,
     /// Id of the batch whose rows this one sends again.
     pub retry_of: Option<u64>,
     /// Earliest start of a retry, if WhatsApp asks for a wait.

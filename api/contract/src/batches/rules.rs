@@ -5,6 +5,7 @@ use std::sync::Arc;
 use zajil_model::batch::BatchRules;
 use zajil_model::batch::rate::BatchRate;
 use zajil_model::phone::Country;
+use zajil_model::problem;
 use zajil_model::time::Timestamp;
 
 use super::{AutoPauseRules, SendingHoursFields};
@@ -59,7 +60,7 @@ impl RuleFields {
             let valid = |fields| {
                 Some(BatchRate::from(fields))
                     .filter(|rate| rate.is_valid())
-                    .ok_or(BatchRate::EXPECTED.into())
+                    .ok_or(problem::rate_out_of_range())
             };
             rules.rate = rate.and_then(|rate| report.check("rate.count", valid(rate)));
         }

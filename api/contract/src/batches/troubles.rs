@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::causes::Cause;
 use crate::instances::{DeliveryFault, InstanceName, Wait};
 use crate::time::ApiTime;
 use crate::words::{FailureReason, PauseRule, PausedBy};
@@ -26,6 +27,8 @@ pub struct BatchPause {
     pub of: Option<u64>,
     /// The cause as a sentence for people.
     pub message: String,
+    /// `message` with its code.
+    pub cause: Option<Cause>,
     /// What to do before you resume the batch.
     pub remedy: Option<String>,
 }

@@ -3,14 +3,15 @@
 use serde_json::{Map, Value};
 use utoipa::ToSchema;
 use zajil_model::channel_template::{MAX_COMPONENTS, MAX_NAME, TemplateCategory, TemplateSlots};
+use zajil_model::problem::{self, Problem};
 
 use super::{MAX_STOP_BUTTONS, StopButtonChoice};
 use crate::json::JsonValue;
 use crate::sends::Parameters;
 use crate::validate::ValidationReport;
+use crate::validate::field;
 use crate::validate::typed::{FromValue, Items, request_body};
 use crate::validate::values::{IdOrName, Text};
-use crate::validate::{FieldError, field};
 
 request_body! {
     /// A template that WhatsApp approved, for all messages of the request.
@@ -195,25 +196,25 @@ impl NewChannelTemplate {
 pub struct ChannelValue(Value);
 
 impl FromValue for ChannelValue {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         let json = value.to_json();
         if json.len() > MAX_COMPONENTS {
-            return Err(format!("must not be longer than {MAX_COMPONENTS} bytes.").into());
+            return Err(problem::too_many_bytes(MAX_COMPONENTS));
         }
         serde_json::from_str(&json)
             .map(Self)
-            .map_err(|_| "is nested too deeply.".into())
+            .map_err(|_| problem::nested_too_deeply())
     }
 }
 
 impl FromValue for TemplateCategory {
     /// Meta's own examples have capitals.
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         let word = field::any_text(value)?.to_ascii_lowercase();
         let found = Self::ALL
             .into_iter()
             .find(|category| category.label() == word);
-        found.ok_or_else(|| "must be marketing, utility or authentication.".into())
+        found.ok_or(problem::not_a_category())
     }
 }
 
@@ -226,20 +227,19 @@ impl Components {
     pub fn require_parts(&self, slots: &TemplateSlots, path: &str, report: &mut ValidationReport) {
         let missing = slots.missing_parts(&self.0);
         if !missing.is_empty() {
-            let error = format!("lacks parts of the template: {}.", missing.join(", "));
-            report.add_error(path, error);
+            report.add_error(path, problem::template_parts_missing(missing.join(", ")));
         }
     }
 }
 
 impl FromValue for Components {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         if !matches!(value, JsonValue::List(_)) {
-            return Err("must be an array.".into());
+            return Err(problem::not_an_array());
         }
         let json = value.to_json();
         if json.len() > MAX_COMPONENTS {
-            return Err(format!("must not be longer than {MAX_COMPONENTS} bytes.").into());
+            return Err(problem::too_many_bytes(MAX_COMPONENTS));
         }
         Ok(Self(json.into()))
     }

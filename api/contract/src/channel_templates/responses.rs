@@ -4,8 +4,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
 use zajil_model::channel_template::TemplateNews;
+use zajil_model::problem::{self, Problem};
 
-use super::{NO_STOP_BUTTON, StopButton};
+use super::StopButton;
+use crate::causes::Cause;
 use crate::instances::InstanceName;
 use crate::words::{TemplateCategory, TemplateStatus};
 
@@ -32,6 +34,9 @@ pub struct ListedChannelTemplate {
     pub next_category: Option<TemplateCategory>,
     /// What you can do if the template cannot be sent, or its quality is low.
     pub remedy: Option<String>,
+    /// `remedy` with its code.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub remedy_cause: Option<Cause>,
     /// Names that `parameters` of a message must have.
     pub parameters: Vec<String>,
     /// Parts of the template, in the channel's own format.
@@ -83,8 +88,9 @@ impl From<&TemplateNews> for ChangedTemplate {
 
 impl ListedChannelTemplate {
     /// Returns the warning for a marketing template from which people cannot opt out with a tap.
-    pub fn warning(&self) -> Option<&'static str> {
+    pub fn warning(&self) -> Option<Problem> {
         let has_none = self.stop_buttons.as_ref().is_some_and(Vec::is_empty);
-        (has_none && self.category == TemplateCategory::Marketing).then_some(NO_STOP_BUTTON)
+        (has_none && self.category == TemplateCategory::Marketing)
+            .then_some(problem::stop_button_missing())
     }
 }

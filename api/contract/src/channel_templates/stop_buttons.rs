@@ -13,11 +13,6 @@ use crate::words;
 /// Ten cards with two buttons each are the most that a template has.
 pub const MAX_STOP_BUTTONS: usize = 20;
 
-/// Warning about a marketing template.
-pub const NO_STOP_BUTTON: &str = "No button of this marketing template opts out, so people may block \
-    the number instead. Add a quick reply such as \"Stop offers\", or declare one with `zajil \
-    template channel stop-button add` or POST /channel-templates/stop-buttons.";
-
 /// A quick reply that opts a person out.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct StopButton {

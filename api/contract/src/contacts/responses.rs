@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+use zajil_model::problem::{self, Problem};
 
 use crate::time::ApiTime;
 
@@ -71,26 +72,12 @@ impl ImportedContacts {
         self.not_renamed += other.not_renamed;
     }
 
-    pub fn warnings(self) -> impl Iterator<Item = String> {
-        let warning = |rows: u64, which: &str, advice: &str| {
-            (rows > 0).then(|| format!("Rows {which}: {rows}. {advice}"))
-        };
+    pub fn warnings(self) -> impl Iterator<Item = Problem> {
+        let warning = |rows: u64, problem: fn(u64) -> Problem| (rows > 0).then(|| problem(rows));
         let warnings = [
-            warning(
-                self.not_joined,
-                "whose contact is not put into the group",
-                "A contact can be in 100 groups. Remove it from a group, and import the list again.",
-            ),
-            warning(
-                self.other_group,
-                "that go to the group in their own column, not to that of the import",
-                "Delete the column `group_id` to put everybody into the group of the import.",
-            ),
-            warning(
-                self.not_renamed,
-                "whose contact keeps a name that differs",
-                "To take the names of the list, use `update_names` (--update-names).",
-            ),
+            warning(self.not_joined, problem::rows_not_grouped),
+            warning(self.other_group, problem::rows_with_own_group),
+            warning(self.not_renamed, problem::names_kept),
         ];
         warnings.into_iter().flatten()
     }

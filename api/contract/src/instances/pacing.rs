@@ -4,13 +4,14 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use zajil_model::batch::rate::BatchRate;
 use zajil_model::pace::{MAX_SINGLES_PERCENT, PaceSpec, Per};
+use zajil_model::problem::Problem;
 
 use crate::json::JsonValue;
 use crate::schema::same_schema;
 use crate::validate::ValidationReport;
+use crate::validate::field;
 use crate::validate::typed::{FromValue, request_body};
 use crate::validate::values::{Text, Whole};
-use crate::validate::{FieldError, field};
 use crate::words::RateUnit;
 
 /// Maximum length of the name of a time zone: three times the longest one.
@@ -128,8 +129,11 @@ impl PacingFields {
         if let Some(zone) = self.time_zone {
             spec.time_zone = zone.map(|zone| zone.0);
         }
-        let sentence = |(name, error)| (path(name), format!("The {name} field {error}."));
-        report.add_model_errors(spec.check().into_iter().map(sentence));
+        let at_path = |problem: Problem| {
+            let path = path(problem.field().unwrap_or_default());
+            problem.at(path)
+        };
+        report.add_model_errors(spec.check().into_iter().map(at_path));
         spec
     }
 }
@@ -150,7 +154,7 @@ impl Default for Unit {
 }
 
 impl FromValue for Unit {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::choice(RateUnit::CHOICES)(value).map(Self)
     }
 }

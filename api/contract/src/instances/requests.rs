@@ -1,10 +1,10 @@
 //! Request bodies for instances.
 
 use utoipa::ToSchema;
+use zajil_model::problem::{self, Problem};
 
 use super::{Pacing, PacingFields, TransportSettings};
 use crate::json::JsonValue;
-use crate::validate::FieldError;
 use crate::validate::typed::{FromValue, request_body};
 use crate::validate::unread::Unread;
 use crate::validate::values::Text;
@@ -83,14 +83,14 @@ impl std::fmt::Debug for Pin {
 }
 
 impl FromValue for Pin {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         match value {
             JsonValue::Text(pin)
                 if pin.len() == PIN_DIGITS && pin.bytes().all(|byte| byte.is_ascii_digit()) =>
             {
                 Ok(Self(pin.into_owned()))
             }
-            _ => Err("must be a string of six digits.".into()),
+            _ => Err(problem::not_a_pin()),
         }
     }
 }

@@ -10,6 +10,7 @@ use zajil_model::instance::Instance;
 use zajil_model::refusal::ChannelError;
 
 use super::{Ban, DeliveryFault, FirstContacts, FirstSync, Pacing};
+use crate::causes::Cause;
 use crate::time::ApiTime;
 use crate::words::{
     CloseReason, ConnectionStatus, FailureReason, HoldScope, PauseCause, WaitCause, WaitReason,
@@ -34,6 +35,11 @@ pub struct InstanceCheck {
     pub message: String,
     /// How to solve the problem, if there is one.
     pub remedy: Option<String>,
+    /// `message` with its code.
+    pub cause: Option<Cause>,
+    /// `remedy` with its code.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub remedy_cause: Option<Cause>,
 }
 
 /// Results of all checks of an instance.
@@ -289,6 +295,8 @@ pub struct WarningShown {
     pub kind: WarningKind,
     /// What has happened, as a sentence for people.
     pub message: Box<str>,
+    /// `message` with its code.
+    pub cause: Option<Cause>,
     /// What you can do.
     pub remedy: String,
     /// Time at which the channel gave the warning.
@@ -300,7 +308,8 @@ impl From<&ChannelWarning> for WarningShown {
         Self {
             kind: warning.kind.into(),
             message: warning.text.clone(),
-            remedy: warning.kind.remedy().to_owned(),
+            cause: Some(Cause::from(&warning.problem())),
+            remedy: warning.kind.remedy().to_string(),
             at: ApiTime(warning.at),
         }
     }

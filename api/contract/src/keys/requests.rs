@@ -3,13 +3,14 @@
 use utoipa::ToSchema;
 use zajil_model::access::{MAX_RATE_LIMIT, Permission};
 use zajil_model::address_range::AddressRange;
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 
 use crate::json::JsonValue;
+use crate::validate::field;
 use crate::validate::short_list::ShortList;
 use crate::validate::typed::{FromValue, request_body};
 use crate::validate::values::{IdOrName, Text, Whole};
-use crate::validate::{FieldError, field};
 
 const MAX_NAME: usize = 255;
 
@@ -57,19 +58,18 @@ request_body! {
 }
 
 impl FromValue for Permission {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         let word = field::any_text(value)?;
         Self::parse(&word).ok_or_else(|| {
             let words: Vec<&str> = Self::ALL.into_iter().map(Self::label).collect();
-            format!("must be one of: {}.", words.join(", ")).into()
+            problem::not_a_choice(words.join(", "))
         })
     }
 }
 
 impl FromValue for AddressRange {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         let text = field::any_text(value)?;
-        text.parse()
-            .map_err(|_| "must be an IP address or a network like 10.0.0.0/8.".into())
+        text.parse().map_err(|_| problem::not_a_network())
     }
 }

@@ -2,13 +2,14 @@
 
 use utoipa::ToSchema;
 use zajil_model::phone::Country;
+use zajil_model::problem::Problem;
 use zajil_transport::device::Typing;
 
 use crate::json::JsonValue;
+use crate::validate::field;
 use crate::validate::short_list::ShortList;
 use crate::validate::typed::{FromValue, request_body};
 use crate::validate::values::WrittenAddress;
-use crate::validate::{FieldError, field};
 
 pub const TYPING_STATES: &[(&str, Typing)] = &[
     ("typing", Typing::Typing),
@@ -59,7 +60,7 @@ request_body! {
 }
 
 impl FromValue for Typing {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::choice(TYPING_STATES)(value)
     }
 }

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use zajil_transport::device;
 
+use crate::causes::Cause;
 use crate::time::ApiTime;
 use crate::words::{PairingFailure, PairingStatus};
 
@@ -25,6 +26,9 @@ pub struct PairingShown {
     pub reason: Option<PairingFailure>,
     /// What to do after `expired` or `failed`.
     pub remedy: Option<String>,
+    /// `remedy` with its code.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub remedy_cause: Option<Cause>,
 }
 
 /// A WhatsApp group.

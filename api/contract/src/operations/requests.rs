@@ -5,13 +5,14 @@ use zajil_model::access::password::MAX_PASSWORD;
 use zajil_model::message::OnAmbiguous;
 use zajil_model::opt_out::{self, confirmation};
 use zajil_model::phone::Country;
+use zajil_model::problem::Problem;
 use zajil_model::suppression::OptOutScope;
 
 use crate::json::JsonValue;
 use crate::keys::HIGHEST_RATE_LIMIT;
+use crate::validate::field;
 use crate::validate::typed::{FromValue, request_body};
 use crate::validate::values::{IdOrName, Text, Whole};
-use crate::validate::{FieldError, field};
 
 /// Maximum length of a state, a name, an email address or a password.
 pub const MAX_WORDS: usize = 255;
@@ -56,7 +57,7 @@ pub struct StopWords(pub Vec<String>);
 pub struct CountryChange(pub Option<Country>);
 
 impl FromValue for StopWords {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         let words = field::list(value)?.into_iter().map(field::any_text);
         let words = words.collect::<Result<Vec<_>, _>>()?;
         opt_out::check_words(&words)?;
@@ -67,7 +68,7 @@ impl FromValue for StopWords {
 impl FromValue for CountryChange {
     const KEEPS_EMPTY: bool = true;
 
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         match value {
             JsonValue::Text(text) if text.is_empty() => Ok(Self(None)),
             value => field::country(value).map(|country| Self(Some(country))),

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use zajil_model::id::{ContactId, TemplateId};
 use zajil_model::phone::Country;
+use zajil_model::problem::{self, Problem};
 
 use super::{Content, Parameters};
 use crate::channel_templates::BatchTemplate;
@@ -11,9 +12,9 @@ use crate::json::JsonValue;
 use crate::media::MediaChoice;
 use crate::sends::options::send_request;
 use crate::validate::FieldErrors;
+use crate::validate::field;
 use crate::validate::typed::FromValue;
 use crate::validate::unread::Unread;
-use crate::validate::{FieldError, field};
 use crate::words::Status;
 
 pub const ON_INVALID: &[(&str, OnInvalid)] =
@@ -146,13 +147,13 @@ send_request! {
 pub enum OwnPriority {}
 
 impl FromValue for OwnPriority {
-    fn from_value(_: JsonValue<'_>) -> Result<Self, FieldError> {
-        Err("must be set beside messages: a bulk has one priority.".into())
+    fn from_value(_: JsonValue<'_>) -> Result<Self, Problem> {
+        Err(problem::priority_per_message())
     }
 }
 
 impl FromValue for OnInvalid {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::choice(ON_INVALID)(value)
     }
 }

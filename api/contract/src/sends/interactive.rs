@@ -1,12 +1,13 @@
 //! Requests that send a poll, a list, buttons, a location or contacts.
 
 use utoipa::ToSchema;
+use zajil_model::problem::Problem;
 
 use crate::json::JsonValue;
 use crate::sends::options::send_request;
+use crate::validate::ObjectReader;
 use crate::validate::typed::{FromMember, ListOrEmpty, from_parts, read_values, request_body};
 use crate::validate::values::{Scalar, TextOrEmpty};
-use crate::validate::{FieldError, ObjectReader};
 
 send_request! {
     /// A menu from which the recipient chooses a row.
@@ -101,7 +102,7 @@ send_request! {
 pub struct PollOptions(pub Vec<String>);
 
 impl FromMember for PollOptions {
-    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, FieldError> {
+    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, Problem> {
         from_parts(value)
     }
 

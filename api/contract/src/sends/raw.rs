@@ -1,8 +1,9 @@
 //! The request that sends content in the format of Meta's Cloud API.
 
+use zajil_model::problem::Problem;
+
 use crate::json::JsonValue;
 use crate::sends::options::send_request;
-use crate::validate::FieldError;
 use crate::validate::typed::FromValue;
 
 send_request! {
@@ -32,7 +33,7 @@ send_request! {
 pub struct AnyJson(pub String);
 
 impl FromValue for AnyJson {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         Ok(Self(value.to_json()))
     }
 }

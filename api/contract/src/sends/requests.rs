@@ -5,18 +5,16 @@ use zajil_egress::Target;
 use zajil_model::id::{MediaId, TemplateId};
 use zajil_model::message::MediaKind;
 use zajil_model::message::limits::{MAX_CAPTION, MAX_CONTENT};
+use zajil_model::problem::{self, Problem};
 
 use super::{Content, Parameters};
 use crate::channel_templates::Components;
 use crate::json::JsonValue;
 use crate::messages::{MessageKey, MessageKeyFields};
 use crate::sends::options::send_request;
+use crate::validate::field;
 use crate::validate::typed::{FromValue, request_body};
 use crate::validate::values::Text;
-use crate::validate::{FieldError, field};
-
-const OTHER_KINDS: &str = "must be text. Other kinds have routes of their own: \
-     /messages/send-media, /messages/send-poll, /messages/send-list, /messages/send-reaction.";
 
 request_body! {
     /// The new text of a message.
@@ -142,10 +140,10 @@ send_request! {
 pub struct TextKind;
 
 impl FromValue for TextKind {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         match field::any_text(value)?.as_str() {
             "text" => Ok(Self),
-            _ => Err(OTHER_KINDS.into()),
+            _ => Err(problem::kind_has_own_route()),
         }
     }
 }

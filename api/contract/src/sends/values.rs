@@ -2,10 +2,11 @@
 
 use zajil_model::id::{ContactId, TemplateId};
 use zajil_model::message::{Lane, OnAmbiguous, Purpose, limits};
+use zajil_model::problem::{self, Problem};
 
 use crate::json::JsonValue;
+use crate::validate::field;
 use crate::validate::typed::FromValue;
-use crate::validate::{FieldError, field};
 use crate::words;
 
 pub const PRIORITIES: &[(&str, Lane)] = &[("high", Lane::High), ("normal", Lane::Normal)];
@@ -35,7 +36,7 @@ pub struct ReplyTo(pub Box<str>);
 pub struct ClientRef(pub Box<str>);
 
 impl FromValue for Ttl {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         let bounds = (
             limits::MIN_TTL_SECONDS.into(),
             limits::MAX_TTL_SECONDS.into(),
@@ -46,27 +47,27 @@ impl FromValue for Ttl {
 }
 
 impl FromValue for Content {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         let text = field::text(0, limits::MAX_CONTENT)(value)?;
         if text.is_empty() {
-            return Err("is required.".into());
+            return Err(problem::required());
         }
         Ok(Self(text))
     }
 }
 
 impl FromValue for Parameters {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::pairs(value).map(Self)
     }
 }
 
 impl FromValue for ReplyTo {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         let id = match value {
             JsonValue::Object(members) => {
                 let id = members.into_iter().find(|(name, _)| name == "id");
-                let id = id.ok_or("must have a member id, as every message_key has.")?;
+                let id = id.ok_or(problem::key_without_id())?;
                 field::any_text(id.1)?
             }
             other => field::any_text(other)?,
@@ -75,7 +76,7 @@ impl FromValue for ReplyTo {
         if (1..=most).contains(&id.len()) {
             Ok(Self(id.into()))
         } else {
-            Err(format!("must have 1 to {most} characters.").into())
+            Err(problem::wrong_length(most))
         }
     }
 }
@@ -83,7 +84,7 @@ impl FromValue for ReplyTo {
 impl FromValue for ClientRef {
     const KEEPS_EMPTY: bool = true;
 
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         let value = match value {
             JsonValue::Whole(number) => JsonValue::Text(number.to_string().into()),
             other => other,
@@ -94,31 +95,31 @@ impl FromValue for ClientRef {
 }
 
 impl FromValue for ContactId {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::id(value)
     }
 }
 
 impl FromValue for TemplateId {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::id(value)
     }
 }
 
 impl FromValue for Lane {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::choice(PRIORITIES)(value)
     }
 }
 
 impl FromValue for OnAmbiguous {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::choice(words::OnAmbiguous::CHOICES)(value)
     }
 }
 
 impl FromValue for Purpose {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::choice(PURPOSES)(value)
     }
 }

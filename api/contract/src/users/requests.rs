@@ -3,11 +3,12 @@
 use utoipa::ToSchema;
 use zajil_model::access::Role;
 use zajil_model::access::password::MAX_PASSWORD;
+use zajil_model::problem::{self, Problem};
 
 use crate::json::JsonValue;
+use crate::validate::field;
 use crate::validate::typed::{FromValue, request_body};
 use crate::validate::values::Text;
-use crate::validate::{FieldError, field};
 
 /// Maximum length of an email address or a name, as for other names.
 const MAX_NAME: usize = 255;
@@ -83,9 +84,9 @@ request_body! {
 }
 
 impl FromValue for Role {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         let word = field::any_text(value)?;
         let role = Self::ALL.into_iter().find(|role| role.label() == word);
-        role.ok_or_else(|| "must be one of: admin, sender, viewer.".into())
+        role.ok_or_else(|| problem::not_a_choice("admin, sender, viewer"))
     }
 }

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::validate::{FieldError, InvalidRequest};
+use zajil_model::problem::{self, Problem};
+
+use crate::validate::InvalidRequest;
 
 /// Maximum number of errors in a response: ten for each message of a full bulk.
 const MAX_ERRORS: usize = 1_000;
@@ -19,34 +21,32 @@ pub type FieldErrors = BTreeMap<String, Vec<String>>;
 
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub struct ValidationReport {
-    /// Path and sentence, in the order in which they were found.
-    errors: Vec<(String, String)>,
+    /// In the order in which they were found. Each has its field.
+    errors: Vec<Problem>,
     ignored: Vec<String>,
 }
 
 impl ValidationReport {
-    /// Adds an error. `error` completes the sentence "The NAME field …".
-    pub fn add_error(&mut self, path: impl fmt::Display, error: impl Into<FieldError>) {
-        let path = path.to_string();
-        let display_name = if path.contains('.') {
-            path.clone()
-        } else {
-            path.replace('_', " ")
-        };
-        self.add_sentence(path, format!("The {display_name} field {}", error.into()));
+    /// Adds a rule that a field breaks, such as "is required.".
+    pub fn add_error(&mut self, path: impl fmt::Display, rule: Problem) {
+        self.add(rule.in_field(path));
     }
 
-    /// Adds an error as a complete sentence.
-    pub fn add_sentence(&mut self, path: String, sentence: String) {
+    /// Adds a problem that has its field already.
+    pub fn add(&mut self, problem: Problem) {
         if self.errors.len() < MAX_ERRORS {
-            self.errors.push((path, sentence));
+            self.errors.push(problem);
         }
+    }
+
+    pub fn add_all(&mut self, problems: impl IntoIterator<Item = Problem>) {
+        problems.into_iter().for_each(|problem| self.add(problem));
     }
 
     /// Returns a valid value, or reports its error. If the field already has an error, reports no
     /// second one: `checked` is then the result for a default, not for the value that the client
     /// sent.
-    pub fn check<T>(&mut self, name: &str, checked: Result<T, FieldError>) -> Option<T> {
+    pub fn check<T>(&mut self, name: &str, checked: Result<T, Problem>) -> Option<T> {
         match checked {
             Ok(value) => Some(value),
             Err(_) if self.has(name) => None,
@@ -59,15 +59,15 @@ impl ValidationReport {
 
     /// Adds errors that the `model` crate found, except for fields that already have an error. If a
     /// field has the wrong type, `model` checked an empty value in its place.
-    pub fn add_model_errors(&mut self, errors: impl IntoIterator<Item = (String, String)>) {
+    pub fn add_model_errors(&mut self, problems: impl IntoIterator<Item = Problem>) {
         let earlier = self.errors.len();
-        for (path, sentence) in errors {
-            let is_known = self.errors[..earlier].iter().any(|(faulty, _)| {
-                path.strip_prefix(faulty.as_str())
-                    .is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+        for problem in problems {
+            let is_known = self.errors[..earlier].iter().any(|faulty| {
+                let rest = path_of(&problem).strip_prefix(path_of(faulty));
+                rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
             });
             if !is_known {
-                self.add_sentence(path, sentence);
+                self.add(problem);
             }
         }
     }
@@ -81,7 +81,7 @@ impl ValidationReport {
     /// Drops all errors except those of the whole body and of these fields.
     pub fn keep_errors_of(&mut self, names: &[&str]) {
         self.errors
-            .retain(|(path, _)| path == WHOLE || names.contains(&path.as_str()));
+            .retain(|problem| path_of(problem) == WHOLE || names.contains(&path_of(problem)));
     }
 
     pub fn is_clean(&self) -> bool {
@@ -89,28 +89,25 @@ impl ValidationReport {
     }
 
     pub fn has(&self, path: &str) -> bool {
-        self.errors.iter().any(|(faulty, _)| faulty == path)
+        self.errors.iter().any(|problem| path_of(problem) == path)
     }
 
     pub fn field_errors(&self) -> FieldErrors {
-        let mut errors = FieldErrors::new();
-        for (path, sentence) in &self.errors {
-            errors
-                .entry(path.clone())
-                .or_default()
-                .push(sentence.clone());
-        }
-        errors
+        sentences_by_field(&self.errors)
+    }
+
+    pub fn problems(&self) -> Vec<Problem> {
+        self.errors.clone()
     }
 
     /// Adds the report of a part of the request. `parent` is the path of this part.
     pub fn merge(&mut self, parent: FieldPath<'_>, part: Self) {
-        for (path, sentence) in part.errors {
-            let path = match path.as_str() {
+        for problem in part.errors {
+            let path = match path_of(&problem) {
                 WHOLE => parent.to_string(),
                 path => FieldPath::Member(&parent, path).to_string(),
             };
-            self.add_sentence(path, sentence);
+            self.add(problem.at(path));
         }
         self.absorb_ignored(parent, part.ignored);
     }
@@ -125,21 +122,32 @@ impl ValidationReport {
         std::mem::take(&mut self.ignored)
     }
 
-    pub fn warnings(self) -> Vec<String> {
-        self.ignored
-            .into_iter()
-            .map(|path| format!("ignored: {path}"))
-            .collect()
+    pub fn warnings(self) -> Vec<Problem> {
+        self.ignored.into_iter().map(problem::ignored).collect()
     }
 
     /// Returns the warnings, or all errors if there are any.
-    pub fn into_warnings(self) -> Result<Vec<String>, InvalidRequest> {
+    pub fn into_warnings(self) -> Result<Vec<Problem>, InvalidRequest> {
         if self.is_clean() {
             Ok(self.warnings())
         } else {
-            Err(InvalidRequest::Fields(self.field_errors()))
+            Err(InvalidRequest::Fields(self.errors))
         }
     }
+}
+
+/// Returns the sentences of problems, as the `errors` of a response have them.
+pub fn sentences_by_field(problems: &[Problem]) -> FieldErrors {
+    let mut errors = FieldErrors::new();
+    for problem in problems {
+        let of_field = errors.entry(path_of(problem).to_owned()).or_default();
+        of_field.push(problem.to_string());
+    }
+    errors
+}
+
+fn path_of(problem: &Problem) -> &str {
+    problem.field().unwrap_or(WHOLE)
 }
 
 /// Path of a value in the body.

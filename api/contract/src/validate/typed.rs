@@ -6,9 +6,10 @@
 use std::cell::RefCell;
 
 use serde::de::DeserializeOwned;
+use zajil_model::problem::{self, Problem};
 
 use crate::json::{self, JsonValue};
-use crate::validate::{self, FieldError, InvalidRequest, ObjectReader};
+use crate::validate::{self, InvalidRequest, ObjectReader};
 use crate::validate::{FieldPath, ValidationReport};
 
 /// Reads a body. If `serde` refuses it, reads it again to report the reasons.
@@ -31,13 +32,13 @@ pub trait FromValue: Sized {
     const KEEPS_EMPTY: bool = false;
 
     /// An error ends a sentence that begins with the name of the field.
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError>;
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem>;
 }
 
 /// A field of an object. Its type decides whether it is required, optional or a list.
 pub trait FromMember: Default {
     /// Reads a field. `value` is `None` if the field is absent.
-    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, FieldError>;
+    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, Problem>;
 
     /// Reads a field of `form`. If it is invalid, reports an error and returns the default.
     fn take(form: &mut ObjectReader<'_, '_>, name: &str) -> Self {
@@ -50,15 +51,15 @@ pub trait FromMember: Default {
 
 /// A required field.
 impl<T: FromValue + Default> FromMember for T {
-    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, FieldError> {
+    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, Problem> {
         let value = value.and_then(JsonValue::present);
-        T::from_value(value.ok_or("is required.")?)
+        T::from_value(value.ok_or(problem::required())?)
     }
 }
 
 /// An optional field. Null means absent.
 impl<T: FromValue> FromMember for Option<T> {
-    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, FieldError> {
+    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, Problem> {
         let value = value.and_then(JsonValue::present);
         let value = value.filter(|value| T::KEEPS_EMPTY || !value.is_blank());
         value.map(T::from_value).transpose()
@@ -67,7 +68,7 @@ impl<T: FromValue> FromMember for Option<T> {
 
 /// A field of an update. Absent is `None` (no change), null is `Some(None)` (clear).
 impl<T: FromValue> FromMember for Option<Option<T>> {
-    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, FieldError> {
+    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, Problem> {
         let change = |value| Option::<T>::from_member(Some(value));
         value.map(change).transpose()
     }
@@ -91,7 +92,7 @@ impl<T> Setting<T> {
 }
 
 impl<T: FromObject> FromMember for Setting<T> {
-    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, FieldError> {
+    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, Problem> {
         from_parts(value)
     }
 
@@ -115,7 +116,7 @@ impl<T, const MAX: usize> Default for Items<T, MAX> {
 }
 
 impl<T: FromObject, const MAX: usize> FromMember for Items<T, MAX> {
-    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, FieldError> {
+    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, Problem> {
         from_parts(value)
     }
 
@@ -127,7 +128,7 @@ impl<T: FromObject, const MAX: usize> FromMember for Items<T, MAX> {
             .as_ref()
             .is_some_and(|items| !(1..=MAX).contains(&items.len()))
         {
-            form.error(name, format!("must have 1 to {MAX} items."));
+            form.error(name, problem::wrong_count(MAX));
         }
         Self(items.map(|items| items.into_iter().flatten().collect()))
     }
@@ -136,19 +137,19 @@ impl<T: FromObject, const MAX: usize> FromMember for Items<T, MAX> {
 /// Reads an object in which a misspelt field would do harm if it were ignored.
 pub fn read_strictly<T: FromObject>(form: &mut ObjectReader<'_, '_>) -> T {
     let object = T::read(form);
-    form.refuse_others("is not known: check its spelling in /docs.");
+    form.refuse_others(&problem::misspelt_field());
     object
 }
 
 /// A required list of objects.
 impl<T: FromObject> FromMember for Vec<T> {
-    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, FieldError> {
+    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, Problem> {
         from_parts(value)
     }
 
     fn take(form: &mut ObjectReader<'_, '_>, name: &str) -> Self {
         if !form.has(name) {
-            form.error(name, "is required.");
+            form.error(name, problem::required());
         }
         ListOrEmpty::take(form, name).0
     }
@@ -166,7 +167,7 @@ impl<T> Default for ListOrEmpty<T> {
 }
 
 impl<T: FromObject> FromMember for ListOrEmpty<T> {
-    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, FieldError> {
+    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, Problem> {
         from_parts(value)
     }
 
@@ -186,7 +187,7 @@ impl<T: FromObject> FromMember for ListOrEmpty<T> {
 /// Implements `from_member` for lists and objects with their own `take`, which reports an error for
 /// each invalid part. `from_member` can return only one error: it fails if `take` reports any error
 /// or ignored field.
-pub(crate) fn from_parts<T: FromMember>(value: Option<JsonValue<'_>>) -> Result<T, FieldError> {
+pub(crate) fn from_parts<T: FromMember>(value: Option<JsonValue<'_>>) -> Result<T, Problem> {
     let report = RefCell::new(ValidationReport::default());
     let mut form = ObjectReader {
         members: value.into_iter().map(|value| ("".into(), value)).collect(),
@@ -197,7 +198,7 @@ pub(crate) fn from_parts<T: FromMember>(value: Option<JsonValue<'_>>) -> Result<
     if report.into_inner() == ValidationReport::default() {
         Ok(member)
     } else {
-        Err("has wrong parts.".into())
+        Err(problem::wrong_parts())
     }
 }
 
@@ -277,7 +278,7 @@ macro_rules! request_body {
         impl $crate::validate::typed::FromMember for Option<$name> {
             fn from_member(
                 value: Option<$crate::json::JsonValue<'_>>,
-            ) -> Result<Self, $crate::validate::FieldError> {
+            ) -> Result<Self, zajil_model::problem::Problem> {
                 $crate::validate::typed::from_parts(value)
             }
 
@@ -378,7 +379,7 @@ mod tests {
         let errors = report.field_errors();
         let paths: Vec<&str> = errors.keys().map(String::as_str).collect();
         assert_eq!(paths, ["spots.1.alias", "spots.1.latitude", "spots.1.name"]);
-        assert_eq!(report.warnings(), ["ignored: spots.1.x"]);
+        assert_eq!(report.warnings(), [problem::ignored("spots.1.x")]);
     }
 
     #[test]
@@ -406,7 +407,7 @@ mod tests {
         let (tour, report) = parse::<Tour>(br#"{"spots":[],"x":1}"#).unwrap();
 
         assert!(tour.spots.is_empty());
-        assert_eq!(report.warnings(), ["ignored: x"]);
+        assert_eq!(report.warnings(), [problem::ignored("x")]);
     }
 
     #[test]
@@ -424,7 +425,7 @@ mod tests {
         let (_, report) = body(b"{}", Tour::read).unwrap();
         assert_eq!(
             report.field_errors()["spots"],
-            ["The spots field is required."]
+            [problem::required().in_field("spots").to_string()]
         );
     }
 }

@@ -3,11 +3,12 @@
 
 use zajil_lists::Language;
 use zajil_model::phone::Country;
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 
 use crate::json::JsonValue;
+use crate::validate::field;
 use crate::validate::typed::{FromMember, FromValue};
-use crate::validate::{FieldError, field};
 
 /// A text of `MIN` to `MAX` characters.
 #[derive(Debug, Default)]
@@ -37,79 +38,79 @@ pub struct WrittenAddress(pub String);
 impl<const MIN: usize, const MAX: usize> FromValue for Text<MIN, MAX> {
     const KEEPS_EMPTY: bool = MIN == 0;
 
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::text(MIN, MAX)(value).map(Self)
     }
 }
 
 impl<const MIN: i64, const MAX: i64> FromValue for Whole<MIN, MAX> {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::whole(MIN, MAX)(value).map(Self)
     }
 }
 
 impl FromMember for TextOrEmpty {
-    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, FieldError> {
+    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, Problem> {
         Option::<String>::from_member(value).map(|text| Self(text.unwrap_or_default()))
     }
 }
 
 impl FromValue for Scalar {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::scalar(value).map(Self)
     }
 }
 
 impl FromValue for IdOrName {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::instance(value).map(Self)
     }
 }
 
 impl FromValue for WrittenAddress {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         Ok(Self(field::number_text(value)?.into_owned()))
     }
 }
 
 impl FromValue for String {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::any_text(value)
     }
 }
 
 impl FromValue for bool {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::boolean(value)
     }
 }
 
 impl FromValue for i64 {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::whole(Self::MIN, Self::MAX)(value)
     }
 }
 
 impl FromValue for f64 {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::number(Self::MIN..=Self::MAX)(value)
     }
 }
 
 impl FromValue for Country {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::country(value)
     }
 }
 
 impl FromValue for Language {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
-        Self::named(&field::any_text(value)?).ok_or(Self::EXPECTED.into())
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
+        Self::named(&field::any_text(value)?).ok_or(problem::unknown_list_language())
     }
 }
 
 impl FromValue for Timestamp {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::time(value)
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::causes::Cause;
 use crate::events::GapData;
 use crate::time::ApiTime;
 use crate::words::{DeliveryResult, DisabledReason, EventType, StatusEvents, WebhookFormat};
@@ -86,6 +87,9 @@ pub struct ReceiverAnswer {
     pub duration_ms: u32,
     /// Why there was no response.
     pub error: Option<Box<str>>,
+    /// `error` with its code.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cause: Option<Cause>,
     /// Beginning of the response. The log of deliveries has it for failures only.
     pub response: Option<Box<str>>,
 }

@@ -2,7 +2,7 @@
 
 use zajil_model::{
     access, batch, channel_template, channel_warning, fault, hold, instance, lifecycle, message,
-    pace, pairing, refusal, results, suppression, wait, webhook,
+    pace, pairing, problem, refusal, results, suppression, wait, webhook,
 };
 
 use super::declare::words;
@@ -18,6 +18,13 @@ words! {
     DisabledReason: webhook::DisabledReason { Requested, Gone, Failing }
     /// What a batch does with a recipient who occurs twice.
     Duplicates: batch::Duplicates { Skip, Keep }
+    ErrorCode: problem::ErrorCode {
+        IdempotencyInFlight, IdempotencyMismatch, InstanceUnavailable, Internal, InvalidCredentials,
+        InvalidKey, InvalidSignature, IpNotAllowed, Malformed, MethodNotAllowed, MissingPermission,
+        NoOpenWindow, NotFound, OutcomeUnknown, RateLimited, RecipientSuppressed, RequestTimeout,
+        RowGap, TooLarge, Unavailable, UnsupportedByChannel, UnsupportedMediaType, Validation,
+        WrongState
+    }
     /// Type of an event that a webhook gets.
     EventType: webhook::EventKind {
         MessageSent, MessageDelivered, MessageRead, MessageFailed, MessageExpired, MessageCancelled,
@@ -134,20 +141,6 @@ words! {
         Delivered = "delivered", Failed = "failed", GivenUp = "given_up", Gone = "gone",
     }
     Direction { Outbound = "outbound", Inbound = "inbound" }
-    ErrorCode {
-        IdempotencyInFlight = "idempotency_in_flight", IdempotencyMismatch = "idempotency_mismatch",
-        InstanceUnavailable = "instance_unavailable", Internal = "internal",
-        InvalidCredentials = "invalid_credentials", InvalidKey = "invalid_key",
-        InvalidSignature = "invalid_signature", IpNotAllowed = "ip_not_allowed",
-        Malformed = "malformed", MethodNotAllowed = "method_not_allowed",
-        MissingPermission = "missing_permission", NoOpenWindow = "no_open_window",
-        NotFound = "not_found", OutcomeUnknown = "outcome_unknown", RateLimited = "rate_limited",
-        RecipientSuppressed = "recipient_suppressed", RequestTimeout = "request_timeout",
-        RowGap = "row_gap", TooLarge = "too_large", Unavailable = "unavailable",
-        UnsupportedByChannel = "unsupported_by_channel",
-        UnsupportedMediaType = "unsupported_media_type", Validation = "validation",
-        WrongState = "wrong_state",
-    }
     /// Whether the file of an inbound message is stored.
     FileStatus { Available = "available", Pending = "pending", Gone = "gone" }
     /// What happens to the hidden and filtered rows of a workbook.

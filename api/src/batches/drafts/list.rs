@@ -16,6 +16,7 @@ use zajil_contract::lists::UploadResult;
 use zajil_contract::validate::field;
 use zajil_lists::{ListError, ListOptions, is_workbook, read_list};
 use zajil_model::message::limits::MAX_FILE_NAME;
+use zajil_model::problem;
 
 use super::{find, show_draft};
 use crate::auth::{Authorized, Caller};
@@ -75,7 +76,7 @@ pub(super) async fn get_draft_columns(
         let _permit = permit;
         names_in(&file, &options)
     });
-    envelope::data(names.await.map_err(|_| ApiError::Internal)?).answer()
+    envelope::data(names.await.map_err(|_| ApiError::INTERNAL)?).answer()
 }
 
 pub(super) async fn add_draft_rows(
@@ -91,7 +92,7 @@ pub(super) async fn add_draft_rows(
         )
     })?;
     let draft = find(&api, &caller, &id).await?;
-    let batch = batch.ok_or_else(|| ApiError::field("batch_id", "is required."))?;
+    let batch = batch.ok_or_else(|| ApiError::field("batch_id", problem::required()))?;
     let origin = origin(&api, &caller, &draft).await?;
     let mut request = Request::new(open(&api, &caller, &draft).await?);
     request.headers_mut().insert(CONTENT_TYPE, ANY_FORMAT);
@@ -136,7 +137,7 @@ pub(super) async fn origin(
 }
 
 async fn open(api: &ApiState, caller: &Caller, draft: &DraftRecord) -> Result<Body, ApiError> {
-    let missing = || ApiError::field("file", "is required.");
+    let missing = || ApiError::field("file", problem::required());
     let list = draft.list.as_ref().ok_or_else(missing)?;
     let bytes = api.engine.media().read(caller.account, &list.file).await?;
     bytes.map(Body::from_stream).ok_or_else(missing)

@@ -8,9 +8,11 @@ use zajil_contract::batches::TestMessage;
 use zajil_contract::batches::drafts::{
     DraftPreview, DraftTrial, EqualRefusals, PreviewDraft, TestDraft, read_draft_trial,
 };
+use zajil_contract::causes::Cause;
 use zajil_contract::validate::ValidationReport;
 use zajil_lists::ListOptions;
 use zajil_model::batch::MAX_BATCH_AGE;
+use zajil_model::problem;
 
 use super::{find, list};
 use crate::auth::{Authorized, Caller};
@@ -35,9 +37,10 @@ pub(super) async fn preview_draft(
     let draft = find(&api, &caller, &id).await?;
     let (body, report) = read_draft_trial(&request.body, api.now())?;
     let mut trial = Box::pin(try_draft(&api, &caller, &draft, body, report)).await?;
-    let kinds = std::mem::take(&mut trial.preview.refusals).into_values();
+    let kinds = std::mem::take(&mut trial.preview.refusals).into_groups();
     let mut refusals = Vec::from_iter(kinds.map(|(rows, first)| EqualRefusals {
         rows,
+        cause: first.errors.first().map(Cause::from),
         first: show_refused_row(first),
     }));
     refusals.sort_by_key(|equal| Reverse(equal.rows));
@@ -71,7 +74,7 @@ pub(super) async fn test_draft(
     let (mut body, mut report) = read_draft_trial(&request.body, api.now())?;
     let written = body.recipients.as_ref().map(|written| written.0.clone());
     if written.is_none() && !report.has("recipients") {
-        report.add_error("recipients", "is required.");
+        report.add_error("recipients", problem::required());
     }
     body.quick = Some(true);
     let preview = Box::pin(try_draft(&api, &caller, &draft, body, report))
@@ -80,7 +83,7 @@ pub(super) async fn test_draft(
     let (record, written) = (preview.record(), written.unwrap_or_default());
     let recipients = read_recipients(&api, record, &written, ValidationReport::default()).await?;
     let Some(((_, message), sender)) = preview.samples.first().zip(record.senders.first()) else {
-        return Err(ApiError::WrongState("Nobody is in this audience.".into()));
+        return Err(problem::audience_empty().into());
     };
     Box::pin(send_test(
         &api,

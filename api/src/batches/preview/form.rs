@@ -4,6 +4,7 @@ use std::ops::Deref;
 
 use axum::extract::Request;
 use zajil_contract::lists::HIDDEN_ROWS;
+use zajil_model::problem;
 
 use crate::body::form::{malformed, read_form};
 use crate::body::{MAX_BODY, MAX_UPLOAD, MIN_BODY_RATE};
@@ -53,16 +54,13 @@ impl PreviewForm {
             }
         }
         if form.batch.len() > MAX_BODY {
-            return Err(ApiError::TooLarge(MAX_BODY));
+            return Err(problem::body_too_large(MAX_BODY).into());
         }
         if form.batch.is_empty() {
-            return Err(ApiError::field("batch", "is required."));
+            return Err(ApiError::field("batch", problem::required()));
         }
         if form.file.is_empty() {
-            return Err(ApiError::field(
-                "file",
-                "is required, and must not be empty.",
-            ));
+            return Err(ApiError::field("file", problem::file_required()));
         }
         let worksheet = String::from_utf8_lossy(&worksheet).into_owned();
         form.worksheet = Some(worksheet).filter(|name| !name.is_empty());
@@ -70,7 +68,7 @@ impl PreviewForm {
             let choice = HIDDEN_ROWS
                 .iter()
                 .find(|(word, _)| word.as_bytes() == hidden_rows);
-            let unknown = || ApiError::field("hidden_rows", "must be skip or include.");
+            let unknown = || ApiError::field("hidden_rows", problem::not_skip_or_include());
             form.includes_hidden_rows = choice.ok_or_else(unknown)?.1;
         }
         Ok(form)

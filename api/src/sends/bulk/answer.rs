@@ -3,6 +3,7 @@
 use zajil_actors::runtime::ids::ReservedIds;
 use zajil_contract::sends::{BulkResult, BulkSent};
 use zajil_model::address::Address;
+use zajil_model::problem::Problem;
 use zajil_model::time::Timestamp;
 
 use super::BulkItem;
@@ -31,7 +32,7 @@ pub(crate) enum ItemResult {
 pub(super) fn answer(
     reserved: &ReservedIds,
     items: &[BulkItem],
-    warnings: Vec<String>,
+    warnings: Vec<Problem>,
 ) -> Json<BulkSent> {
     let mut ids = reserved.ids();
     let results = items

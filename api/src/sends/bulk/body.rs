@@ -12,6 +12,7 @@ use zajil_model::address::Address;
 use zajil_model::message::Lane;
 use zajil_model::message::limits::MAX_BULK;
 use zajil_model::phone::Country;
+use zajil_model::problem;
 
 use super::answer::ItemResult;
 use super::{BulkDraft, BulkItem, ItemText};
@@ -55,24 +56,23 @@ pub(super) fn read(
 fn allow_one_content(form: &ObjectReader<'_, '_>) {
     let (has_text, has_template) = (allow_one_text(form), form.has("channel_template"));
     if has_template && has_text {
-        let error = "must not be present beside content or template id.";
-        form.error("channel_template", error);
+        form.error(
+            "channel_template",
+            problem::beside("content or template id"),
+        );
     }
 }
 
 fn items(list: Unread<'_>, context: SendContext, report: &mut ValidationReport) -> Vec<BulkItem> {
-    let list = list.0.ok_or_else(|| "is required.".into());
+    let list = list.0.ok_or(problem::required());
     let Some(values) = report.check("messages", list.and_then(field::list)) else {
         return Vec::new();
     };
     if values.is_empty() {
-        report.add_error("messages", "must have at least 1 item.");
+        report.add_error("messages", problem::no_item());
     }
     if values.len() > MAX_BULK {
-        report.add_error(
-            "messages",
-            format!("must not have more than {MAX_BULK} items."),
-        );
+        report.add_error("messages", problem::too_many(MAX_BULK));
     }
     let values = values.into_iter().take(MAX_BULK);
     values.map(|value| item(value, context)).collect()

@@ -3,11 +3,12 @@
 use std::slice::from_ref;
 use std::sync::Arc;
 
-use zajil_actors::batch::{RowErrors, Wording};
+use zajil_actors::batch::Wording;
 use zajil_contract::validate::ValidationReport;
 use zajil_model::id::TemplateId;
 use zajil_model::instance::Instance;
 use zajil_model::message::{MediaMessage, Payload};
+use zajil_model::problem;
 use zajil_model::template::Template;
 use zajil_model::time::Timestamp;
 
@@ -75,19 +76,13 @@ impl DefaultText {
                 let text = render_template(template, &variables, report);
                 text.map(|text| Payload::Text(text.into()))
             }
-            Self::Channel(wording) => {
-                let add_errors = |errors: RowErrors| {
-                    for (field, sentences) in errors {
-                        for sentence in sentences {
-                            report.add_sentence(field.clone(), sentence);
-                        }
-                    }
-                };
-                wording.payload(&own, &[]).map_err(add_errors).ok()
-            }
+            Self::Channel(wording) => wording
+                .payload(&own, &[])
+                .map_err(|problems| report.add_all(problems))
+                .ok(),
             Self::Faulty => None,
             Self::None => {
-                report.add_error("content", "is required when the bulk has no content.");
+                report.add_error("content", problem::bulk_without_content());
                 None
             }
         }
@@ -108,7 +103,7 @@ async fn find_template(
 ) -> Result<Option<Template>, ApiError> {
     let template = api.engine.directory().template(caller.account, id).await?;
     if template.is_none() {
-        report.add_error("template_id", "is not the id of one of your templates.");
+        report.add_error("template_id", problem::unknown_stored_template());
     }
     Ok(template.map(|template| Template::parse(&template.content)))
 }

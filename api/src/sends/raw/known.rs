@@ -12,6 +12,7 @@ use zajil_model::message::{
     Button, Buttons, ContactCard, LinkButton, List, ListRow, Location, MediaKind, Payload, Section,
     TemplateMessage,
 };
+use zajil_model::problem;
 
 use crate::error::ApiError;
 use crate::media::choice::FileChoice;
@@ -48,7 +49,7 @@ pub(super) fn read(kind: &str, value: JsonValue<'_>) -> Result<(Reading, Vec<Str
     let mut report = report.into_inner();
     match reading.filter(|_| report.is_clean()) {
         Some(reading) => Ok((reading, report.take_ignored())),
-        None => Err(ApiError::Invalid(report.field_errors())),
+        None => Err(ApiError::Invalid(report.problems())),
     }
 }
 
@@ -77,7 +78,7 @@ fn text(form: &mut ObjectReader<'_, '_>) -> Option<Payload> {
 
 fn media(form: &mut ObjectReader<'_, '_>, kind: MediaKind) -> Reading {
     if form.has("id") == form.has("link") {
-        form.error("id", "or the link field is required, but not both.");
+        form.error("id", problem::id_or_link());
     }
     // On a linked phone, the type of the file decides.
     form.take("voice");
@@ -130,7 +131,7 @@ fn interactive(form: &mut ObjectReader<'_, '_>) -> Option<Reading> {
     }
     let body = body.unwrap_or_default();
     if body.is_empty() {
-        form.error("body.text", "is required.");
+        form.error("body.text", problem::required());
     }
     let payload = object(form, "action", |action| match kind.as_str() {
         "button" => {
@@ -231,7 +232,7 @@ fn object<T>(
     read: impl FnOnce(&mut ObjectReader<'_, '_>) -> Option<T>,
 ) -> Option<T> {
     if !form.has(name) {
-        form.error(name, "is required.");
+        form.error(name, problem::required());
     }
     form.nested(name, read)?
 }
@@ -244,7 +245,7 @@ fn required_items<T>(
 ) -> Option<Vec<T>> {
     let all = items(form, name, |item| Some(read(item)));
     if !(1..=most).contains(&all.len()) {
-        form.error(name, format!("must have 1 to {most} items."));
+        form.error(name, problem::wrong_count(most));
     }
     all.into_iter().collect()
 }

@@ -3,6 +3,7 @@
 use askama::Template;
 use zajil_client::Client;
 use zajil_contract::batches::{BatchContent, BatchDetail, BatchWait, GetBatch, GetBatchContent};
+use zajil_contract::causes::Cause;
 use zajil_contract::messages::{GetMessage, ListMessages};
 use zajil_contract::stats::InstanceStats;
 use zajil_contract::words::{BatchState, Status, WaitReason};
@@ -29,7 +30,7 @@ struct CampaignPage<'a> {
     preview: Preview,
     is_simulated: bool,
     /// Those of a draft. They read rows, so a poll leaves them as they are.
-    warnings: Vec<String>,
+    warnings: Vec<Cause>,
 }
 
 pub(crate) async fn show(visit: &Visit) -> Outcome {
@@ -43,7 +44,7 @@ pub(crate) async fn show(visit: &Visit) -> Outcome {
     };
     if !visit.is_poll() {
         let content = visit.api().call(GetBatchContent::call(&visit.id)).await?;
-        page.warnings = content.warnings;
+        page.warnings = content.causes;
         page.preview = page.read_preview(content.data).await?;
         page.is_simulated = transport_of(visit, page.sender()).await? == SIMULATOR;
     }

@@ -5,7 +5,7 @@ use zajil_client::Client;
 use zajil_contract::batches::{
     BatchDetail, FailedRows, GetBatch, NewRetry, PreviewBatchRetry, RetryBatch,
 };
-use zajil_contract::causes::Cause;
+use zajil_contract::causes::{Cause, code};
 use zajil_contract::words::{ErrorCode, Status};
 
 use crate::failure::{Failure, Outcome};
@@ -24,7 +24,7 @@ struct RetryPage<'a> {
     campaign: BatchDetail,
     numbers: NumberChoice,
     endings: Vec<Ending>,
-    warnings: Vec<String>,
+    warnings: Vec<Cause>,
     /// Why the API would refuse a retry now.
     problem: Option<Failure>,
 }
@@ -94,9 +94,9 @@ impl RetryPage<'_> {
                 left => left?,
             };
             ending.count = ending.count.min(left.data.rows + left.data.waiting_rows);
-            left.warnings
-                .retain(|warning| Cause::of(warning).code == "retry_followed_up");
-            self.warnings.extend(left.warnings);
+            left.causes
+                .retain(|warning| warning.code == code::RETRY_FOLLOWED_UP);
+            self.warnings.extend(left.causes);
         }
         self.endings.retain(|ending| ending.count > 0);
         Ok(())

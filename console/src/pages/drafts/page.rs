@@ -3,7 +3,7 @@
 use askama::Template;
 use zajil_contract::batches::drafts::{Draft, DraftPreview};
 use zajil_contract::batches::{BatchSummary, GetBatch, ListBatches};
-use zajil_contract::causes::Cause;
+use zajil_contract::causes::{Cause, code};
 use zajil_contract::contacts::ListContactGroups;
 use zajil_contract::instances::{GetInstance, InstanceDetail};
 use zajil_contract::words::RowOutcome;
@@ -34,7 +34,7 @@ struct StepPage<'a> {
     groups: Vec<(String, String)>,
     campaigns: Vec<BatchSummary>,
     tried: Option<DraftPreview>,
-    warnings: Vec<String>,
+    warnings: Vec<Cause>,
     /// The first number of the campaign.
     sender: Option<Box<InstanceDetail>>,
     /// Sent and waiting messages of the campaign whose recipients are all taken.
@@ -43,7 +43,14 @@ struct StepPage<'a> {
     problem: Option<(Failure, Step)>,
 }
 
-/// Refused rows with the same words.
+/// The warnings that rows would expire before they are sent.
+const ROWS_EXPIRE: [&str; 3] = [
+    code::ROWS_EXPIRE,
+    code::ROWS_EXPIRE_BY_RULES,
+    code::SOME_ROWS_EXPIRE,
+];
+
+/// Refused rows with the same cause.
 struct Refused {
     rows: u64,
     words: String,
@@ -97,19 +104,19 @@ impl StepPage<'_> {
         self.problem = earlier.find_map(|step| Some((plan.check(step).err()?, step)));
         if self.problem.is_none() && plan.has_people() {
             match plan.preview(self.step, self.is_quick()).await {
-                Ok(reply) => (self.tried, self.warnings) = (Some(reply.data), reply.warnings),
+                Ok(reply) => (self.tried, self.warnings) = (Some(reply.data), reply.causes),
                 Err(failure) => self.problem = Some((failure, self.step.previous())),
             }
         }
         // A template refuses rows with empty cells, so they are listed already.
         if self.composer.template.is_some() {
             self.warnings
-                .retain(|warning| Cause::of(warning).code != "empty_cells");
+                .retain(|warning| warning.code != code::EMPTY_CELLS);
         }
         // The forecast needs the schedule, and the review has better words for the daily limit.
         if self.step == Step::Recipients || self.binding_limit().is_some() {
             self.warnings
-                .retain(|warning| !Cause::of(warning).code.contains("rows_expire"));
+                .retain(|warning| !ROWS_EXPIRE.contains(&warning.code.as_str()));
         }
         Ok(())
     }
@@ -233,22 +240,14 @@ impl StepPage<'_> {
     }
 
     fn refused(&self) -> Vec<Refused> {
-        let (visit, mut all) = (self.visit, Vec::<Refused>::new());
+        let (visit, mut all) = (self.visit, Vec::new());
         for equal in self.tried.iter().flat_map(|tried| &tried.refusals) {
-            let sentence = equal.first.errors.values().flatten().next();
-            let (words, cause) = (
-                visit.say(sentence.or_empty()),
-                Cause::of(sentence.or_empty()),
-            );
-            if let Some(same) = all.iter_mut().find(|known| known.words == words) {
-                same.rows += equal.rows;
-                continue;
-            }
+            let Some(cause) = &equal.cause else { continue };
             let remedy = match (&*cause.code, cause.values.get("name")) {
-                ("phone_needs_country" | "phone_other_country", _) => {
+                (code::PHONE_NEEDS_COUNTRY | code::PHONE_OTHER_COUNTRY, _) => {
                     Some(("country".to_owned(), visit.translate("Choose the country")))
                 }
-                ("value_missing", Some(name)) if self.composer.template.is_some() => Some((
+                (code::VALUE_MISSING, Some(name)) if self.composer.template.is_some() => Some((
                     format!("parameters.{name}"),
                     visit.translate("Write a text for empty cells"),
                 )),
@@ -258,7 +257,7 @@ impl StepPage<'_> {
                 rows: equal.rows,
                 line: equal.first.line,
                 cell: equal.first.recipient.or_empty().to_owned(),
-                words,
+                words: visit.say(cause),
                 remedy,
             });
         }

@@ -7,7 +7,7 @@ use zajil_contract::batches::drafts::{
     Draft, DraftColumns, DraftPreview, DraftTrial, GetDraftColumns, PreviewDraft,
 };
 use zajil_contract::batches::{Audience, EarlierRows, GetBatch, NewBatch};
-use zajil_contract::causes::Cause;
+use zajil_contract::causes::{Cause, code};
 use zajil_contract::channel_templates::BatchTemplate;
 use zajil_contract::media::{GetMedia, MediaChoice};
 use zajil_contract::route::Fields;
@@ -247,10 +247,10 @@ impl Plan {
                     DraftTrial::fields().batch(batch.instance(&self.composer.numbers.chosen));
                 let trial = trial.audience(&self.audience).quick(true);
                 let read = api.call(PreviewDraft::call(self.draft.id, trial)).await;
-                let is_empty = |warning: &String| Cause::of(warning).code == "audience_empty";
+                let is_empty = |warning: &Cause| warning.code == code::AUDIENCE_EMPTY;
                 self.finds_nobody = read
                     .as_ref()
-                    .is_ok_and(|read| read.warnings.iter().any(is_empty));
+                    .is_ok_and(|read| read.causes.iter().any(is_empty));
                 read.ok().map(|read| read.data.preview.columns)
             }
         };

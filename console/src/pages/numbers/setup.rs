@@ -13,7 +13,6 @@ use zajil_contract::route::{Call, Route};
 use super::{CLOUD, LINKED_PHONE, SIMULATOR};
 use crate::failure::Outcome;
 use crate::pages::rules::entered_rate;
-use crate::view::OrEmpty;
 use crate::view::notice::Notice;
 use crate::visit::Visit;
 

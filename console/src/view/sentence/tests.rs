@@ -1,6 +1,5 @@
 //! Renders every cause in both languages. `SCREENSHOTS` names a folder that gets the pages.
 
-use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::path::Path;
 use std::sync::Arc;
@@ -9,7 +8,7 @@ use std::{env, fs};
 use askama::Template;
 use axum::extract::Request;
 use axum::response::Response;
-use zajil_contract::causes::{Cause, PATTERNS, Pattern};
+use zajil_contract::causes::{self, Cause, code};
 use zajil_contract::words::{
     CloseReason, ErrorCode, FailureReason, FaultCause, HoldScope, PauseCause, WaitCause,
     WaitReason, WarningKind,
@@ -31,7 +30,7 @@ struct Gallery<'a> {
     visit: &'a Visit,
     troubles: Vec<Trouble<'a>>,
     errors: Vec<&'a str>,
-    sentences: Vec<String>,
+    causes: Vec<Cause>,
 }
 
 fn visit_in(language: &str) -> Visit {
@@ -42,20 +41,25 @@ fn visit_in(language: &str) -> Visit {
     Visit::new(Arc::new(Site::new(ApiService::new(api), None)), head)
 }
 
-fn example(pattern: &Pattern) -> String {
-    let part = |(name, fixed): &(&str, String)| {
-        let value = match *name {
-            "" => "",
-            "start" | "end" | "expiry" => "2027-01-05T09:30:09.016995Z",
-            "columns" | "worksheets" => "`الجوال`, `الهاتف` and 3 more",
-            "column" | "name" | "template" | "word" => "العرض",
-            "first" | "second" | "person" => "+966501234567",
-            "zone" => "Asia/Riyadh",
-            _ => "3250",
-        };
-        format!("{value}{fixed}")
+/// Returns a cause with the values that the words for its code name.
+fn example(code: &str) -> Cause {
+    let value = |name| match name {
+        "start" | "end" | "expiry" => "2027-01-05T09:30:09.016995Z",
+        "columns" | "worksheets" => "`الجوال`, `الهاتف` and 3 more",
+        "column" | "name" | "template" | "word" => "العرض",
+        "first" | "second" | "person" => "+966501234567",
+        "zone" => "Asia/Riyadh",
+        _ => "3250",
     };
-    pattern.parts.iter().map(part).collect()
+    let texts = causes::words(code).unwrap().texts.iter().flatten();
+    let names = texts.flat_map(|text| text.value_names());
+    Cause {
+        code: code.to_owned(),
+        values: names
+            .map(|name| (name.to_owned(), value(name).to_owned()))
+            .collect(),
+        ..Cause::default()
+    }
 }
 
 #[test]
@@ -83,18 +87,11 @@ fn every_code_of_the_api_has_words() {
     }
 }
 
+/// The build of the catalogue checks all other codes, but cannot see the words of the console.
 #[test]
-fn every_pattern_has_words_with_all_values() {
-    let visits = ["en", "ar"].map(visit_in);
-    for pattern in PATTERNS.iter() {
-        let cause = Cause::of(&example(pattern));
-        assert_eq!(cause.code, pattern.code, "{}", cause.message);
-        let [english, arabic] = visits.each_ref().map(|visit| {
-            let text = visit.words_for(&cause).expect(pattern.code);
-            assert!(!text.replace("{{", "").contains('{'), "{text}");
-            text.matches('\u{2068}').count()
-        });
-        assert_eq!(english, arabic, "values of {}", pattern.code);
+fn codes_that_are_explained_as_states_have_words() {
+    for words in causes::WORDS.iter().filter(|words| words.texts.is_none()) {
+        assert!(word("cause", words.code).is_some(), "{}", words.code);
     }
 }
 
@@ -102,7 +99,6 @@ fn every_pattern_has_words_with_all_values() {
 fn no_cause_shows_a_path_a_flag_or_english() {
     let mut reasons = Vec::from_iter(WORDS["cause"].keys().map(String::as_str));
     reasons.sort_unstable();
-    let patterns = BTreeMap::from_iter(PATTERNS.iter().map(|pattern| (pattern.code, pattern)));
     for language in ["en", "ar"] {
         let visit = visit_in(language);
         let gallery = Gallery {
@@ -115,7 +111,10 @@ fn no_cause_shows_a_path_a_flag_or_english() {
                 })
                 .collect(),
             errors: ErrorCode::WORDS.to_vec(),
-            sentences: patterns.values().copied().map(example).collect(),
+            causes: causes::WORDS
+                .iter()
+                .map(|words| example(words.code))
+                .collect(),
         };
         let page = gallery.render().unwrap();
         if let Some(folder) = env::var_os("SCREENSHOTS") {
@@ -141,11 +140,41 @@ fn no_cause_shows_a_path_a_flag_or_english() {
 }
 
 #[test]
-fn unknown_sentence_is_quoted_and_values_stay_text() {
-    let visit = visit_in("en");
+fn reworded_sentence_is_explained_as_before() {
+    for visit in ["en", "ar"].map(visit_in) {
+        let [usual, reworded] = ["", "Quite other words."].map(|message| {
+            let message = message.to_owned();
+            visit.tell(&Cause {
+                message,
+                ..example(code::TOO_LONG)
+            })
+        });
 
-    assert_eq!(visit.tell_sentence("Brand new.").quote, "Brand new.");
-    let said =
-        visit.say("Rows with an empty value in the column `{rows}`: 1200. Fill these cells.");
-    assert!(said.contains("{rows}") && said.contains("1,200"), "{said}");
+        assert!(usual.text.contains("3,250"), "{}", usual.text);
+        assert_eq!((reworded.text, reworded.quote), (usual.text, String::new()));
+    }
+}
+
+#[test]
+fn cause_of_a_newer_node_is_quoted() {
+    let cause = Cause {
+        code: "brand_new".to_owned(),
+        message: "Brand new.".to_owned(),
+        ..Cause::default()
+    };
+
+    assert_eq!(visit_in("ar").tell(&cause).quote, "Brand new.");
+    assert_eq!(visit_in("ar").say(&cause), "Brand new.");
+}
+
+#[test]
+fn value_with_braces_stays_text() {
+    let mut cause = example(code::EMPTY_CELLS);
+    cause
+        .values
+        .insert("column".to_owned(), "{rows}".to_owned());
+
+    let said = visit_in("en").say(&cause);
+
+    assert!(said.contains("{rows}") && said.contains("3,250"), "{said}");
 }

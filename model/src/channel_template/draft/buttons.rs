@@ -6,6 +6,7 @@ use super::rules::Checker;
 use super::{items, kind, numbered, text};
 use crate::channel_template::MAX_URL;
 use crate::message::link;
+use crate::problem;
 
 /// Meta's limits in characters.
 const MAX_LABEL: usize = 25;
@@ -32,22 +33,16 @@ impl Checker {
         let (path, buttons) = (format!("{path}.buttons"), &part["buttons"]);
         let kinds: Vec<String> = items(buttons).iter().map(kind).collect();
         if !(1..=max).contains(&kinds.len()) {
-            return self.add(&path, &format!("must have 1 to {max} buttons."));
+            return self.add(&path, problem::wrong_button_count(max));
         }
         for (kind, max) in MAX_OF_KIND {
             if kinds.iter().filter(|other| *other == kind).count() > max {
-                self.add(
-                    &path,
-                    &format!("must have at most {max} of the type {kind}."),
-                );
+                self.add(&path, problem::too_many_buttons_of_type(max, kind));
             }
         }
         let groups = kinds.chunk_by(|one, next| (one == "QUICK_REPLY") == (next == "QUICK_REPLY"));
         if groups.count() > 2 {
-            self.add(
-                &path,
-                "must have all quick replies before or after the other buttons.",
-            );
+            self.add(&path, problem::buttons_mixed());
         }
         for (index, (path, button)) in numbered(&path, buttons).into_iter().enumerate() {
             self.button(&path, button, &format!("button.{index}"));
@@ -60,7 +55,7 @@ impl Checker {
             self.fixed_text(path, button, "text", MAX_LABEL);
         }
         match (kind.as_str(), &button["example"]) {
-            ("", _) => self.add(path, "must be an object with a type, such as QUICK_REPLY."),
+            ("", _) => self.add(path, problem::button_without_type()),
             ("URL", _) => self.url(path, button, key),
             ("PHONE_NUMBER", _) => self.fixed_text(path, button, "phone_number", MAX_PHONE_NUMBER),
             ("COPY_CODE", Value::Null) => self.missing_example(path, key),
@@ -72,14 +67,14 @@ impl Checker {
     fn url(&mut self, path: &str, button: &Value, key: &str) {
         let (field, url) = (format!("{path}.url"), text(button, "url"));
         if !link::is_url(url) {
-            return self.add(&field, "must be a URL that begins with https://.");
+            return self.add(&field, problem::not_https());
         }
         self.length(&field, url, MAX_URL);
         match url.matches("{{").count() {
             0 => {}
             1 if url.ends_with("}}") && !button["example"].is_null() => {}
             1 if url.ends_with("}}") => self.missing_example(path, key),
-            _ => self.add(&field, "must have at most one variable, at its end."),
+            _ => self.add(&field, problem::variable_not_last()),
         }
     }
 }

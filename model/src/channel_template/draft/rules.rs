@@ -7,6 +7,7 @@ use super::{
     MEDIA_ID, TemplateDraft, file_kind, header_format, items, kind, media_id, numbered, text,
 };
 use crate::channel_template::{MAX_BODY, MAX_HEADER, MAX_NAME, TemplateCategory};
+use crate::problem::{self, Problem};
 
 /// Meta's limits in characters.
 const MAX_OFFER_BODY: usize = 600;
@@ -30,7 +31,7 @@ const OFFER: &str = "LIMITED_TIME_OFFER";
 pub(super) struct Checker {
     category: TemplateCategory,
     pub(super) has_named_variables: bool,
-    faults: Vec<(String, String)>,
+    faults: Vec<Problem>,
 }
 
 /// What a list of components belongs to.
@@ -41,21 +42,17 @@ enum Layout {
     Card,
 }
 
-pub(super) fn check(draft: &TemplateDraft) -> Vec<(String, String)> {
+pub(super) fn check(draft: &TemplateDraft) -> Vec<Problem> {
     let mut checker = Checker {
         category: draft.category,
         has_named_variables: draft.has_named_variables(),
         faults: Vec::new(),
     };
     if draft.name.len() > MAX_NAME || !is_name(&draft.name) {
-        let error = format!("must have 1 to {MAX_NAME} of a-z, 0-9 and _, such as spring_sale.");
-        checker.add("name", &error);
+        checker.add("name", problem::template_name(MAX_NAME));
     }
     if !is_language(&draft.language) {
-        checker.add(
-            "language",
-            "must be one of Meta's codes, such as ar or en_US.",
-        );
+        checker.add("language", problem::unknown_template_language());
     }
     if let Some(seconds) = draft.options.get(TTL).and_then(Value::as_i64) {
         checker.time_to_live(seconds);
@@ -63,22 +60,16 @@ pub(super) fn check(draft: &TemplateDraft) -> Vec<(String, String)> {
     let parts = &draft.components;
     if draft.is_from_library() {
         if !items(parts).is_empty() {
-            checker.add(
-                "components",
-                "must be left out: the library has the content.",
-            );
+            checker.add("components", problem::library_has_content());
         }
         return checker.faults;
     }
     if find(parts, "BODY").is_none() {
-        checker.add("components", "must have one of the type BODY.");
+        checker.add("components", problem::template_body_needed());
     }
     let buttons = find(parts, "BUTTONS").map_or(&Value::Null, |part| &part["buttons"]);
     if checker.is_login() && find(buttons, "OTP").is_none() {
-        checker.add(
-            "components",
-            "must have a button of the type OTP for authentication.",
-        );
+        checker.add("components", problem::otp_button_needed());
     }
     let layout = find(parts, OFFER).map_or(Layout::Plain, |_| Layout::Offer);
     checker.parts("components", parts, layout);
@@ -93,10 +84,9 @@ pub(super) fn is_name(text: &str) -> bool {
 }
 
 impl Checker {
-    /// `error` completes the sentence "The … field".
-    pub(super) fn add(&mut self, path: &str, error: &str) {
-        self.faults
-            .push((path.to_owned(), format!("The {path} field {error}")));
+    /// `rule` completes the sentence "The … field".
+    pub(super) fn add(&mut self, path: &str, rule: Problem) {
+        self.faults.push(rule.in_raw_field(path));
     }
 
     fn time_to_live(&mut self, seconds: i64) {
@@ -108,7 +98,7 @@ impl Checker {
             TemplateCategory::Authentication => (30, 900),
         };
         if !(min..=max).contains(&seconds) {
-            self.add(TTL, &format!("must be {min} to {max} for this category."));
+            self.add(TTL, problem::ttl_out_of_range(min, max));
         }
     }
 
@@ -121,9 +111,9 @@ impl Checker {
         for (path, part) in numbered(path, parts) {
             let kind = kind(part);
             if kind.is_empty() {
-                self.add(&path, "must be an object with a type, such as BODY.");
+                self.add(&path, problem::component_without_type());
             } else if seen.contains(&kind) {
-                self.add(&path, &format!("is a second {kind}: join them."));
+                self.add(&path, problem::second_component(kind));
             } else {
                 self.part(&path, part, layout);
                 seen.push(kind);
@@ -135,21 +125,15 @@ impl Checker {
         match (kind(part).as_str(), layout) {
             ("BODY" | "FOOTER", _) if self.is_login() && part["text"].is_null() => {}
             ("HEADER" | "BODY" | "FOOTER", _) if self.is_login() => {
-                self.add(
-                    path,
-                    "must have no content: Meta writes that for authentication.",
-                );
+                self.add(path, problem::authentication_has_content());
             }
             ("CAROUSEL" | OFFER, _) if self.category != TemplateCategory::Marketing => {
-                self.add(path, "needs the category marketing.");
+                self.add(path, problem::template_needs_marketing());
             }
             ("FOOTER" | "CAROUSEL" | OFFER, Layout::Card) => {
-                self.add(
-                    path,
-                    "must be removed: a card has a header, a body and buttons.",
-                );
+                self.add(path, problem::not_in_card());
             }
-            ("FOOTER", Layout::Offer) => self.add(path, "must be removed: offers have no footer."),
+            ("FOOTER", Layout::Offer) => self.add(path, problem::offer_has_footer()),
             ("HEADER", _) => self.header(path, part),
             ("BODY", Layout::Plain) => self.body(path, part, MAX_BODY),
             ("BODY", Layout::Offer) => self.body(path, part, MAX_OFFER_BODY),
@@ -170,13 +154,14 @@ impl Checker {
         let has_file = media_id(header).is_some() || header["example"]["header_handle"].is_array();
         match header_format(header).as_str() {
             "" => {
-                let error = "is required: TEXT, IMAGE, VIDEO, DOCUMENT or LOCATION.";
-                self.add(&format!("{path}.format"), error);
+                self.add(&format!("{path}.format"), problem::header_format_needed());
             }
             "TEXT" => self.title(path, header, MAX_HEADER),
             _ if file_kind(header).is_some() && !has_file => {
-                let error = "must be the id of a stored file, as an example for Meta's review.";
-                self.add(&format!("{path}.{MEDIA_ID}"), error);
+                self.add(
+                    &format!("{path}.{MEDIA_ID}"),
+                    problem::example_file_needed(),
+                );
             }
             _ => {}
         }
@@ -184,24 +169,15 @@ impl Checker {
 
     fn cards(&mut self, path: &str, cards: &Value) {
         if !(MIN_CARDS..=MAX_CARDS).contains(&items(cards).len()) {
-            return self.add(
-                path,
-                &format!("must have {MIN_CARDS} to {MAX_CARDS} cards."),
-            );
+            return self.add(path, problem::wrong_card_count(MIN_CARDS, MAX_CARDS));
         }
         for (path, card) in numbered(path, cards) {
             let (path, parts) = (format!("{path}.components"), &card["components"]);
             let format = find(parts, "HEADER").map(header_format);
             if !matches!(format.as_deref(), Some("IMAGE" | "VIDEO" | "PRODUCT")) {
-                self.add(
-                    &path,
-                    "must have a header of the format IMAGE, VIDEO or PRODUCT.",
-                );
+                self.add(&path, problem::card_header_needed());
             } else if shape(parts) != shape(&cards[0]["components"]) {
-                self.add(
-                    &path,
-                    "must have the same kinds of parts and buttons as the first card.",
-                );
+                self.add(&path, problem::cards_differ());
             }
             self.parts(&path, parts, Layout::Card);
         }

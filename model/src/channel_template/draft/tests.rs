@@ -2,6 +2,7 @@
 
 use super::TemplateCategory::{Authentication, Marketing, Utility};
 use super::*;
+use crate::problem;
 
 fn draft(category: TemplateCategory, parts: &[Value]) -> TemplateDraft {
     let mut draft = TemplateDraft::new("offer", "en_US", category, &json!(parts).to_string());
@@ -31,14 +32,22 @@ fn carousel(formats: &[&str]) -> Value {
 }
 
 fn paths(draft: &TemplateDraft) -> Vec<String> {
-    draft.check().into_iter().map(|(path, _)| path).collect()
+    draft
+        .check()
+        .into_iter()
+        .map(|problem| problem.field().unwrap().to_owned())
+        .collect()
 }
 
 #[track_caller]
 fn assert_fault(parts: &[Value], path: &str, words: &str) {
     let draft = draft(Marketing, parts);
     assert_eq!(paths(&draft), [format!("components.{path}")], "{parts:?}");
-    assert!(draft.check()[0].1.contains(words), "{:?}", draft.check());
+    assert!(
+        draft.check()[0].to_string().contains(words),
+        "{:?}",
+        draft.check()
+    );
 }
 
 #[test]
@@ -69,12 +78,21 @@ fn examples_get_the_format_of_meta() {
 #[test]
 fn faults_of_a_body_name_their_remedy() {
     for (text, words) in [
-        ("*{{1}}*, welcome", "add a word"),
-        ("Welcome, {{1}} ", "add a word"),
-        ("Hi {{2}}, welcome", "without a gap"),
-        ("Hi {{1}} and {{name}}, welcome", "only one kind"),
-        ("Hi {{First Name}}, welcome", "no spaces"),
-        ("Hi {{1}, welcome", "like {{1}}"),
+        (
+            "*{{1}}*, welcome",
+            &*problem::variable_at_edge().to_string(),
+        ),
+        ("Welcome, {{1}} ", &*problem::variable_at_edge().to_string()),
+        ("Hi {{2}}, welcome", &*problem::variables_gap().to_string()),
+        (
+            "Hi {{1}} and {{name}}, welcome",
+            &*problem::variables_mixed().to_string(),
+        ),
+        (
+            "Hi {{First Name}}, welcome",
+            &*problem::variable_name().to_string(),
+        ),
+        ("Hi {{1}, welcome", &*problem::variable_name().to_string()),
         (&"ع".repeat(1_025), "shorten it to 1024"),
     ] {
         assert_fault(&[body(text)], "0.text", words);
@@ -88,7 +106,7 @@ fn faults_of_other_parts_name_their_field() {
     let reply = || json!({ "type": "QUICK_REPLY", "text": "Yes" });
     let shop = || link("https://shop.example");
     for (part, path, words) in [
-        (json!(7), "1", "must be an object"),
+        (json!(7), "1", &*problem::button_without_type().to_string()),
         (body("Again"), "1", "second BODY"),
         (
             json!({ "type": "FOOTER", "text": "By {{1}}" }),
@@ -100,7 +118,11 @@ fn faults_of_other_parts_name_their_field() {
             "1.media_id",
             "stored file",
         ),
-        (buttons(&[json!("Yes")]), "1.buttons.0", "must be an object"),
+        (
+            buttons(&[json!("Yes")]),
+            "1.buttons.0",
+            &*problem::button_without_type().to_string(),
+        ),
         (
             buttons(&[reply(), shop(), reply()]),
             "1.buttons",

@@ -6,6 +6,7 @@ use super::rules::{Checker, is_name};
 use super::{items, kind, named, text};
 use crate::channel_template::HEADER;
 use crate::channel_template::slots::between_braces;
+use crate::problem::{self, Problem};
 
 /// Gives a header or body its `example`, unless it has one. A missing value is `null` in it.
 pub(super) fn add_examples<'e>(part: &mut Value, example: impl Fn(&str) -> Option<&'e str>) {
@@ -29,7 +30,7 @@ impl Checker {
         let (field, title) = (format!("{path}.text"), text(header, "text"));
         self.length(&field, title, max);
         if title.matches("{{").count() > 1 || title.contains('\n') {
-            return self.add(&field, "must be one line with at most one variable.");
+            return self.add(&field, problem::header_too_complex());
         }
         self.variables(path, header);
     }
@@ -41,10 +42,7 @@ impl Checker {
         let bare = text
             .trim_matches(|character: char| character.is_whitespace() || "*_~".contains(character));
         if bare.starts_with("{{") || bare.ends_with("}}") {
-            self.add(
-                &field,
-                "must not begin or end with a variable: add a word there.",
-            );
+            self.add(&field, problem::variable_at_edge());
         }
         self.variables(path, body);
     }
@@ -53,19 +51,16 @@ impl Checker {
         let (field, text) = (format!("{path}.{member}"), text(object, member));
         self.length(&field, text, max);
         if text.contains("{{") {
-            self.add(&field, "must have no variable: move it to the body.");
+            self.add(&field, problem::variable_not_allowed());
         }
     }
 
     pub(super) fn length(&mut self, field: &str, text: &str, max: usize) {
         let length = text.chars().count();
         if text.trim().is_empty() {
-            self.add(field, "is required.");
+            self.add(field, problem::required());
         } else if length > max {
-            self.add(
-                field,
-                &format!("has {length} characters: shorten it to {max}."),
-            );
+            self.add(field, problem::shorten_to(length, max));
         }
     }
 
@@ -84,30 +79,30 @@ impl Checker {
     /// `key` is the name of the value in `examples`, which do not reach into cards.
     pub(super) fn missing_example(&mut self, path: &str, key: &str) {
         let error = if path.contains(".cards.") {
-            format!("must have a value for {key}, in Meta's format.")
+            problem::card_example_needed(key)
         } else {
-            format!("lacks a value for Meta's review: set examples.{key} (`--example {key}=…`).")
+            problem::example_needed(key)
         };
-        self.add(&format!("{path}.example"), &error);
+        self.add(&format!("{path}.example"), error);
     }
 }
 
-fn fault_of_variables(text: &str, are_named: bool) -> Option<&'static str> {
+fn fault_of_variables(text: &str, are_named: bool) -> Option<Problem> {
     let (names, count) = (names(text), between_braces(text).count());
     let is_paired = ["{{", "}}"]
         .iter()
         .all(|mark| text.matches(mark).count() == count);
     if !is_paired || !names.iter().all(|name| is_name(name)) {
-        Some("must have variables like {{1}} or {{first_name}}: only a-z, 0-9 and _, no spaces.")
+        Some(problem::variable_name())
     } else if are_named {
         let has_number = names.iter().any(|name| named(name).is_none());
-        has_number.then_some("has a numbered variable beside named ones: use only one kind.")
+        has_number.then_some(problem::variables_mixed())
     } else {
         let has_gap = names
             .iter()
             .zip(1_usize..)
             .any(|(name, n)| *name != n.to_string());
-        has_gap.then_some("must number its variables from {{1}}, without a gap.")
+        has_gap.then_some(problem::variables_gap())
     }
 }
 

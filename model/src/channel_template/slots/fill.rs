@@ -7,10 +7,7 @@ use super::{FILE_NAME, HEADER, Slot, TemplateSlots, between_braces, variables};
 use crate::channel_template::{MAX_BODY, MAX_HEADER, MAX_URL};
 use crate::message::limits::MAX_FILE_NAME;
 use crate::message::link;
-
-/// Error of a value for the file of a header.
-pub const NOT_A_FILE: &str =
-    "must be a URL that begins with https://, or the id of one stored file for the whole request.";
+use crate::problem::{self, Problem};
 
 /// Meta's limit in characters.
 const MAX_LOGIN_CODE: usize = 15;
@@ -22,7 +19,7 @@ const LOGIN_CODE: &str = "1";
 pub enum ParameterFault {
     Missing(String),
     /// Name of the parameter, and the end of a sentence such as "The header field …".
-    Invalid(String, String),
+    Invalid(String, Problem),
 }
 
 /// A text with variables whose length is limited.
@@ -81,12 +78,9 @@ impl TemplateSlots {
 ///
 /// # Errors
 /// The channel refuses the value in any template.
-pub fn check_value(value: &str) -> Result<(), &'static str> {
+pub fn check_value(value: &str) -> Result<(), Problem> {
     if value.contains(['\n', '\r', '\t']) || value.contains("     ") {
-        return Err(
-            "must not have line breaks, tabs or more than 4 spaces in a row: replace them with a \
-             comma or a single space.",
-        );
+        return Err(problem::line_breaks());
     }
     Ok(())
 }
@@ -111,11 +105,11 @@ impl Slot {
         if !is_file && button != Some(ButtonKind::Url) {
             return Ok(Some(value));
         }
-        let invalid = |error: &str| ParameterFault::Invalid(self.key.clone(), error.to_owned());
+        let invalid = |rule| ParameterFault::Invalid(self.key.clone(), rule);
         let value = value.trim();
         check_value(value).map_err(invalid)?;
         if is_file && !link::is_url(value) {
-            return Err(invalid(NOT_A_FILE));
+            return Err(invalid(problem::header_file_needed()));
         }
         Ok(Some(if is_file {
             link::encoded(value)
@@ -168,10 +162,9 @@ impl Length {
             return None;
         }
         let (_, key) = lengths.max()?;
-        let error = format!(
-            "is too long: the {} would have {filled} characters, and WhatsApp allows {}.",
-            self.what, self.max
-        );
-        Some(ParameterFault::Invalid(key.clone(), error))
+        Some(ParameterFault::Invalid(
+            key.clone(),
+            problem::too_long_when_filled(self.what, filled, self.max),
+        ))
     }
 }

@@ -4,6 +4,7 @@ use serde_json::json;
 
 use super::*;
 use crate::channel_template::TemplateStatus;
+use crate::problem;
 
 fn slots(components: &Value) -> TemplateSlots {
     slots_in(TemplateCategory::Utility, components)
@@ -193,7 +194,10 @@ fn header_file_must_be_a_url() {
 
     let refused = filled(&slots, &[("header", "banner.png")]).unwrap_err();
 
-    assert_eq!(refused, [format!("header {NOT_A_FILE}")]);
+    assert_eq!(
+        refused,
+        [format!("header {}", problem::header_file_needed())]
+    );
 }
 
 #[test]
@@ -265,7 +269,7 @@ fn login_code_is_repeated_in_its_button() {
     assert_eq!(sent[1]["parameters"][0]["text"], "J^7 n");
 
     let refused = filled(&slots, &[("1", &"7".repeat(16))]).unwrap_err();
-    let error = "1 is too long: the code would have 16 characters, and WhatsApp allows 15.";
+    let error = format!("1 {}", problem::too_long_when_filled("code", 16, 15));
     assert_eq!(refused, [error]);
 }
 
@@ -282,8 +286,8 @@ fn lengths_count_after_filling() {
 
     assert!(fill(54, "ab").is_ok());
     let errors = [
-        "header is too long: the header would have 61 characters, and WhatsApp allows 60.",
-        "2 is too long: the body would have 1025 characters, and WhatsApp allows 1024.",
+        format!("header {}", problem::too_long_when_filled("header", 61, 60)),
+        format!("2 {}", problem::too_long_when_filled("body", 1025, 1024)),
     ];
     assert_eq!(fill(55, "abc").unwrap_err(), errors);
 }

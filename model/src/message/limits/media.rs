@@ -3,6 +3,7 @@
 
 use super::{FieldErrors, check_at_most};
 use crate::message::MediaMessage;
+use crate::problem::{self, Problem};
 
 /// Maximum length of a caption. WhatsApp does not show longer texts below a file.
 pub const MAX_CAPTION: usize = 1_024;
@@ -11,20 +12,16 @@ pub const MAX_CAPTION: usize = 1_024;
 pub const MAX_FILE_NAME: usize = 255;
 
 /// Checks the texts that are sent with a file.
-pub fn check_media(message: &MediaMessage) -> Vec<(String, String)> {
+pub fn check_media(message: &MediaMessage) -> Vec<Problem> {
     let mut faults = FieldErrors::default();
     let caption = message.caption.as_deref().unwrap_or_default();
     if caption.is_empty() || message.kind.has_caption() {
-        faults.note("caption", check_at_most("caption", caption, MAX_CAPTION));
+        faults.note(check_at_most("caption", caption, MAX_CAPTION));
     } else {
-        let sentence = format!(
-            "The caption field must be empty: WhatsApp shows no text with the type {}.",
-            message.kind.label()
-        );
-        faults.add("caption", sentence);
+        faults.add("caption", problem::caption_not_shown(message.kind.label()));
     }
     let name = message.file_name.as_deref().unwrap_or_default();
-    faults.note("filename", check_at_most("filename", name, MAX_FILE_NAME));
+    faults.note(check_at_most("filename", name, MAX_FILE_NAME));
     faults.into_vec()
 }
 
@@ -48,7 +45,9 @@ mod tests {
             file_name: Some(name.into()),
         };
         let faults = check_media(&message).into_iter();
-        faults.map(|(field, _)| field).collect()
+        faults
+            .map(|problem| problem.field().unwrap().to_owned())
+            .collect()
     }
 
     #[test]

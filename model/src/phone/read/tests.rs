@@ -7,6 +7,7 @@ use rlibphonenumber::{
 
 use super::*;
 use crate::phone::MAX_TEXT;
+use crate::problem;
 
 const SAUDI: &str = "+966501234567";
 
@@ -81,8 +82,8 @@ fn trunk_zero_is_removed_where_country_has_one() {
 #[test]
 fn impossible_numbers_name_cause_and_remedy() {
     for (text, words) in [
-        ("", "must not be empty"),
-        ("\u{200e} ", "must not be empty"),
+        ("", &*problem::phone_empty().to_string()),
+        ("\u{200e} ", &*problem::phone_empty().to_string()),
         (
             "+96650123456",
             "must have 9 or 10 digits after +966; it has 8",
@@ -91,15 +92,39 @@ fn impossible_numbers_name_cause_and_remedy() {
         ("+999501234567", "there is none that begins +999"),
         ("+34 0612345678", "must have 9 digits after +34; it has 10"),
         ("+30 06912345678", "must not have a 0 after +30"),
-        ("+966501234567 ::: +966509876543", "holds two"),
-        ("+966501234567 / +966509876543", "holds two"),
-        ("+966501234567, 0509876543", "holds two"),
-        ("+966501234567;+966509876543", "holds two"),
-        ("+966501234567\n+966509876543", "holds two"),
-        ("0501234567 0509876543", "holds two"),
-        ("+966501234567/8", "holds two"),
-        ("tel:+966501234567;ext=12", "must not have an extension"),
-        ("+966501234567 x12", "must not have an extension"),
+        (
+            "+966501234567 ::: +966509876543",
+            &*problem::phone_twice().to_string(),
+        ),
+        (
+            "+966501234567 / +966509876543",
+            &*problem::phone_twice().to_string(),
+        ),
+        (
+            "+966501234567, 0509876543",
+            &*problem::phone_twice().to_string(),
+        ),
+        (
+            "+966501234567;+966509876543",
+            &*problem::phone_twice().to_string(),
+        ),
+        (
+            "+966501234567\n+966509876543",
+            &*problem::phone_twice().to_string(),
+        ),
+        (
+            "0501234567 0509876543",
+            &*problem::phone_twice().to_string(),
+        ),
+        ("+966501234567/8", &*problem::phone_twice().to_string()),
+        (
+            "tel:+966501234567;ext=12",
+            &*problem::phone_extension().to_string(),
+        ),
+        (
+            "+966501234567 x12",
+            &*problem::phone_extension().to_string(),
+        ),
         ("9.66E+11", "spreadsheet"),
         ("'9,66501e+11", "spreadsheet"),
         ("Sara", "without 'S'"),
@@ -125,7 +150,10 @@ fn national_numbers_need_a_country() {
         "٠٥٠١٢٣٤٥٦٧",
     ] {
         assert_eq!(read_in("SA", text), SAUDI, "{text:?}");
-        assert!(read(text).contains("set country"), "{text:?}");
+        assert!(
+            read(text) == problem::phone_needs_country().to_string(),
+            "{text:?}"
+        );
     }
     assert_eq!(read_in("US", "(415) 555-0123"), "+14155550123");
     assert_eq!(read_in("US", "011 966 50 123 4567"), SAUDI);

@@ -2,6 +2,7 @@
 
 use zajil_contract::batches::{BatchDetail, BatchPause, BatchWait, FailedRows};
 use zajil_contract::words::{BatchState, PausedBy, Status, WaitReason};
+use zajil_model::problem::INSTANCE_PLACEHOLDER;
 
 use super::{hours, results};
 use crate::command::rate;
@@ -164,7 +165,10 @@ fn to_do(remedy: Option<&str>, instance: Option<&str>) -> Field {
     let remedy = remedy.unwrap_or_default();
     (
         "To do",
-        shown(&remedy.replace("NAME", instance.unwrap_or("NAME"))),
+        shown(&remedy.replace(
+            INSTANCE_PLACEHOLDER,
+            instance.unwrap_or(INSTANCE_PLACEHOLDER),
+        )),
     )
 }
 

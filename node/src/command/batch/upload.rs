@@ -6,9 +6,8 @@ use std::path::Path;
 use anyhow::{Context, Result};
 use zajil_contract::batches::{BatchDetail, GetBatch, UploadRecipients};
 use zajil_contract::lists::RefusedRowBody;
-use zajil_lists::{
-    Language, ListOptions, RepeatedWarnings, empty_values_warning, left_out_warning,
-};
+use zajil_lists::{Language, ListOptions, RepeatedWarnings, left_out_warning};
+use zajil_model::problem::{self, Problem};
 
 use super::send::SendArgs;
 use crate::client::{Client, NodeClient, with_options};
@@ -70,7 +69,12 @@ impl ListUpload {
                 .with_context(|| format!("cannot upload the rows from {} on", block.first))?;
             refusals.extend(uploaded.data.first_refusals);
             refusals.truncate(SHOWN_REFUSALS);
-            warnings.add(&uploaded.warnings);
+            warnings.add(
+                uploaded
+                    .causes
+                    .iter()
+                    .map(|cause| (&*cause.code, &*cause.message)),
+            );
             left_out += uploaded.data.left_out;
             add_names(&mut consent_columns, uploaded.data.consent_columns);
             for (column, count) in uploaded.data.empty_values {
@@ -85,11 +89,14 @@ impl ListUpload {
             let country = batch.country.as_deref()?.parse().ok();
             summary.language_warning(batch.list_language.as_deref(), country)
         });
-        for warning in warnings.into_texts().chain(left_out).chain(language) {
+        for warning in warnings
+            .into_texts()
+            .chain(left_out.iter().chain(&language).map(Problem::to_string))
+        {
             output::warning(&warning);
         }
         for (column, count) in empty_values {
-            output::warning(&empty_values_warning(&column, count));
+            output::warning(&problem::empty_cells(column, count).to_string());
         }
         Ok(refusals)
     }

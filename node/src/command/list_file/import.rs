@@ -9,6 +9,7 @@ use zajil_contract::lists::{Imported, RefusedRowBody};
 use zajil_contract::route::{Call, JsonRoute};
 use zajil_lists::limits::MAX_COLUMNS;
 use zajil_lists::{ListOptions, RepeatedWarnings, left_out_warning};
+use zajil_model::problem::Problem;
 
 use super::upload::upload_block;
 use super::{HiddenRows, RecipientFile, add_names};
@@ -79,18 +80,26 @@ impl ImportFile {
             let reply = upload_block(client, &call, &block).await;
             let stopped = || format!("stopped after {} rows: run the command again", block.first);
             let reply = reply.with_context(stopped)?;
-            warnings.add(&reply.warnings);
+            warnings.add(
+                reply
+                    .causes
+                    .iter()
+                    .map(|cause| (&*cause.code, &*cause.message)),
+            );
             add(&mut total, reply.data, block.first);
             progress.set(block.first + block.rows, "");
         }
         progress.finish();
         rows.print_warnings();
         let left_out = left_out_warning(total.left_out, &total.consent_columns);
-        for warning in warnings.into_texts().chain(left_out) {
+        for warning in warnings
+            .into_texts()
+            .chain(left_out.iter().map(Problem::to_string))
+        {
             output::warning(&warning);
         }
         for warning in total.contacts.unwrap_or_default().warnings() {
-            output::warning(&warning);
+            output::warning(&warning.to_string());
         }
         total.hidden = rows.hidden;
         let (mut text, refused) = (output::record(&total, COLUMNS), total.refused);

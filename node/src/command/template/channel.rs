@@ -196,7 +196,7 @@ async fn edit(
 async fn show(client: &NodeClient, named: &Named, json: bool) -> Result<()> {
     let (template, value) = find(client, named).await?;
     if let Some(warning) = template.warning() {
-        output::warning(warning);
+        output::warning(&warning.to_string());
     }
     Ok(output::print_either(&value, &text(&template), json)?)
 }

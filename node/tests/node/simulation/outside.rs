@@ -19,6 +19,7 @@ use zajil_model::channel_template::ChannelTemplate;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::pace::PaceSpec;
+use zajil_model::problem::Problem;
 use zajil_model::refusal::{Failure, Reason, Refusal};
 use zajil_model::time::{Clock as _, Timestamp};
 use zajil_simulator::SimulatorFactory;
@@ -204,7 +205,12 @@ impl Management for Network {
         Vec::new()
     }
 
-    async fn register(&self, _: &TransportSettings, _: &Secrets, _pin: &str) -> Managed<()> {
+    async fn register(
+        &self,
+        _: &TransportSettings,
+        _: &Secrets,
+        _pin: &str,
+    ) -> Result<(), Problem> {
         Ok(())
     }
 

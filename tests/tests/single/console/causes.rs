@@ -136,7 +136,7 @@ async fn error_has_a_cause_and_is_arabic_at_its_field() -> Result<()> {
         page.contains(r#"data-field="recipient""#) && page.contains("رمز الدولة ناقص"),
         "{page}"
     );
-    assert!(!page.contains("must start"), "{page}");
+    assert!(!page.contains(cause["message"].as_str().unwrap()), "{page}");
     Ok(())
 }
 

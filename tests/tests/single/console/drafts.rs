@@ -91,6 +91,33 @@ async fn equal_errors_are_one_line_and_typing_counts_nothing() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn names_in_the_phone_column_hide_no_refused_rows() -> Result<()> {
+    let scenario = Scenario::start_default().await?;
+    let user = Browser::signed_in(&scenario, scenario.account.id, "sender").await;
+    let good = (0..100).map(|row| format!("+96650222{row:04}\n"));
+    // The error of a name quotes its first letter, so each of these has another sentence.
+    let names = ('A'..='X').map(|initial| format!("{initial}ara\n"));
+    let local = (0..300).map(|row| format!("050111{row:04}\n"));
+    let rows = String::from_iter(good.chain(names).chain(local));
+    let draft = prepare(&user, &format!("step=recipients\nphone\n{rows}")).await;
+
+    let english = user.get(&draft).await.text();
+    let arabic = RequestOptions::empty().with("accept-language", "ar");
+    let arabic = user.call("GET", &draft, arabic).await.text();
+
+    for words in [
+        "<b>300 rows:</b>",
+        "<b>24 rows:</b>",
+        "The country code is missing",
+        "Choose the country",
+    ] {
+        assert!(english.contains(words), "{words}: {english}");
+    }
+    assert!(arabic.contains("رمز الدولة ناقص"), "{arabic}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn groups_exclusions_and_copies_choose_the_people() -> Result<()> {
     let scenario = Scenario::start_default().await?;
     let user = Browser::signed_in(&scenario, scenario.account.id, "sender").await;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use zajil_model::channel_warning::{ChannelWarning, Rejection, WarningKind, one_line};
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 
 use super::account::held_scope;
@@ -38,7 +39,7 @@ const SENTENCES: [&str; 5] = [
 ];
 
 enum Verdict {
-    Warning(WarningKind, String),
+    Warning(WarningKind, Problem),
     /// A hold, a limit or a read of the template follows from it.
     Handled,
     Harmless,
@@ -69,7 +70,7 @@ pub(super) fn read(
         Verdict::Warning(kind, text) => (kind, text),
         Verdict::Unknown => (
             WarningKind::UnknownNotice,
-            quoted(&format!("Meta has sent {field}"), change),
+            problem::quoted(quoted(&format!("Meta has sent {field}"), change)),
         ),
         Verdict::Handled | Verdict::Harmless => return None,
     };
@@ -82,9 +83,8 @@ pub(super) fn read(
 
 fn of_template(name: &str, event: &str, change: &Value) -> Verdict {
     let language = word(&change["message_template_language"]);
-    let warning = |kind, text: &str| {
-        Verdict::Warning(kind, format!("The template {name} ({language}) {text}"))
-    };
+    let warning =
+        |kind, text: &str| Verdict::Warning(kind, problem::template_news(name, language, text));
     let quality = rating(word(&change["new_quality_score"]));
     if let Some(quality) =
         quality.filter(|now| *now != "high" && change["previous_quality_score"] != "RED")
@@ -156,7 +156,7 @@ fn of_restriction(change: &Value, unread: &UnreadNames) -> Verdict {
         ),
         (false, false) => return Verdict::Handled,
     };
-    Verdict::Warning(kind, quoted(text, change))
+    Verdict::Warning(kind, problem::quoted(quoted(text, change)))
 }
 
 fn of_account(event: &str, change: &Value) -> Verdict {
@@ -166,38 +166,38 @@ fn of_account(event: &str, change: &Value) -> Verdict {
     let (kind, text) = match (event, word(&ban["waba_ban_state"])) {
         ("ACCOUNT_VIOLATION", _) => {
             let policy = word(&change["violation_info"]["violation_type"]);
-            let text = format!("The business account has violated a policy: {policy}.");
+            let text = problem::policy_violated(policy);
             (WarningKind::PolicyViolation, text)
         }
         ("DISABLED_UPDATE", "SCHEDULE_FOR_DISABLE") => {
             let date = word(&ban["waba_ban_date"]);
-            let text = format!("Meta will disable the business account. Date: {date}.");
+            let text = problem::ban_scheduled(format!("Date: {date}"));
             (WarningKind::BanScheduled, text)
         }
         ("DISABLED_UPDATE", "DISABLE" | "REINSTATE") | ("ACCOUNT_DELETED", _) => {
             return Verdict::Handled;
         }
         ("FLAGGED", _) => {
-            let text = format!("The number {number} is flagged for its low quality.");
+            let text = problem::number_flagged(number);
             (WarningKind::NumberQuality, text)
         }
         ("ACCOUNT_OFFBOARDED" | "PARTNER_REMOVED" | "PARTNER_APP_UNINSTALLED", _) => (
             WarningKind::Offboarded,
-            quoted("A number or an app was disconnected", change),
+            problem::quoted(quoted("A number or an app was disconnected", change)),
         ),
         ("PIN_RESET_REQUEST" | "PIN_REQUEST_SUCCESS", _) => {
-            let text = format!("Somebody turns off two-step verification of {number}: {event}.");
+            let text = problem::two_step_turned_off(format!("of {number}: {event}"));
             (WarningKind::AccountAlert, text)
         }
         ("AUTH_INTL_PRICE_ELIGIBILITY_UPDATE", _) => {
-            let text = format!("Login codes to some countries will cost more: {event}.");
+            let text = problem::login_codes_cost_more(format!("will cost more: {event}"));
             (WarningKind::AccountAlert, text)
         }
         _ if matches!(word(&alert["alert_severity"]), "CRITICAL" | "WARNING") => {
             let text = alert["alert_description"].as_str();
             (
                 WarningKind::AccountAlert,
-                text.unwrap_or(word(&alert["alert_type"])).to_owned(),
+                problem::quoted(text.unwrap_or(word(&alert["alert_type"]))),
             )
         }
         _ if change

@@ -2,6 +2,7 @@
 
 use zajil_model::message::MediaMessage;
 use zajil_model::message::limits::FieldErrors;
+use zajil_model::problem;
 
 use super::at_most;
 use crate::media_types::{accepted, accepted_type};
@@ -15,42 +16,41 @@ pub(super) fn check(faults: &mut FieldErrors, message: &MediaMessage) {
     let (file, kind) = (&message.file, message.kind.label());
     let accepted = accepted(message.kind);
     if !accepted.takes(&file.mime_type) {
-        let sentence = format!(
-            "The file must be {} for the type {kind}, but it is {}.{}",
-            accepted.about,
-            file.mime_type,
-            remedy(&file.mime_type)
-        );
-        faults.add(FILE, sentence);
+        let mut problem = problem::file_type(accepted.about, kind, &file.mime_type);
+        if let Some(format) = better_format(&file.mime_type) {
+            problem = problem::convert_file(problem, format);
+        }
+        faults.note(Err(problem.at(FILE)));
     } else if file.size > accepted.max_bytes {
-        let sentence = format!(
-            "The file must not be greater than {} for the type {kind}.",
-            accepted.max_size
-        );
-        faults.add(FILE, sentence);
+        faults.note(Err(problem::file_too_large_for_kind(
+            accepted.max_size,
+            kind,
+        )
+        .at(FILE)));
     }
     let caption = message.caption.as_deref().unwrap_or_default();
     at_most(faults, "caption", caption, MAX_CAPTION);
 }
 
-/// Returns a further sentence for a file that no kind of message can have.
-fn remedy(mime_type: &str) -> &'static str {
+/// Returns what to convert a file to, if no kind of message can have its type.
+fn better_format(mime_type: &str) -> Option<&'static str> {
     match mime_type.split_once('/') {
-        _ if accepted_type(mime_type).is_some() => "",
-        Some(("image", _)) => " Convert it to JPEG or PNG.",
-        Some(("video", _)) => " Convert it to MP4.",
-        Some(("audio", _) | (_, "ogg")) => " Convert it to MP3.",
-        _ => "",
+        _ if accepted_type(mime_type).is_some() => None,
+        Some(("image", _)) => Some("JPEG or PNG"),
+        Some(("video", _)) => Some("MP4"),
+        Some(("audio", _) | (_, "ogg")) => Some("MP3"),
+        _ => None,
     }
 }
 
 #[cfg(test)]
 mod tests {
     use zajil_model::message::{MediaFile, MediaKind};
+    use zajil_model::problem::Problem;
 
     use super::*;
 
-    fn faults(kind: MediaKind, mime_type: &str, size: u64) -> Vec<(String, String)> {
+    fn faults(kind: MediaKind, mime_type: &str, size: u64) -> Vec<Problem> {
         let mut faults = FieldErrors::default();
         let file = MediaFile {
             sha256: [0; 32],
@@ -73,16 +73,15 @@ mod tests {
         let five = 5 << 20;
         assert_eq!(faults(MediaKind::Image, "image/png", five), []);
 
-        let sentence = "The file must not be greater than 5 MB for the type image.";
-        let expected = [(FILE.to_owned(), sentence.to_owned())];
+        let problem = problem::file_too_large_for_kind("5 MB", "image");
+        let expected = [problem.at(FILE)];
         assert_eq!(faults(MediaKind::Image, "image/png", five + 1), expected);
     }
 
     #[test]
     fn file_of_a_wrong_type_is_refused_with_the_right_types() {
-        let sentence = "The file must be a JPEG or PNG image for the type image, but it is \
-                        application/pdf.";
-        let expected = [(FILE.to_owned(), sentence.to_owned())];
+        let problem = problem::file_type("a JPEG or PNG image", "image", "application/pdf");
+        let expected = [problem.at(FILE)];
         assert_eq!(faults(MediaKind::Image, "application/pdf", 1), expected);
     }
 }

@@ -7,6 +7,7 @@ use serde::Deserialize;
 use zajil_model::channel_template::check_value;
 use zajil_model::message::TemplateMessage;
 use zajil_model::message::limits::FieldErrors;
+use zajil_model::problem::{self, Problem};
 
 use super::at_most;
 use crate::json::Scalar;
@@ -54,8 +55,7 @@ pub(super) fn check(faults: &mut FieldErrors, template: &TemplateMessage) {
         return;
     };
     if payload::components(json).is_none() {
-        let sentence = "The components field must be an array, as in Meta's documentation.";
-        return faults.add("components", sentence.to_owned());
+        return faults.add("components", problem::components_not_array());
     }
     // Components of an unknown form are not checked here. Meta accepts or refuses them.
     let components: Vec<Component<'_>> = serde_json::from_str(json).unwrap_or_default();
@@ -63,7 +63,7 @@ pub(super) fn check(faults: &mut FieldErrors, template: &TemplateMessage) {
         for (position, parameter) in component.parameters.iter().enumerate() {
             if let Some((part, error)) = parameter.fault() {
                 let field = format!("parameters.{}{part}", component.key(position, parameter));
-                faults.add(&field, format!("The {field} field {error}"));
+                faults.add(&field, error);
             }
         }
     }
@@ -86,16 +86,15 @@ impl Component<'_> {
 impl Parameter<'_> {
     /// Returns the error of the value, and the part of the value with the error, such as
     /// `.latitude`.
-    fn fault(&self) -> Option<(&'static str, String)> {
+    fn fault(&self) -> Option<(&'static str, Problem)> {
         if let Err(error) = check_value(self.text.text()) {
-            return Some(("", error.to_owned()));
+            return Some(("", error));
         }
         if self.kind.text().eq_ignore_ascii_case("text") && self.text.text().trim().is_empty() {
-            return Some(("", "must not be empty.".to_owned()));
+            return Some(("", problem::empty()));
         }
         if self.coupon_code.text().chars().count() > MAX_CODE {
-            let error = format!("must not be greater than {MAX_CODE} characters.");
-            return Some(("", error));
+            return Some(("", problem::too_long(MAX_CODE)));
         }
         let place = self.location.as_ref()?;
         for (part, value, max) in [
@@ -104,8 +103,7 @@ impl Parameter<'_> {
         ] {
             let degrees = value.number::<f64>();
             if degrees.is_none_or(|degrees| degrees.is_nan() || degrees.abs() > max) {
-                let error = format!("must be a number from -{max} to {max}, such as 24.7136.");
-                return Some((part, error));
+                return Some((part, problem::not_degrees(-max, max)));
             }
         }
         None
@@ -114,9 +112,11 @@ impl Parameter<'_> {
 
 #[cfg(test)]
 mod tests {
+    use zajil_model::problem::code;
+
     use super::*;
 
-    fn faults(components: &str) -> Vec<(String, String)> {
+    fn faults(components: &str) -> Vec<Problem> {
         let mut faults = FieldErrors::default();
         let template = TemplateMessage {
             name: "offer".into(),
@@ -131,7 +131,9 @@ mod tests {
 
     fn fields(components: &str) -> Vec<String> {
         let faults = faults(components).into_iter();
-        faults.map(|(field, _)| field).collect()
+        faults
+            .map(|problem| problem.field().unwrap().to_owned())
+            .collect()
     }
 
     #[test]
@@ -156,11 +158,13 @@ mod tests {
 
         let faults = faults(components);
 
-        let fields: Vec<&str> = faults.iter().map(|(field, _)| field.as_str()).collect();
+        let fields: Vec<&str> = faults
+            .iter()
+            .map(|problem| problem.field().unwrap())
+            .collect();
         let names = ["header", "2", "city", "button.1"];
         assert_eq!(fields, names.map(|name| format!("parameters.{name}")));
-        let sentence = &faults[1].1;
-        assert!(sentence.starts_with("The parameters.2 field must not have line breaks"));
+        assert_eq!(faults[1].code(), code::LINE_BREAKS);
     }
 
     #[test]

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use zajil_model::instance::TransportSettings;
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_transport::{Check, ManagementError, Secrets};
 
@@ -22,12 +23,6 @@ const PERMISSIONS: [&str; 2] = [
     "whatsapp_business_messaging",
     "whatsapp_business_management",
 ];
-
-const NEW_TOKEN: &str = "Create a new token in Meta Business Settings under System users, and save \
-                         it as access_token of this instance.";
-
-const NEW_APP_SECRET: &str = "Copy the app secret from the Meta app under App settings > Basic, and \
-                              save it as app_secret of this instance.";
 
 /// A callback within this time shows that the callback URL leads to this server.
 const RECEIVING_WITHIN: Duration = Duration::from_secs(86_400);
@@ -91,8 +86,12 @@ fn settings_faults(settings: &TransportSettings, secrets: &Secrets) -> Vec<Check
         let about = fields::FIELDS
             .iter()
             .find(|field| field.name == fault.field);
-        let message = format!("The {} field {}", fault.field, fault.message);
-        bad(fault.field, message, about.map_or("", |field| field.about))
+        let finding = fault.rule.in_raw_field(fault.field);
+        bad(
+            fault.field,
+            finding,
+            about.map(|field| problem::quoted(field.about)),
+        )
     };
     faults.map(check).collect()
 }
@@ -107,12 +106,8 @@ async fn no_access(shared: &Shared, access: &Access, error: &ManagementError) ->
             let cause = shared.graph.connection_error().await;
             bad(
                 "connection",
-                format!(
-                    "Meta's servers do not respond: {}.",
-                    cause.as_ref().unwrap_or(reason)
-                ),
-                "Check that this server can open HTTPS connections to graph.facebook.com. Behind a \
-                 proxy, set cloud.proxy; if it has certificates of its own, also cloud.tls_ca.",
+                problem::meta_silent(cause.as_ref().unwrap_or(reason)),
+                problem::check_https(),
             )
         }
         ManagementError::Refused {
@@ -120,18 +115,15 @@ async fn no_access(shared: &Shared, access: &Access, error: &ManagementError) ->
             message,
         } => bad(
             "access_token",
-            format!("Meta does not accept the access token: {message}"),
-            NEW_TOKEN,
+            problem::token_refused(message),
+            problem::create_token(),
         ),
         ManagementError::Refused { message, .. } if message.contains(PROOF) => bad(
             "access_token",
-            format!("The Meta app refuses the access token: {message}"),
+            problem::token_refused_by_app(message),
             match access.proof {
-                Some(_) => NEW_APP_SECRET,
-                None => {
-                    "The app has \"Require App Secret\": set the option appsecret_proof of this \
-                     instance to true."
-                }
+                Some(_) => problem::replace_app_secret(),
+                None => problem::proof_needed(),
             },
         ),
         ManagementError::Refused {
@@ -139,14 +131,13 @@ async fn no_access(shared: &Shared, access: &Access, error: &ManagementError) ->
             message,
         } => bad(
             "phone_number",
-            format!("The access token gives no access to a number with this ID: {message}"),
-            "Compare phone_number_id with the Meta app under WhatsApp > API Setup, and assign the \
-             business account to the system user.",
+            problem::number_not_accessible(message),
+            problem::compare_number_id(),
         ),
         ManagementError::Refused { message, .. } => bad(
             "permissions",
-            format!("Meta refuses access to the number: {message}"),
-            NEW_TOKEN,
+            problem::number_refused(message),
+            problem::create_token(),
         ),
     }
 }
@@ -156,10 +147,10 @@ fn access_token(token: &Token<'_>, now: Timestamp) -> Check {
     match token.ends(now) {
         Some(ends) => bad(
             "access_token",
-            format!("The access token ends {ends}. Then no message is sent."),
-            NEW_TOKEN,
+            problem::token_ends(ends),
+            problem::create_token(),
         ),
-        None => good("access_token", "Meta accepts the access token."),
+        None => good("access_token", problem::token_accepted()),
     }
 }
 
@@ -173,10 +164,13 @@ fn permissions(token: &Token<'_>) -> Option<Check> {
     Some(if given.is_empty() {
         return None;
     } else if missing.is_empty() {
-        good("permissions", "The access token has all permissions.")
+        good("permissions", problem::token_complete())
     } else {
-        let message = format!("The access token lacks: {}.", missing.join(", "));
-        bad("permissions", message, NEW_TOKEN)
+        bad(
+            "permissions",
+            problem::token_lacks(missing.join(", ")),
+            problem::create_token(),
+        )
     })
 }
 
@@ -184,14 +178,14 @@ fn permissions(token: &Token<'_>) -> Option<Check> {
 /// does not tell.
 fn app_secret(read: &Result<Bytes, ManagementError>) -> Option<Check> {
     match read {
-        Ok(_) => Some(good("app_secret", "Meta accepts the app secret.")),
+        Ok(_) => Some(good("app_secret", problem::app_secret_accepted())),
         Err(ManagementError::Refused {
             code: INVALID_TOKEN,
             message,
         }) => Some(bad(
             "app_secret",
-            format!("Receipts and replies are refused, because the app secret is wrong: {message}"),
-            NEW_APP_SECRET,
+            problem::app_secret_wrong(message),
+            problem::replace_app_secret(),
         )),
         Err(_) => None,
     }
@@ -200,61 +194,65 @@ fn app_secret(read: &Result<Bytes, ManagementError>) -> Option<Check> {
 /// Reports a version of the Graph API that ends soon.
 fn api_version(shared: &Shared, now: Timestamp) -> Option<Check> {
     let end = shared.version_end.filter(|end| end.is_near(now))?;
-    let message = format!(
-        "Meta ends the version of its API that this server uses on {}.",
-        end.date
-    );
-    let remedy = "Update Zajil, or set cloud.api_version to a newer version.";
-    Some(bad("api_version", message, remedy))
+    Some(bad(
+        "api_version",
+        problem::version_ends(end.date),
+        problem::update_api_version(),
+    ))
 }
 
 fn no_callbacks() -> Check {
-    let message = "Receipts and replies cannot arrive: the webhook is not set up.".to_owned();
-    let remedy = "Set app_id, app_secret and verify_token of this instance.";
-    bad(subscription::CHECK, message, remedy)
+    bad(
+        subscription::CHECK,
+        problem::callbacks_not_set_up(),
+        problem::enter_app(),
+    )
 }
 
 fn call_limit(error: &ManagementError) -> Option<Check> {
     let is_reached =
         matches!(error, ManagementError::Refused { code, .. } if CALL_LIMITS.contains(code));
-    let message = format!("The check is incomplete, because Meta limits requests: {error}");
-    let remedy = "Check again within an hour, and change no setting. If it recurs, look for other \
-                  programs that use the app or the business account.";
-    is_reached.then(|| bad("connection", message, remedy))
+    is_reached.then(|| {
+        bad(
+            "connection",
+            problem::check_limited(error),
+            problem::check_again_later(),
+        )
+    })
 }
 
 fn no_business_account(error: &ManagementError) -> Check {
-    let message = format!("Cannot read the business account: {error}");
-    let remedy = "Compare waba_id with the Meta app under WhatsApp > API Setup.";
-    bad(subscription::CHECK, message, remedy)
+    bad(
+        subscription::CHECK,
+        problem::business_unread(error),
+        problem::compare_business_id(),
+    )
 }
 
 /// Says when the last callback arrived. A number that is not in use gets none, so this never fails.
 fn arrival(last_callback: Option<Timestamp>, now: Timestamp) -> Check {
     let message = match last_callback.map(|at| now.since(at).as_secs() / 60) {
-        None => "None has arrived yet. Write to the number to cause one.".to_owned(),
-        Some(..10) => "One arrived within the last ten minutes.".to_owned(),
-        Some(minutes @ ..120) => format!("The last one arrived about {minutes} minutes ago."),
-        Some(minutes @ ..2_880) => format!("The last one arrived {} hours ago.", minutes / 60),
-        Some(minutes) => format!("The last one arrived {} days ago.", minutes / 1_440),
+        None => problem::callback_never(),
+        Some(..10) => problem::callback_recent(),
+        Some(minutes @ ..120) => problem::callback_minutes(minutes),
+        Some(minutes @ ..2_880) => problem::callback_hours(minutes / 60),
+        Some(minutes) => problem::callback_days(minutes / 1_440),
     };
-    good("last_webhook", &message)
+    good("last_webhook", message)
 }
 
-pub(super) fn good(name: &str, message: &str) -> Check {
+pub(super) fn good(name: &str, finding: Problem) -> Check {
     Check {
-        name: name.into(),
         ok: true,
-        message: message.to_owned(),
-        remedy: None,
+        ..bad(name, finding, None)
     }
 }
 
-pub(super) fn bad(name: &str, message: String, remedy: &str) -> Check {
+pub(super) fn bad(name: &str, finding: Problem, remedy: impl Into<Option<Problem>>) -> Check {
     Check {
         name: name.into(),
         ok: false,
-        message,
-        remedy: (!remedy.is_empty()).then(|| remedy.to_owned()),
+        finding,
+        remedy: remedy.into(),
     }
 }

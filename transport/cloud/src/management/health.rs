@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use serde::Deserialize;
 use zajil_model::hold::review;
+use zajil_model::problem;
 use zajil_transport::Check;
 
 use super::diagnosis::{bad, good};
@@ -64,8 +65,7 @@ impl Health<'_> {
     pub(super) fn checks(&self) -> Vec<Check> {
         let mut checks: Vec<Check> = self.entities.items().flat_map(Entity::checks).collect();
         if checks.is_empty() {
-            let message = "Meta reports no problem with the account or its payment.";
-            checks.push(good(CHECK, message));
+            checks.push(good(CHECK, problem::account_healthy()));
         }
         checks
     }
@@ -74,30 +74,41 @@ impl Health<'_> {
 impl Entity<'_> {
     /// A limit does not fail a check, because the number can send.
     fn checks(&self) -> Vec<Check> {
-        let (ok, verb) = match self.can_send_message.text() {
+        let ok = match self.can_send_message.text() {
             "AVAILABLE" => return Vec::new(),
-            "LIMITED" => (true, "limits"),
-            _ => (false, "blocks"),
+            "LIMITED" => true,
+            _ => false,
         };
-        let check = |reason: &str, remedy: &str| Check {
-            ok,
-            ..bad(CHECK, format!("Meta {verb} sending: {reason}"), remedy)
+        let check = |reason: &str, remedy| {
+            let finding = if ok {
+                problem::sending_limited(reason)
+            } else {
+                problem::sending_blocked(reason)
+            };
+            Check {
+                ok,
+                ..bad(CHECK, finding, remedy)
+            }
         };
         let problems = self.errors.items().filter(|error| !error.is_about_calls());
         let problems = problems.map(|error| {
+            let solution = error
+                .possible_solution
+                .get()
+                .filter(|text| !text.is_empty());
             check(
                 error.error_description.text(),
-                error.possible_solution.text(),
+                solution.map(problem::quoted),
             )
         });
         let infos = self
             .additional_info
             .items()
-            .map(|info| check(info.text(), ""));
+            .map(|info| check(info.text(), None));
         let mut checks: Vec<Check> = problems.chain(infos).collect();
         if checks.is_empty() && self.can_send_message.get().is_some() {
             let reason = format!("it names no reason, only {}.", self.entity_type.text());
-            checks.push(check(&reason, "Look for a notice in WhatsApp Manager."));
+            checks.push(check(&reason, Some(problem::look_for_notice())));
         }
         checks
     }

@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use serde::Deserialize;
+use zajil_model::problem;
 use zajil_transport::Check;
 
 use super::diagnosis::{bad, good};
@@ -40,9 +41,11 @@ pub(super) fn check_account(number: &str, list: &[u8]) -> Option<Check> {
     let list: Numbers<'_> = serde_json::from_slice(list).ok()?;
     let is_whole = list.data.0.is_some() && list.paging["next"].is_null();
     (is_whole && list.data.items().all(|listed| listed.id.text() != number)).then(|| {
-        let message = "The number belongs to another business account than waba_id.";
-        let remedy = "Copy both ids from the Meta app under WhatsApp > API Setup.";
-        bad("waba_id", message.to_owned(), remedy)
+        bad(
+            "waba_id",
+            problem::business_differs(),
+            problem::copy_both_ids(),
+        )
     })
 }
 
@@ -57,20 +60,13 @@ pub(super) fn checks(body: &Bytes) -> Vec<Check> {
 fn status(number: &Number<'_>) -> Check {
     let (message, remedy) = match (number.status.text(), number.platform_type.text()) {
         ("CONNECTED", "CLOUD_API" | "") | ("", "CLOUD_API") => {
-            return good("phone_number", "The number is registered and connected.");
+            return good("phone_number", problem::registered());
         }
-        ("FLAGGED", _) => (
-            "Meta has flagged the number for its low quality, and may restrict it.".to_owned(),
-            "Send less marketing until its quality has recovered.",
-        ),
-        ("CONNECTED" | "PENDING" | "DISCONNECTED" | "", _) => (
-            "The number is not registered for the Cloud API, so it cannot send.".to_owned(),
-            "Register it with `zajil instance register`.",
-        ),
-        (other, _) => (
-            format!("The number cannot send, because its status at Meta is {other}."),
-            "WhatsApp Manager shows the reason under Phone numbers, and how to appeal.",
-        ),
+        ("FLAGGED", _) => (problem::quality_flagged(), problem::send_less()),
+        ("CONNECTED" | "PENDING" | "DISCONNECTED" | "", _) => {
+            (problem::not_registered(), problem::register())
+        }
+        (other, _) => (problem::number_status(other), problem::read_number_status()),
     };
     bad("phone_number", message, remedy)
 }
@@ -79,11 +75,11 @@ fn quality(number: &Number<'_>) -> Check {
     match number.quality_rating.text() {
         "RED" => bad(
             "quality",
-            "Many recipients block or report this number. Meta may restrict it.".to_owned(),
-            "Send marketing only to people who asked for it, and less often.",
+            problem::quality_low(),
+            problem::market_to_subscribers(),
         ),
-        "YELLOW" => good("quality", "The quality of the number is medium."),
-        "GREEN" => good("quality", "The quality of the number is high."),
-        _ => good("quality", "Meta has not rated the number yet."),
+        "YELLOW" => good("quality", problem::quality_medium()),
+        "GREEN" => good("quality", problem::quality_high()),
+        _ => good("quality", problem::quality_unrated()),
     }
 }

@@ -4,6 +4,7 @@
 use bytes::Bytes;
 use http::Method;
 use serde::Deserialize;
+use zajil_model::problem::{self, Problem};
 use zajil_transport::{Check, ManagementError};
 
 use super::diagnosis::{bad, good};
@@ -29,8 +30,6 @@ const OTHER_FIELDS: [&str; 10] = [
     "security",
     "message_template_quality_update",
 ];
-
-const WHERE: &str = "In the Meta app under WhatsApp > Configuration";
 
 /// What Meta shows about the callbacks of a number.
 pub(super) struct Setup<'a> {
@@ -140,11 +139,9 @@ impl Setup<'_> {
     /// Checks whether receipts and replies can arrive.
     pub(super) fn check(&self) -> Check {
         if !has_app(self.subscribed_apps, Some(self.app)) {
-            let remedy =
-                "Save a token of this app with `zajil instance secrets`, which subscribes the app.";
             return broken(
                 "the business account does not send its events to the app",
-                remedy,
+                problem::save_token_of_app(),
             );
         }
         let number: Number<'_> = serde_json::from_slice(self.number).unwrap_or_default();
@@ -154,13 +151,14 @@ impl Setup<'_> {
             .get()
             .or(own.whatsapp_business_account.get());
         if let Some(url) = overridden.filter(|url| !url.contains(&self.path())) {
-            let remedy = "Another system has set this URL for the number or its business account. \
-                          Remove it there, or give Zajil a Meta app of its own.";
-            return broken(&format!("Meta sends them to {url}"), remedy);
+            return broken(
+                &format!("Meta sends them to {url}"),
+                problem::callback_overridden(),
+            );
         }
         let list = self.subscriptions.and_then(items::<Subscription<'_>>);
         let Some(list) = list else {
-            return good(CHECK, "The business account sends its events to the app.");
+            return good(CHECK, problem::subscribed());
         };
         let mut subscriptions = list.items();
         let subscription = subscriptions
@@ -174,26 +172,28 @@ impl Setup<'_> {
         overridden: Option<&str>,
     ) -> Check {
         let path = self.path();
-        let enter = format!("{WHERE}, enter the callback URL https://YOUR_ADDRESS{path}.");
+        let enter = problem::enter_callback(&path);
         let Some(subscription) =
             subscription.filter(|subscription| subscription.active.0 != Some(false))
         else {
-            return broken("the app has no active callback URL", &enter);
+            return broken("the app has no active callback URL", enter);
         };
         let url = overridden.unwrap_or(subscription.callback_url.text());
         if !url.contains(&path) && !self.is_receiving {
-            return broken(&format!("Meta sends them to {url}"), &enter);
+            return broken(&format!("Meta sends them to {url}"), enter);
         }
         if !subscription.has("messages") {
-            let remedy = format!("{WHERE}, subscribe to `messages`.");
-            return broken("the app has not subscribed to them", &remedy);
+            return broken(
+                "the app has not subscribed to them",
+                problem::subscribe("`messages`"),
+            );
         }
         let mut missing = OTHER_FIELDS.to_vec();
         missing.retain(|field| !subscription.has(field));
-        let advice = format!("{WHERE}, also subscribe to: {}.", missing.join(", "));
+        let advice = problem::also_subscribe(missing.join(", "));
         Check {
             remedy: (!missing.is_empty()).then_some(advice),
-            ..good(CHECK, &format!("Meta sends receipts and replies to {url}"))
+            ..good(CHECK, problem::callbacks_go_to(url))
         }
     }
 
@@ -228,7 +228,6 @@ fn has_app(subscribed_apps: &[u8], app: Option<&str>) -> bool {
     apps.any(|subscribed| app.is_none_or(|app| subscribed.id.text() == app))
 }
 
-fn broken(reason: &str, remedy: &str) -> Check {
-    let message = format!("Receipts and replies do not arrive: {reason}.");
-    bad(CHECK, message, remedy)
+fn broken(reason: &str, remedy: Problem) -> Check {
+    bad(CHECK, problem::callbacks_broken(reason), remedy)
 }

@@ -11,6 +11,7 @@ use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::crypto::ring;
 use tokio_util::task::TaskTracker;
 use zajil_cloud::{CloudConfig, ConfigError};
+use zajil_model::problem;
 use zajil_transport::TransportFactory;
 
 use crate::support::{NUMBER, TOKEN, TestClient, secrets, settings};
@@ -107,8 +108,15 @@ async fn check_names_an_unknown_authority() {
         .diagnose(&settings(NUMBER), &secrets(), None)
         .await;
 
-    assert!(checks[0].message.contains("UnknownIssuer"), "{checks:?}");
-    assert!(checks[0].remedy.as_ref().unwrap().contains("cloud.tls_ca"));
+    assert!(
+        checks[0]
+            .finding
+            .value("quote")
+            .unwrap()
+            .contains("UnknownIssuer"),
+        "{checks:?}"
+    );
+    assert!(checks[0].remedy.as_ref().unwrap() == &problem::check_https());
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use zajil_model::problem;
 use zajil_model::time::{Clock, Timestamp};
 use zajil_transport::{Check, TransportFactory};
 
@@ -73,7 +74,7 @@ fn failed(checks: &[Check]) -> Vec<String> {
         format!(
             "{}: {} {}",
             check.name,
-            check.message,
+            check.finding,
             check.remedy.as_ref().unwrap()
         )
     };
@@ -103,10 +104,15 @@ async fn number_without_sip_passes_all_checks() {
 
     assert_eq!((failed(&checks), checks.len()), (Vec::new(), 8));
     assert_eq!(
-        named(&checks, "last_webhook").message,
-        "The last one arrived 3 hours ago."
+        named(&checks, "last_webhook").finding,
+        problem::callback_hours(3)
     );
-    let advice = named(&checks, "webhook").remedy.as_ref().unwrap();
+    let advice = named(&checks, "webhook")
+        .remedy
+        .as_ref()
+        .unwrap()
+        .value("events")
+        .unwrap();
     assert!(advice.contains("template_category_update") && !advice.contains("account_update"));
 }
 
@@ -118,8 +124,8 @@ async fn limited_number_passes_and_shows_why() {
 
     assert_eq!(failed(&checks), [""; 0]);
     assert_eq!(
-        named(&checks, "health").message,
-        "Meta limits sending: No display name."
+        named(&checks, "health").finding,
+        problem::sending_limited("No display name.")
     );
 }
 
@@ -210,7 +216,7 @@ async fn each_problem_of_a_token_or_secret_is_named() {
     let wrong = |meta: &mut Meta| meta.subscriptions = error(190, "Invalid signature");
     assert_fails("app_secret", "Invalid signature", wrong).await;
     let proof = |meta: &mut Meta| meta.number = error(100, "Calls require an appsecret_proof");
-    assert_fails("access_token", "set the option appsecret_proof", proof).await;
+    assert_fails("access_token", &problem::proof_needed().to_string(), proof).await;
 }
 
 #[tokio::test]
@@ -224,9 +230,11 @@ async fn invalid_token_is_the_only_reported_problem() {
 #[tokio::test]
 async fn number_of_another_business_account_fails() {
     let other = json!({"data": [{"id": "7"}]});
-    assert_fails("waba_id", "another business account", |meta| {
-        meta.numbers = other
-    })
+    assert_fails(
+        "waba_id",
+        &problem::business_differs().to_string(),
+        |meta| meta.numbers = other,
+    )
     .await;
 
     let first_page = json!({"data": [{"id": "7"}], "paging": {"next": "/more"}});

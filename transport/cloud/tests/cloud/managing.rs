@@ -2,6 +2,7 @@
 
 use serde_json::json;
 use zajil_model::channel_template::{TemplateCategory, TemplateStatus};
+use zajil_model::problem::{self, code};
 use zajil_transport::{ManagementError, TransportFactory};
 
 use crate::support::{ACCOUNT, NUMBER, Server, TestClient, frame, secrets, settings};
@@ -57,10 +58,10 @@ async fn registration_without_a_response_invites_no_repetition() {
         body,
         json!({"messaging_product": "whatsapp", "pin": "012345"})
     );
-    let Err(ManagementError::Refused { message, .. }) = result else {
-        panic!("{result:?}");
-    };
-    assert!(message.contains("may be registered"), "{message}");
+    let problem = result.unwrap_err();
+    assert_eq!(problem.code(), code::REGISTRATION_UNKNOWN);
+    // `unavailable` would invite the client to repeat its request.
+    assert_eq!(problem.error_code(), problem::ErrorCode::WrongState);
     assert!(!server.has_sent().await);
 }
 

@@ -1,6 +1,7 @@
 //! Which messages a linked phone can send.
 
 use zajil_model::message::{MediaKind, MediaMessage, Message, Payload};
+use zajil_model::problem::{self, Problem};
 use zajil_transport::Unfit;
 
 use crate::media::MAX_FILE_BYTES;
@@ -27,14 +28,11 @@ pub(crate) fn check(message: &Message) -> Result<(), Unfit> {
     let mut faults = Vec::new();
     match &message.payload {
         Payload::Template(_) | Payload::Raw(_) => return Err(Unfit::Kind(KINDS)),
-        Payload::Media(media) => {
-            faults.extend(file_fault(media).map(|fault| ("media_id".into(), fault)))
-        }
+        Payload::Media(media) => faults.extend(file_fault(media).map(|fault| fault.at("media_id"))),
         _ => {}
     }
     if message.recipient.phone().is_none() && !message.recipient.needs_linked_phone() {
-        let sentence = "A linked phone cannot write to a user id of the Cloud API: use the number.";
-        faults.push(("recipient".into(), sentence.into()));
+        faults.push(problem::linked_phone_needs_number().at("recipient"));
     }
     if faults.is_empty() {
         Ok(())
@@ -44,7 +42,7 @@ pub(crate) fn check(message: &Message) -> Result<(), Unfit> {
 }
 
 /// The server sees only encrypted bytes, so it would ack a file that no phone can show.
-fn file_fault(media: &MediaMessage) -> Option<String> {
+fn file_fault(media: &MediaMessage) -> Option<Problem> {
     let (kind, mime_type) = (media.kind, &*media.file.mime_type);
     let fits = match kind {
         MediaKind::Document => true,
@@ -55,11 +53,8 @@ fn file_fault(media: &MediaMessage) -> Option<String> {
     };
     if !fits {
         let kind = kind.label();
-        return Some(format!(
-            "Phones do not show {mime_type} with the type {kind}: send it as a document."
-        ));
+        return Some(problem::file_not_shown(mime_type, kind));
     }
     let megabytes = MAX_FILE_BYTES >> 20;
-    (media.file.size > MAX_FILE_BYTES)
-        .then(|| format!("The file must not be greater than {megabytes} MB."))
+    (media.file.size > MAX_FILE_BYTES).then(|| problem::file_too_large(format!("{megabytes} MB")))
 }

@@ -2,16 +2,13 @@
 //! device, although the server acks them.
 
 use zajil_model::message::{Buttons, ContactCard, LinkButton, List, Payload};
+use zajil_model::problem::{self, Problem};
 
-pub(crate) const fn warning(payload: &Payload) -> Option<&'static str> {
+pub(crate) const fn warning(payload: &Payload) -> Option<Problem> {
     Some(match payload {
-        Payload::List(_) => {
-            "A linked phone sends a list as numbered text. Answers arrive as text, without a rowId."
-        }
-        Payload::Buttons(_) => {
-            "A linked phone sends buttons as numbered text. Answers arrive as text, without an id."
-        }
-        Payload::Link(_) => "A linked phone sends a link button as text with its URL.",
+        Payload::List(_) => problem::list_sent_as_text(),
+        Payload::Buttons(_) => problem::buttons_sent_as_text(),
+        Payload::Link(_) => problem::link_sent_as_text(),
         _ => return None,
     })
 }

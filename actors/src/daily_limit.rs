@@ -16,7 +16,7 @@ use zajil_model::instance::Instance;
 use crate::directory::Directory;
 use crate::runtime::EngineError;
 use crate::runtime::context::NodeContext;
-use crate::runtime::group_queues::GroupQueues;
+use crate::runtime::group_queues::{GroupQueues, Request};
 use crate::runtime::read_cache::{Lifetime, ReadCache};
 use crate::runtime::shard_router::READ_TIMEOUT;
 pub use change::Counted;
@@ -37,7 +37,7 @@ pub struct DailyLimits {
     node: Arc<NodeContext>,
     directory: Directory,
     numbers: Arc<ReadCache<AccountId, Numbers>>,
-    queues: Arc<GroupQueues<Business, CountPeople, Counted>>,
+    queues: Arc<GroupQueues<Business, Request<CountPeople, Counted>>>,
     /// A group takes its count out, and puts it back only if all its changes are stored.
     counts: Arc<Mutex<FxHashMap<Business, LoadedCount>>>,
 }
@@ -76,7 +76,7 @@ impl DailyLimits {
             )),
             node,
             directory,
-            queues: GroupQueues::new(),
+            queues: Arc::default(),
             counts: Arc::default(),
         }
     }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use tokio::runtime::Handle;
 use zajil_cluster::{Cluster, Ownership};
 pub use zajil_cluster::{ClusterStatus, PeerStatus, Problem, ShardsStatus};
+use zajil_model::id::Shard;
 use zajil_model::time::Clock;
 pub use zajil_storage::{
     Cursor, DayFilter, Health, ListFilter, ListPage, ListRequest, MessageRecord, StatusChange,
@@ -18,6 +19,7 @@ use zajil_transport::secrets::SecretKeys;
 
 use crate::channel::Channels;
 use crate::instance::restore_hold;
+use crate::runtime::duties::{self, Duties, DutyError, Round};
 use crate::runtime::read_cache::{Lifetime, ReadCache};
 use crate::runtime::shard_router::ClusterAccess;
 use features::Features;
@@ -89,11 +91,19 @@ impl Engine {
             return Err(StartError::Unfinished);
         }
         let engine = Self(Arc::new(Features::start(ports, sending).await?));
-        engine.follow_settings();
         if engine.ownership().is_alone() {
             let opt_outs = engine.opt_outs().clone();
             Box::pin(opt_outs.load_all(engine.directory().clone())).await;
-            engine.opt_outs().resume_all();
+            let resume = duties::resume_all(engine.opt_outs().clone(), Shard::all().collect());
+            engine.duties().spawn(resume);
+        } else {
+            let interval = Lifetime::SETTINGS.usable;
+            engine.duties().every(
+                "shared_settings",
+                interval,
+                &engine,
+                Self::read_shared_settings,
+            );
         }
         Ok(engine)
     }
@@ -128,6 +138,11 @@ impl Engine {
     /// Tasks for which a drain waits.
     pub fn tasks(&self) -> &tokio_util::task::TaskTracker {
         &self.0.node.tasks
+    }
+
+    /// The background work of this node.
+    pub fn duties(&self) -> &Duties {
+        &self.0.node.duties
     }
 
     pub fn channels(&self) -> &Channels {
@@ -173,6 +188,7 @@ impl Engine {
 
     /// Updates the gauges. Call this before each scrape.
     pub async fn observe_gauges(&self) {
+        self.duties().observe_gauges();
         self.webhooks().observe_gauges();
         self.opt_outs().observe_gauges();
         self.instances().observe_gauges().await;
@@ -187,23 +203,14 @@ impl Engine {
         self.0.node.cluster.get()
     }
 
-    /// Regularly reads the hold of sending and the marketing caps, because other nodes may have
-    /// changed them.
-    fn follow_settings(&self) {
-        if self.ownership().is_alone() {
-            return;
-        }
-        let (engine, stop) = (self.clone(), self.0.node.stop.clone());
-        self.0.node.tasks.spawn(async move {
-            let mut ticks = tokio::time::interval(Lifetime::SETTINGS.usable);
-            while stop.run_until_cancelled(ticks.tick()).await.is_some() {
-                engine.instances().check_hold().await;
-                if let Err(error) = engine.marketing_caps().read_settings().await {
-                    tracing::debug!(%error, "cannot read the marketing caps again");
-                }
-                engine.opt_outs().read_choices(engine.directory()).await;
-            }
-        });
+    /// Reads the settings that other nodes may have changed: the hold after a restore, the
+    /// marketing caps, and what possible opt-outs stop.
+    async fn read_shared_settings(self) -> Result<Round, DutyError> {
+        self.instances().check_hold().await;
+        let caps = self.marketing_caps().read_settings().await;
+        self.opt_outs().read_choices(self.directory()).await;
+        caps?;
+        Ok(Round::Done)
     }
 
     /// Refuses new work, finishes what is in flight and stops all actors.

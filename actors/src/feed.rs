@@ -43,17 +43,10 @@ impl Feed {
     pub(crate) fn new(node: Arc<NodeContext>) -> Self {
         Self(Arc::new(FeedInner {
             shards: shards::AccountShards::new(&node),
+            unsent: unsent::UnsentEvents::new(&node.duties),
             node,
             quiet: quiet::QuietFeeds::new(),
-            unsent: unsent::UnsentEvents::default(),
         }))
-    }
-
-    /// Runs a background task until it ends or the node stops.
-    fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
-        let node = &self.0.node;
-        let task = node.stop.clone().run_until_cancelled_owned(task);
-        node.tasks.spawn(task);
     }
 }
 

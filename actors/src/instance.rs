@@ -15,6 +15,7 @@ use crate::channel_management::ChannelManagement;
 use crate::directory::to_engine_error;
 use crate::runtime::EngineError;
 use crate::runtime::context::NodeContext;
+use crate::runtime::retry::wait_until;
 use actor::InstanceMsg;
 use actor::handle::{InstanceGuard, InstanceHandle};
 use context::InstanceContext;
@@ -42,7 +43,7 @@ mod templates;
 pub mod timeline;
 pub mod totals;
 mod views;
-pub(crate) mod wake;
+mod wake;
 
 pub use actor::handle::SessionStatus;
 pub use changes::{ChangedInstance, CreatedInstance};
@@ -115,11 +116,12 @@ impl Instances {
     /// Lets all actors finish what is in flight, for up to `timeout`. Returns how many have not.
     pub(crate) async fn drain(&self, timeout: Duration) -> usize {
         let began = self.node.clock.mono();
-        let mut running = self.drain_instances();
-        while running > 0 && self.node.clock.mono().since(began) < timeout {
-            tokio::time::sleep(DRAIN_POLL_INTERVAL).await;
+        let mut running = 0;
+        let is_over = || {
             running = self.drain_instances();
-        }
+            running == 0 || self.node.clock.mono().since(began) >= timeout
+        };
+        wait_until(DRAIN_POLL_INTERVAL, is_over).await;
         self.context.devices.wait_stopped(|_| true).await;
         running
     }

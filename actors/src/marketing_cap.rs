@@ -14,7 +14,7 @@ use zajil_storage::StoreError;
 use crate::identity::Identity;
 use crate::runtime::EngineError;
 use crate::runtime::context::NodeContext;
-use crate::runtime::group_queues::GroupQueues;
+use crate::runtime::group_queues::{GroupQueues, Request};
 use change::{Change, ChangePlaces};
 use pages::{Pages, Person};
 use setting::KnownCaps;
@@ -28,7 +28,7 @@ pub struct MarketingCaps {
     node: Arc<NodeContext>,
     identity: Identity,
     caps: Arc<KnownCaps>,
-    queues: Arc<GroupQueues<AccountId, ChangePlaces, Vec<bool>>>,
+    queues: Arc<GroupQueues<AccountId, Request<ChangePlaces, Vec<bool>>>>,
 }
 
 /// A message that needs a place, or gives it back.
@@ -46,7 +46,7 @@ impl MarketingCaps {
             identity: Identity::new(node.store.clone(), node.clock.clone()),
             node,
             caps: Arc::default(),
-            queues: GroupQueues::new(),
+            queues: Arc::default(),
         }
     }
 

@@ -28,10 +28,10 @@ use zajil_transport::Unfit;
 
 use crate::directory::Directory;
 use crate::media::metrics::MediaMetrics;
+use crate::runtime::duties::{Driver, Duties};
 use crate::runtime::ids::IdGenerator;
 use crate::runtime::shard_locks::ShardLocks;
 use channel_files::ChannelFiles;
-use downloads::Downloads;
 use draft::MAX_PART_WRITES;
 use transfer_slots::TransferSlots;
 
@@ -102,7 +102,7 @@ struct Library {
     /// same time would change the same row, and most of the attempts would fail.
     space_locks: ShardLocks,
     channel_files: ChannelFiles,
-    downloads: Downloads,
+    downloads: Driver,
     metrics: MediaMetrics,
 }
 
@@ -114,6 +114,7 @@ pub struct MediaPorts {
     /// Knows the instances and their channels.
     pub directory: Directory,
     pub ownership: Ownership,
+    pub duties: Duties,
     pub tasks: TaskTracker,
     /// Cancelled when the node stops.
     pub stop: CancellationToken,
@@ -182,13 +183,13 @@ impl MediaLibrary {
     pub fn new(ports: MediaPorts) -> Self {
         Self(Arc::new(Library {
             channel_files: ChannelFiles::new(&ports),
+            downloads: Driver::new::<Self>(&ports.duties),
             ports,
             settings: OnceLock::new(),
             uploads: TransferSlots::new(MAX_UPLOADS),
             content_downloads: TransferSlots::new(MAX_CONTENT_DOWNLOADS),
             part_writes: Semaphore::new(MAX_PART_WRITES),
             space_locks: ShardLocks::default(),
-            downloads: Downloads::default(),
             metrics: MediaMetrics::new(),
         }))
     }

@@ -19,6 +19,7 @@ use zajil_model::suppression::{OptOutRequest, OptOutScope, Wish};
 use crate::feed::Feed;
 use crate::identity::Identity;
 use crate::runtime::context::NodeContext;
+use crate::runtime::duties::Driver;
 use crate::runtime::{Barrier, EngineError};
 use announcer::{Announcement, Announcer};
 
@@ -73,6 +74,7 @@ pub struct OptOuts {
     pub(crate) identity: Identity,
     senders: Arc<dyn Senders>,
     announcer: Arc<Announcer>,
+    driver: Arc<Driver>,
     early_replies: Arc<Semaphore>,
     feed: Feed,
 }
@@ -86,6 +88,7 @@ impl OptOuts {
     ) -> Self {
         Self {
             identity: Identity::new(node.store.clone(), node.clock.clone()),
+            driver: Arc::new(Driver::new::<Self>(&node.duties)),
             node,
             list,
             senders,

@@ -8,6 +8,7 @@ mod erase;
 mod messages;
 mod restore;
 mod survey;
+mod unfinished;
 mod window;
 
 use std::sync::Arc;
@@ -21,6 +22,7 @@ use crate::instance::Instances;
 use crate::media::MediaLibrary;
 use crate::opt_outs::OptOuts;
 use crate::runtime::context::NodeContext;
+use crate::runtime::duties::Driver;
 
 #[derive(Clone, Debug)]
 pub struct People {
@@ -30,4 +32,5 @@ pub struct People {
     pub(crate) instances: Instances,
     pub(crate) media: MediaLibrary,
     pub(crate) opt_outs: OptOuts,
+    pub(crate) erasures: Arc<Driver>,
 }

@@ -1,15 +1,17 @@
-//! What all features build on: ids, timers, supervised actors, and requests to the owner of a
-//! shard.
+//! What all features build on: ids, timers, supervised actors, background work, and requests to the
+//! owner of a shard.
 
 mod append;
 pub(crate) mod cache;
 pub mod context;
+pub mod duties;
 pub(crate) mod group_queues;
 pub mod ids;
 pub(crate) mod owned_actors;
 pub mod read_cache;
 mod response;
 mod results;
+pub(crate) mod retry;
 pub(crate) mod shard_locks;
 pub mod shard_router;
 pub mod time_limit;

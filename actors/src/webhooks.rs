@@ -154,9 +154,7 @@ impl Webhooks {
         let max_in_flight = ports.max_in_flight;
         if context.ports.set(ports).is_ok() {
             context.slots.allow_bursts(max_in_flight);
-            let stop = context.node.stop.clone();
-            let watch = stop.run_until_cancelled_owned(self.clone().watch_shards());
-            context.node.tasks.spawn(watch);
+            context.node.duties.spawn(self.clone().watch_shards());
         }
     }
 

@@ -280,6 +280,21 @@ groups:
           description: The messages of its instance wait. Find the cause in the log, then run `zajil instance connect NAME`.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilactorquarantined"
 
+      # Zajil retries failed work, so only a failure that lasts needs a person. A damaged row is
+      # counted for 30 days, but the alert ends a day after the count has risen.
+      - alert: ZajilDutyFails
+        expr: |
+          max by (duty, instance) (zajil_duty_failing_seconds) > 3600
+          or (
+            max by (duty) (zajil_duty_damaged_rows) > 0
+            unless max by (duty) (zajil_duty_damaged_rows) <= max by (duty) (zajil_duty_damaged_rows offset 1d)
+          )
+        labels: { severity: ticket }
+        annotations:
+          summary: The background work {{ $labels.duty }} keeps failing, or has found a damaged row.
+          description: "`zajil status` has the error, and names the row."
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajildutyfails"
+
       - alert: ZajilMessagesDamaged
         expr: zajil_instances_damaged{job="zajil"} > 0
         labels: { severity: page }

@@ -742,6 +742,43 @@ tests:
     alert_rule_test:
       - { eval_time: 30m, alertname: ZajilCqlRequestsFail, exp_alerts: [] }
 
+  - name: ZajilDutyFails fires when work has been failing for an hour
+    interval: 1m
+    input_series:
+      - { series: 'zajil_duty_failing_seconds{instance="a",duty="erasures"}', values: 0+60x70 }
+    alert_rule_test:
+      - eval_time: 65m
+        alertname: ZajilDutyFails
+        exp_alerts:
+          - exp_labels: { severity: ticket, duty: erasures, instance: a }
+            exp_annotations:
+              summary: The background work erasures keeps failing, or has found a damaged row.
+              description: "`zajil status` has the error, and names the row."
+              runbook_url: docs/ALERTS.md#zajildutyfails
+
+  - name: ZajilDutyFails fires for a day after a row was set aside
+    interval: 5m
+    input_series:
+      - { series: 'zajil_duty_damaged_rows{instance="a",duty="downloads"}', values: 1x310 }
+    alert_rule_test:
+      - eval_time: 23h
+        alertname: ZajilDutyFails
+        exp_alerts:
+          - exp_labels: { severity: ticket, duty: downloads }
+            exp_annotations:
+              summary: The background work downloads keeps failing, or has found a damaged row.
+              description: "`zajil status` has the error, and names the row."
+              runbook_url: docs/ALERTS.md#zajildutyfails
+      - { eval_time: 25h, alertname: ZajilDutyFails, exp_alerts: [] }
+
+  - name: ZajilDutyFails is silent for a failure that has lasted half an hour
+    interval: 1m
+    input_series:
+      - { series: 'zajil_duty_failing_seconds{instance="a",duty="erasures"}', values: 0+60x30 }
+      - { series: 'zajil_duty_damaged_rows{instance="a",duty="erasures"}', values: 0x30 }
+    alert_rule_test:
+      - { eval_time: 30m, alertname: ZajilDutyFails, exp_alerts: [] }
+
   - name: ZajilShardsStalled fires for one shard
     interval: 1m
     input_series:

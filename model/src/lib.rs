@@ -10,6 +10,7 @@ pub mod address;
 pub mod address_range;
 pub mod admission;
 pub mod advice;
+pub mod backoff;
 pub mod barrier;
 pub mod batch;
 pub mod blob;

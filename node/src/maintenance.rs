@@ -1,12 +1,12 @@
-//! Periodic tasks of a node: metrics, retention, and the conversion of earlier data.
+//! Periodic duties of a node: metrics, retention, erasures, and the conversion of earlier data.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::{MissedTickBehavior, interval, sleep};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use zajil_actors::engine::Engine;
+use zajil_actors::runtime::duties::{DutyError, Round};
 use zajil_model::time::Clock;
 use zajil_storage::Store;
 
@@ -20,12 +20,12 @@ use retention_clock::RetentionClock;
 /// Interval between updates of the metrics of the process. Shorter than usual scrape intervals.
 const PROCESS_METRICS_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Interval between checks for data past its retention. An hour is exact enough, because data is
-/// deleted in periods of one week.
+/// Interval between checks for messages past their retention. An hour is exact enough, because
+/// messages are deleted in periods of one week.
 const RETENTION_INTERVAL: Duration = Duration::from_secs(3_600);
 
-/// Interval between deletions of old channel events, which are stored and deleted by day.
-const DELETE_EVENTS_INTERVAL: Duration = Duration::from_secs(6 * 3_600);
+/// Interval between sweeps of the rows that have a lifetime. Most of them are deleted by day.
+const SWEEP_INTERVAL: Duration = Duration::from_secs(6 * 3_600);
 
 /// Interval between checks for a jump of the clock, so that the warning comes soon. Retention also
 /// checks before each run.
@@ -37,7 +37,19 @@ const CONVERT_INTERVAL: Duration = Duration::from_secs(30);
 /// Interval between searches for interrupted erasures. Each reads a partition per account.
 const ERASURES_INTERVAL: Duration = Duration::from_secs(600);
 
-/// Starts all tasks. They end when `stopping` is cancelled.
+/// Interval between reads of the damaged rows. The node that finds one reports it at once, and the
+/// other nodes after this time.
+const DAMAGED_ROWS_INTERVAL: Duration = Duration::from_secs(3_600);
+
+#[derive(Clone)]
+struct Maintenance {
+    engine: Engine,
+    store: Arc<dyn Store>,
+    clock: Arc<RetentionClock>,
+    retention: Duration,
+}
+
+/// Starts all duties. They end when `stopping` is cancelled.
 pub fn start(
     config: &Config,
     engine: &Engine,
@@ -46,91 +58,102 @@ pub fn start(
     tasks: &TaskTracker,
     stopping: &CancellationToken,
 ) {
-    let collecting = run_every(PROCESS_METRICS_INTERVAL, || {
-        telemetry::collect_process();
-        std::future::ready(())
-    });
-    tasks.spawn(stopping.clone().run_until_cancelled_owned(collecting));
-
-    let converting = convert_earlier_data(engine.clone());
-    tasks.spawn(stopping.clone().run_until_cancelled_owned(converting));
-    let indexing = index_contact_groups(engine.clone());
-    tasks.spawn(stopping.clone().run_until_cancelled_owned(indexing));
-
-    let erasing = finish_erasures(engine.clone());
-    tasks.spawn(stopping.clone().run_until_cancelled_owned(erasing));
-
-    let clock = Arc::new(RetentionClock::start(config, clock));
-    let watched = Arc::clone(&clock);
-    let watching = run_every(CHECK_CLOCK_INTERVAL, move || {
-        watched.observe();
-        std::future::ready(())
-    });
-    tasks.spawn(stopping.clone().run_until_cancelled_owned(watching));
-
-    let (engine, time) = (engine.clone(), Arc::clone(&clock));
-    let (store, retention) = (Arc::clone(store), config.retention);
-    let retiring = run_every(RETENTION_INTERVAL, move || {
-        let (store, now) = (Arc::clone(&store), clock.now("messages"));
-        async move {
-            let Some(now) = now else { return };
-            match store.apply_retention(now, retention).await {
-                Ok(0) => {}
-                Ok(periods) => tracing::info!(periods, "deleted periods past their retention"),
-                Err(error) => tracing::warn!(%error, "cannot delete periods past their retention"),
-            }
-        }
-    });
-    tasks.spawn(stopping.clone().run_until_cancelled_owned(retiring));
-
-    let deleting = run_every(DELETE_EVENTS_INTERVAL, move || {
-        let (engine, now) = (engine.clone(), time.now("events"));
-        async move {
-            let Some(now) = now else { return };
-            if let Err(error) = engine.delete_old_events(now, retention).await {
-                tracing::warn!(%error, "cannot delete old inbound messages and events");
-            }
-        }
-    });
-    tasks.spawn(stopping.clone().run_until_cancelled_owned(deleting));
+    let duties = engine.duties().running_in(tasks.clone(), stopping.clone());
+    let node = Maintenance {
+        engine: engine.clone(),
+        store: Arc::clone(store),
+        clock: Arc::new(RetentionClock::start(config, clock)),
+        retention: config.retention,
+    };
+    duties.every(
+        "process_metrics",
+        PROCESS_METRICS_INTERVAL,
+        &(),
+        collect_metrics,
+    );
+    duties.every(
+        "earlier_data",
+        CONVERT_INTERVAL,
+        engine,
+        convert_earlier_data,
+    );
+    duties.every(
+        "contact_index",
+        CONVERT_INTERVAL,
+        engine,
+        index_contact_groups,
+    );
+    duties.every("erasure_search", ERASURES_INTERVAL, engine, resume_erasures);
+    duties.every("clock_check", CHECK_CLOCK_INTERVAL, &node, check_clock);
+    duties.every(
+        "message_retention",
+        RETENTION_INTERVAL,
+        &node,
+        delete_old_messages,
+    );
+    duties.every("retention_sweep", SWEEP_INTERVAL, &node, sweep);
+    duties.every(
+        "damaged_rows",
+        DAMAGED_ROWS_INTERVAL,
+        &node,
+        review_damaged_rows,
+    );
 }
 
-async fn convert_earlier_data(engine: Engine) {
-    loop {
-        match engine.convert_earlier_data().await {
-            Ok(true) => return,
-            Ok(false) => tracing::debug!("other nodes still convert the data of earlier versions"),
-            Err(error) => tracing::warn!(%error, "cannot convert the data of earlier versions yet"),
-        }
-        sleep(CONVERT_INTERVAL).await;
+async fn collect_metrics((): ()) -> Result<Round, DutyError> {
+    telemetry::collect_process();
+    Ok(Round::Done)
+}
+
+async fn convert_earlier_data(engine: Engine) -> Result<Round, DutyError> {
+    Ok(until_complete(engine.convert_earlier_data().await?))
+}
+
+async fn index_contact_groups(engine: Engine) -> Result<Round, DutyError> {
+    Ok(until_complete(engine.index_contact_groups().await?))
+}
+
+/// A conversion that is not complete waits for other nodes, or for disk space.
+const fn until_complete(is_complete: bool) -> Round {
+    if is_complete {
+        Round::Last
+    } else {
+        Round::Skipped
     }
 }
 
-async fn index_contact_groups(engine: Engine) {
-    loop {
-        match engine.index_contact_groups().await {
-            Ok(true) => return,
-            Ok(false) => tracing::debug!("the index of contact groups waits for other nodes"),
-            Err(error) => tracing::warn!(%error, "cannot index the groups of contacts yet"),
-        }
-        sleep(CONVERT_INTERVAL).await;
-    }
+/// Erasures need no steady clock, so they also continue while retention pauses.
+async fn resume_erasures(engine: Engine) -> Result<Round, DutyError> {
+    engine.people().resume_erasures().await?;
+    Ok(Round::Done)
 }
 
-async fn finish_erasures(engine: Engine) {
-    loop {
-        if let Err(error) = engine.finish_erasures().await {
-            tracing::warn!(%error, "cannot finish an interrupted erasure yet");
-        }
-        sleep(ERASURES_INTERVAL).await;
-    }
+async fn check_clock(node: Maintenance) -> Result<Round, DutyError> {
+    node.clock.observe();
+    Ok(Round::Done)
 }
 
-async fn run_every<F: Future<Output = ()>>(time: Duration, mut work: impl FnMut() -> F) {
-    let mut ticks = interval(time);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        ticks.tick().await;
-        work().await;
+async fn delete_old_messages(node: Maintenance) -> Result<Round, DutyError> {
+    let Some(now) = node.clock.now("messages") else {
+        return Ok(Round::Skipped);
+    };
+    let periods = node.store.apply_retention(now, node.retention).await?;
+    if periods > 0 {
+        tracing::info!(periods, "deleted periods past their retention");
     }
+    Ok(Round::Done)
+}
+
+async fn sweep(node: Maintenance) -> Result<Round, DutyError> {
+    let Some(now) = node.clock.now("events") else {
+        return Ok(Round::Skipped);
+    };
+    node.engine.run_retention_sweep(now, node.retention).await?;
+    Ok(Round::Done)
+}
+
+async fn review_damaged_rows(node: Maintenance) -> Result<Round, DutyError> {
+    let now = node.clock.steady_now();
+    node.engine.duties().review_damaged_rows(now).await?;
+    Ok(Round::Done)
 }

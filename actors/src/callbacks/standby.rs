@@ -8,19 +8,22 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
+use zajil_model::backoff::Backoff;
 use zajil_model::instance::Instance;
 use zajil_storage::StoreError;
 use zajil_transport::TransportEvent;
 
 use super::Callbacks;
 use super::reply::Reply;
+use crate::runtime::retry::retry_at_most;
 
 /// How long the owner may take. A working one needs a fraction, so a STOP costs nothing twice. The
 /// rest of a second is enough to tell the others, even if one call is lost.
 const PATIENCE: Duration = Duration::from_millis(250);
 
-/// Pauses after a failure of the database, in seconds: together longer than a takeover.
-const RETRY_SECONDS: [u64; 5] = [1, 2, 4, 8, 16];
+/// Attempts if the database fails, and their pauses. Together they last longer than a takeover.
+const ATTEMPTS: usize = 6;
+const PAUSES: Backoff = Backoff::doubling(Duration::from_secs(1), Duration::from_secs(16));
 
 /// Acts for the owner unless it is ended, also if its caller has left.
 pub(super) struct Standby(Option<CancellationToken>);
@@ -56,7 +59,8 @@ impl Callbacks {
         };
         let (callbacks, instance) = (self.clone(), Arc::clone(instance));
         let stored = CancellationToken::new();
-        self.opt_outs
+        self.node
+            .duties
             .spawn(stored.clone().run_until_cancelled_owned(async move {
                 let _room = room;
                 sleep(PATIENCE).await;
@@ -67,13 +71,9 @@ impl Callbacks {
 
     async fn act_for_owner(&self, instance: &Instance, replies: &[Reply]) {
         self.spread_evident(instance, replies);
-        let mut pauses = RETRY_SECONDS.into_iter();
-        while let Err(error) = self.enter_early(instance, replies).await {
-            let Some(seconds) = pauses.next() else {
-                tracing::warn!(instance = %instance.id, %error, "opt-outs may not hold until the channel repeats their replies");
-                return;
-            };
-            sleep(Duration::from_secs(seconds)).await;
+        let enter = || self.enter_early(instance, replies);
+        if let Err(error) = retry_at_most(ATTEMPTS, PAUSES, enter).await {
+            tracing::warn!(instance = %instance.id, %error, "opt-outs may not hold until the channel repeats their replies");
         }
     }
 

@@ -131,12 +131,16 @@ impl Devices {
         self.in_turn(id, async move {
             let node = &devices.node;
             devices.close(id).await;
-            while node.clocks.epoch(id.shard()) == Some(epoch) && !node.stop.is_cancelled() {
-                match devices.try_discard(id, epoch).await {
-                    Ok(()) => return done(),
-                    Err(error) => tracing::warn!(instance = %id, %error, "cannot delete the keys of a device yet"),
+            let discard = || async {
+                // The next owner of the shard finds the record, and deletes the keys.
+                if node.clocks.epoch(id.shard()) != Some(epoch) || node.stop.is_cancelled() {
+                    return Ok(false);
                 }
-                tokio::time::sleep(DISCARD_RETRY_DELAY).await;
+                devices.try_discard(id, epoch).await.map(|()| true)
+            };
+            let job = node.duties.job_of_one("device_deletions");
+            if job.retry(DISCARD_RETRY_DELAY, discard).await {
+                done();
             }
         });
     }

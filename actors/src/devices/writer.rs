@@ -1,7 +1,7 @@
 //! Appends the rows of a device to the log of its shard, in groups and in order. Until a row is
 //! durable, it is read from here.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,16 +15,19 @@ use zajil_transport::device::DeviceError;
 use super::failed;
 use crate::rows::RowGroup;
 use crate::runtime::context::NodeContext;
+use crate::runtime::group_queues::{GroupQueues, Grouped, Groups};
+use crate::runtime::retry::retry;
 
 /// Time that rows wait for others, unless somebody waits for them.
 const GATHER_TIME: Duration = Duration::from_millis(50);
 
-/// Size at which a group takes no further call. A group is one record of the log, so it is stored
-/// whole or not at all. Only a call that is larger than this itself may be split.
+/// Size at which a group takes no further write. A group is one record of the log, so it is stored
+/// whole or not at all. Only a write that is larger than this itself may be split.
 const GROUP_BYTES: usize = 256 << 10;
 
-/// Groups that may wait. The hidden ids of 50,000 contacts, which arrive at once, fill about 40.
-const MAX_GROUPS: usize = 128;
+/// Size of the rows that may wait. The hidden ids of 50,000 contacts, which arrive at once, take
+/// about 20 MiB.
+const MAX_PENDING_BYTES: usize = 32 << 20;
 
 /// Bytes of a row beside its value.
 const ROW_OVERHEAD: usize = 64;
@@ -39,24 +42,39 @@ pub(super) struct RowWriter {
     node: Arc<NodeContext>,
     shard: Shard,
     epoch: Epoch,
-    queue: Mutex<Queue>,
+    state: Mutex<State>,
+    queue: Arc<GroupQueues<(), Write>>,
     is_awaited: Notify,
 }
 
-/// A task appends the groups while there are any.
+/// What is written but not durable yet.
 #[derive(Debug, Default)]
-struct Queue {
-    groups: VecDeque<Group>,
+struct State {
+    /// The newest value of each row, with the number of its write.
+    rows: BTreeMap<RowKey, (u64, Option<Vec<u8>>)>,
+    bytes: usize,
+    /// Number of the newest write.
+    last_write: u64,
+    /// Callers of `flush`, each with the number of the write for which it waits.
+    callers: Vec<(u64, oneshot::Sender<Result<(), DeviceError>>)>,
     known_periods: BTreeSet<RowKey>,
     is_closed: bool,
 }
 
+/// Rows that are appended together.
 #[derive(Debug, Default)]
-struct Group {
+struct Write {
+    number: u64,
     rows: PendingRows,
     bytes: usize,
-    is_begun: bool,
-    callers: Vec<oneshot::Sender<Result<(), DeviceError>>>,
+}
+
+impl Grouped for Write {
+    const GROUP_SIZE: usize = GROUP_BYTES;
+
+    fn size(&self) -> usize {
+        self.bytes
+    }
 }
 
 impl RowWriter {
@@ -65,13 +83,14 @@ impl RowWriter {
             node,
             shard,
             epoch,
-            queue: Mutex::default(),
+            state: Mutex::default(),
+            queue: Arc::default(),
             is_awaited: Notify::new(),
         })
     }
 
     pub(super) fn is_closed(&self) -> bool {
-        self.has_lost_shard() || self.queue.lock().is_closed
+        self.has_lost_shard() || self.state.lock().is_closed
     }
 
     pub(super) fn has_lease(&self) -> bool {
@@ -85,55 +104,41 @@ impl RowWriter {
 
     /// Returns `None` if no write of the row is pending.
     pub(super) fn pending(&self, key: &RowKey) -> Option<Option<Vec<u8>>> {
-        let queue = self.queue.lock();
-        queue
-            .groups
-            .iter()
-            .rev()
-            .find_map(|group| group.rows.get(key).cloned())
+        Some(self.state.lock().rows.get(key)?.1.clone())
     }
 
     pub(super) fn all_pending(&self) -> PendingRows {
-        let mut all = PendingRows::new();
-        for group in &self.queue.lock().groups {
-            all.extend(group.rows.clone());
-        }
-        all
+        let rows = self.state.lock().rows.clone().into_iter();
+        rows.map(|(key, (_, value))| (key, value)).collect()
     }
 
     pub(super) fn write(self: &Arc<Self>, rows: RowGroup) -> Result<(), DeviceError> {
-        let mut queue = self.queue.lock();
-        if queue.is_closed || self.has_lost_shard() {
+        let mut state = self.state.lock();
+        if state.is_closed || self.has_lost_shard() {
             return Err(DeviceError::Closed);
         }
-        if queue.groups.len() >= MAX_GROUPS {
+        if state.bytes >= MAX_PENDING_BYTES {
             return Err(failed(problem::writes_waiting()));
         }
-        let (was_idle, mut limit) = (queue.groups.is_empty(), GROUP_BYTES);
-        for RowWrite { key, value, .. } in rows.with_periods(&mut queue.known_periods) {
-            let open = queue
-                .groups
-                .pop_back_if(|group| !group.is_begun && group.bytes < limit);
-            let mut group = open.unwrap_or_default();
-            group.bytes += ROW_OVERHEAD + value.as_ref().map_or(0, Vec::len);
-            group.rows.insert(key, value);
-            queue.groups.push_back(group);
-            limit = 2 * GROUP_BYTES;
-        }
-        if was_idle && !queue.groups.is_empty() {
-            self.node.tasks.spawn(Arc::clone(self).append_all());
+        let mut rows = rows.with_periods(&mut state.known_periods).into_iter();
+        while rows.len() > 0 {
+            let write = state.take_write(&mut rows);
+            let start = |groups| drop(self.node.tasks.spawn(Arc::clone(self).append_all(groups)));
+            self.queue
+                .add((), |queue| queue.waiting.push_back(write), start);
         }
         Ok(())
     }
 
+    /// Waits until all earlier writes are durable, or until an append fails.
     pub(super) async fn flush(&self) -> Result<(), DeviceError> {
         let (caller, durable) = oneshot::channel();
         {
-            let mut queue = self.queue.lock();
-            match (queue.is_closed, queue.groups.back_mut()) {
-                (_, Some(last)) => last.callers.push(caller),
-                (true, None) => return Err(DeviceError::Closed),
-                (false, None) => return Ok(()),
+            let state = &mut *self.state.lock();
+            match (state.is_closed, state.rows.is_empty()) {
+                (_, false) => state.callers.push((state.last_write, caller)),
+                (true, true) => return Err(DeviceError::Closed),
+                (false, true) => return Ok(()),
             }
         }
         self.is_awaited.notify_waiters();
@@ -142,71 +147,84 @@ impl RowWriter {
 
     /// Returns when no append of this writer is in progress, and none will follow.
     pub(super) async fn close(&self) {
-        self.queue.lock().is_closed = true;
+        self.state.lock().is_closed = true;
         // Rows that are lost now were never confirmed to the transport.
         self.flush().await.ok();
     }
 
-    async fn append_all(self: Arc<Self>) {
-        loop {
+    async fn append_all(self: Arc<Self>, mut groups: Groups<(), Write>) {
+        while groups.has_more() {
             let awaited = self.is_awaited.notified();
             if !self.is_urgent() {
                 tokio::time::timeout(GATHER_TIME, awaited).await.ok();
             }
-            let entries = vec![Entry::Rows(self.begin_group())];
-            let appended = self
-                .node
-                .append(self.shard, self.epoch, entries)
-                .await
-                .map_err(failed);
-            if !self.end_group(&appended) {
-                return;
+            let mut group = Write::default();
+            for write in groups.take_group() {
+                group.number = write.number;
+                group.bytes += write.bytes;
+                group.rows.extend(write.rows);
             }
-            if appended.is_err() {
-                tokio::time::sleep(RETRY_DELAY).await;
+            if !retry(RETRY_DELAY, || self.append(&group)).await {
+                return;
             }
         }
     }
 
     fn is_urgent(&self) -> bool {
-        let groups = &self.queue.lock().groups;
-        groups.len() > 1 || groups.iter().any(|group| !group.callers.is_empty())
+        let state = self.state.lock();
+        state.bytes > GROUP_BYTES || !state.callers.is_empty()
     }
 
-    fn begin_group(&self) -> Vec<RowWrite> {
-        let group = &mut self.queue.lock().groups[0];
-        group.is_begun = true;
+    /// Makes one attempt. Returns `None` if the group needs another one, and otherwise whether it
+    /// is durable. If it is not, the writer has given up all its rows.
+    async fn append(&self, group: &Write) -> Option<bool> {
         let write = |(key, value)| RowWrite {
             value,
             ..RowWrite::delete(key)
         };
-        group.rows.clone().into_iter().map(write).collect()
-    }
-
-    /// A group that has failed stays for another append. Returns whether groups are left.
-    fn end_group(&self, appended: &Result<(), DeviceError>) -> bool {
-        let mut queue = self.queue.lock();
-        let callers = if appended.is_ok() {
-            queue.groups.pop_front().unwrap_or_default().callers
-        } else if queue.is_closed || self.has_lost_shard() || self.node.stop.is_cancelled() {
-            queue.is_closed = true;
-            queue.groups.clear();
-            Vec::new()
-        } else {
-            queue
-                .groups
-                .iter_mut()
-                .flat_map(|group| group.callers.drain(..))
-                .collect()
-        };
-        for caller in callers {
+        let rows = group.rows.clone().into_iter().map(write).collect();
+        let entries = vec![Entry::Rows(rows)];
+        let appended = self.node.append(self.shard, self.epoch, entries).await;
+        let (appended, state) = (appended.map_err(failed), &mut *self.state.lock());
+        if appended.is_ok() {
+            state.rows.retain(|_, (write, _)| *write > group.number);
+            state.bytes -= group.bytes;
+        } else if state.is_closed || self.has_lost_shard() || self.node.stop.is_cancelled() {
+            *state = State {
+                is_closed: true,
+                ..State::default()
+            };
+            return Some(false);
+        }
+        let is_answered = |(write, _): &mut (u64, _)| appended.is_err() || *write <= group.number;
+        for (_, caller) in state.callers.extract_if(.., is_answered) {
             // The caller may have stopped waiting.
             drop(caller.send(appended.clone()));
         }
-        !queue.groups.is_empty()
+        appended.is_ok().then_some(true)
     }
 
     fn has_lost_shard(&self) -> bool {
         self.node.clocks.epoch(self.shard) != Some(self.epoch)
+    }
+}
+
+impl State {
+    /// Takes rows until they fill a group, and makes them readable.
+    fn take_write(&mut self, rows: &mut impl Iterator<Item = RowWrite>) -> Write {
+        self.last_write += 1;
+        let mut write = Write {
+            number: self.last_write,
+            ..Write::default()
+        };
+        while write.bytes < GROUP_BYTES
+            && let Some(RowWrite { key, value, .. }) = rows.next()
+        {
+            write.bytes += ROW_OVERHEAD + value.as_ref().map_or(0, Vec::len);
+            self.rows.insert(key.clone(), (write.number, value.clone()));
+            write.rows.insert(key, value);
+        }
+        self.bytes += write.bytes;
+        write
     }
 }

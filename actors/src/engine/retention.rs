@@ -1,7 +1,7 @@
-//! The sweep: deletes every kind of rows that has a lifetime.
+//! The retention sweep: deletes every kind of rows that has a lifetime.
 //!
-//! No kind searches the calendar. Each asks the store which periods exist, so the length of a stop
-//! does not matter. A kind or an account that fails keeps no data of the others.
+//! The sweep asks the store which periods exist, instead of counting back from today. So it finds
+//! old data however long the node was stopped. If a step fails, the other steps still run.
 
 use std::fmt::Display;
 use std::time::Duration;
@@ -10,7 +10,6 @@ use tracing::Instrument as _;
 use zajil_model::clock_watch::is_ahead;
 use zajil_model::erasure::SCRUB_INTERVAL;
 use zajil_model::id::{AccountId, EndpointId, Shard};
-use zajil_model::problem::Problem;
 use zajil_model::time::Timestamp;
 use zajil_storage::idempotency::RESPONSE_TTL;
 use zajil_storage::{DatedPartition, FEED_RETENTION, StoreError, Table};
@@ -51,12 +50,12 @@ struct Sweep<'a> {
 }
 
 impl Engine {
-    /// Deletes the rows of this node's shards whose lifetime has ended, and scrubs the store. Also
-    /// spreads the contacts of accounts that have grown large.
+    /// Finishes erasures, deletes the rows of this node's shards whose lifetime has ended, and
+    /// scrubs the store. Also spreads the contacts of accounts that have grown large.
     ///
     /// # Errors
     /// The last failure, after everything else is done. The next call deletes the rest.
-    pub async fn delete_old_events(
+    pub async fn run_retention_sweep(
         &self,
         now: Timestamp,
         retention: Duration,
@@ -68,6 +67,9 @@ impl Engine {
             failure: None,
         };
         self.daily_limits().forget_unused(now);
+        // Erasures come first, so that the scrub at the end also removes what they delete.
+        let erasures = Box::pin(self.people().finish_erasures());
+        sweep.note("complete erasures", erasures.await);
         for account in self.directory().accounts().await? {
             sweep.note(
                 "delete ids of files",
@@ -88,18 +90,6 @@ impl Engine {
         sweep.failure.map_or(Ok(()), |error| Err(error.into()))
     }
 
-    /// The step of the sweep that needs no steady clock, so it also runs while retention pauses.
-    pub async fn finish_erasures(&self) -> Result<(), Problem> {
-        let mut finished = Ok(());
-        for account in self.directory().accounts().await? {
-            if self.0.node.ownership.owns(account.id.shard()) {
-                let checked = Box::pin(self.people().check_erasures(account.id)).await;
-                finished = finished.and(checked);
-            }
-        }
-        finished
-    }
-
     async fn delete_file_ids(&self, account: AccountId) -> Result<(), DirectoryError> {
         for instance in self.directory().instance_ids(account).await? {
             if self.0.node.ownership.owns(instance.shard()) {
@@ -113,8 +103,6 @@ impl Engine {
 impl Sweep<'_> {
     async fn account(&mut self, id: AccountId) {
         let (engine, now, oldest) = (self.engine, self.now, self.now - self.retention);
-        let erasures = engine.people().check_erasures(id);
-        self.note("complete erasures", erasures.await);
         let replies = inbound::delete_old_messages(engine.rows(), id, oldest.day());
         self.note("delete inbound messages", replies.await);
         let lists = engine.batches().delete_lists_before(id, oldest);

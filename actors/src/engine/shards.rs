@@ -11,7 +11,7 @@ use zajil_model::id::{Epoch, Shard};
 use zajil_model::lease::NodeId;
 
 use super::Engine;
-use crate::instance::wake::WAKE_AGAIN;
+use crate::runtime::duties;
 use crate::runtime::shard_router::encode;
 use accept_shard::AcceptShard;
 
@@ -29,24 +29,23 @@ impl Engine {
         EngineShards(self.clone())
     }
 
-    /// Waits until this node serves a shard. Then continues its downloads, and starts its webhook
-    /// endpoints, its instances that have unsettled messages, and its batches.
-    async fn wake_when_served(&self, shard: Shard, epoch: Epoch) {
-        let ownership = self.ownership().clone();
+    /// Waits until this node serves a shard. Then resumes its events and downloads, and starts its
+    /// webhook endpoints, its instances that have unsettled messages, and its batches.
+    async fn wake_when_served(self, shard: Shard, epoch: Epoch) {
+        let ownership = self.ownership();
         let mut changed = ownership.changed();
-        while ownership.epoch(shard) == Some(epoch) {
-            if ownership.locate(shard) == ShardLocation::Local(epoch) {
-                self.feed().resume(vec![shard]);
-                self.media().resume_downloads(shard);
-                self.webhooks().open_shard(shard);
-                match self.instances().wake_all(|other| other == shard).await {
-                    Ok(()) => return self.0.batches.resume_batches(),
-                    Err(error) => tracing::error!(%shard, %error, "cannot start instances"),
-                }
-                tokio::time::sleep(WAKE_AGAIN).await;
-            } else {
-                changed.changed().await;
+        while ownership.locate(shard) != ShardLocation::Local(epoch) {
+            if ownership.epoch(shard) != Some(epoch) {
+                return;
             }
+            changed.changed().await;
+        }
+        duties::resume(self.feed(), shard);
+        duties::resume(self.media(), shard);
+        self.webhooks().open_shard(shard);
+        let woken = Box::pin(self.instances().wake_patiently(Some(shard)));
+        if self.duties().while_held(shard, woken).await.is_some() {
+            self.0.batches.resume_batches();
         }
     }
 }
@@ -86,13 +85,14 @@ impl ShardHost for EngineShards {
         }
         let opened = parts.node.clocks.open(shard, epoch).await;
         opened.map_err(|error| ShardError(error.to_string()))?;
-        // The former owner may have ended before it told this node of an opt-out.
-        let resumed = parts.opt_outs.resume(shard).await;
+        // The former owner may have ended before it told this node of an opt-out. So apply its
+        // pending opt-outs before anything is sent.
+        let resumed = duties::run_now(&parts.opt_outs, shard).await;
         resumed.map_err(|error| ShardError(error.to_string()))?;
-        let engine = self.0.clone();
-        parts.node.tasks.spawn(async move {
-            engine.wake_when_served(shard, epoch).await;
-        });
+        parts
+            .node
+            .duties
+            .spawn(self.0.clone().wake_when_served(shard, epoch));
         Ok(())
     }
 

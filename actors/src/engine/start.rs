@@ -41,6 +41,7 @@ use crate::people::People;
 use crate::replies::Replies;
 use crate::restore::Restore;
 use crate::runtime::context::{MAX_CHANGES, NodeContext, Runtimes};
+use crate::runtime::duties::{self, Driver, Duties};
 use crate::runtime::ids::{OpenMode, ShardClocks};
 use crate::runtime::shard_router::{RoutedStore, ShardRouter};
 use crate::webhooks::Webhooks;
@@ -136,10 +137,14 @@ impl Features {
         };
         callbacks.store_reports(reported);
         callbacks.store_received(received);
-        media.start_downloads();
         instances.start();
         if is_alone {
-            feed.resume(Shard::all().collect());
+            // A single node opens no shards, which is when a node of a cluster resumes their rows.
+            let shards = || Shard::all().collect();
+            node.duties
+                .spawn(duties::resume_all(media.clone(), shards()));
+            node.duties
+                .spawn(duties::resume_all(feed.clone(), shards()));
         }
         Ok(Self {
             identity: Identity::new(node.store.clone(), node.clock.clone()),
@@ -151,6 +156,7 @@ impl Features {
             },
             replies: Replies::new(node.clone(), directory.clone(), opt_outs.clone()),
             people: People {
+                erasures: Arc::new(Driver::new::<People>(&node.duties)),
                 batches: batches.clone(),
                 node: node.clone(),
                 directory: directory.clone(),
@@ -194,22 +200,30 @@ async fn create_context(ports: &EnginePorts, sending: Handle) -> Result<NodeCont
     if let Some(hold) = hold {
         mark_unconfirmed(store.as_ref(), hold).await?;
     }
+    let (ownership, stop) = (shard_router.ownership().clone(), CancellationToken::new());
     Ok(NodeContext {
+        duties: Duties::new(
+            store.clone(),
+            clock.clone(),
+            ownership.clone(),
+            tasks.clone(),
+            stop.clone(),
+        ),
         runtimes: Runtimes { sending, main },
         clocks: ShardClocks::new(store.clone(), clock.clone(), tasks.clone(), opening),
         wa_key: wa_key(store.as_ref()).await?,
         sending_held: AtomicBool::new(hold.is_some()),
-        ownership: shard_router.ownership().clone(),
         cluster: OnceLock::new(),
         changes: Arc::new(Semaphore::new(MAX_CHANGES)),
-        stop: CancellationToken::new(),
         metrics: Metrics::new(),
         seed: AtomicU64::new(ports.seed),
         store,
         queries,
         clock,
+        ownership,
         shard_router,
         tasks,
+        stop,
     })
 }
 
@@ -220,6 +234,7 @@ fn create_media(node: &NodeContext, directory: &Directory) -> MediaLibrary {
         ids: node.ids(),
         directory: directory.clone(),
         ownership: node.ownership.clone(),
+        duties: node.duties.clone(),
         tasks: node.tasks.clone(),
         stop: node.stop.clone(),
     })

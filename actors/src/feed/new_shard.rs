@@ -16,6 +16,7 @@ use super::events::home_shard;
 use super::owned_shards::OwnedShards;
 use super::owners::{MAX_ATTEMPTS, RETRY_DELAY};
 use crate::directory::InstanceFeeds;
+use crate::runtime::retry::retry_at_most;
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 #[async_trait]
@@ -28,19 +29,19 @@ impl InstanceFeeds for Feed {
         let reach = self
             .ask_owner(home, AddFeedShard { account, shard })
             .await?;
-        for _ in 0..MAX_ATTEMPTS {
+        let advance = || async {
             let request = AdvanceLog {
                 account,
                 shard,
                 record: reach.record,
             };
-            if self.ask_owner(shard, request).await? >= reach {
-                return Ok(());
+            match self.ask_owner(shard, request).await {
+                // Try again, because an append with an earlier position is not finished yet.
+                Ok(position) if position < reach => Err(StoreError::Overloaded),
+                result => Ok(result.map(drop)),
             }
-            // An append with an earlier position is not finished yet.
-            tokio::time::sleep(RETRY_DELAY).await;
-        }
-        Err(StoreError::Overloaded)
+        };
+        retry_at_most(MAX_ATTEMPTS, RETRY_DELAY, advance).await?
     }
 }
 

@@ -22,6 +22,7 @@ use super::Feed;
 use super::events::home_shard;
 use super::owned_shards::OwnedShards;
 use super::quiet::Freshness;
+use crate::runtime::retry::retry;
 use crate::runtime::shard_router::{CALL_TIMEOUT, OwnerRequest, READ_TIMEOUT, RetryPolicy};
 
 /// Maximum number of attempts to read all shards. All attempts together take as long as a planned
@@ -144,18 +145,23 @@ impl Feed {
     /// Returns the position behind all present items of a stream, and before all later ones.
     pub(super) async fn stream_end(&self, key: FeedKey) -> Result<Cursor, StoreError> {
         let (query, until) = (FeedQuery::positions(key), Instant::now() + CALL_TIMEOUT);
-        while Instant::now() < until {
-            let mut page = self.stream(&query, Freshness::Current).await?;
-            if page.end > page.upto && !self.0.node.ownership.is_alone() {
-                let reach = Some(page.end.record);
-                page = self.ask_until_owned(&query, reach, false).await?;
+        let attempt = || async {
+            if Instant::now() >= until {
+                return Some(Err(StoreError::NotOpen(key.account.shard())));
             }
-            if page.is_complete() {
-                return Ok(page.upto);
-            }
-            tokio::time::sleep(RETRY_DELAY).await;
+            self.try_stream_end(&query).await.transpose()
+        };
+        retry(RETRY_DELAY, attempt).await
+    }
+
+    /// Returns `None` if a shard of the stream has no owner.
+    async fn try_stream_end(&self, query: &FeedQuery) -> Result<Option<Cursor>, StoreError> {
+        let mut page = self.stream(query, Freshness::Current).await?;
+        if page.end > page.upto && !self.0.node.ownership.is_alone() {
+            let reach = Some(page.end.record);
+            page = self.ask_until_owned(query, reach, false).await?;
         }
-        Err(StoreError::NotOpen(key.account.shard()))
+        Ok(page.is_complete().then_some(page.upto))
     }
 
     async fn ask_until_owned(

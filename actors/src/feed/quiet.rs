@@ -20,6 +20,7 @@ use zajil_storage::{ChangePage, Cursor, FeedItem, FeedKey, FeedQuery, StoreError
 use super::Feed;
 use super::owners::{RETRY_DELAY, ask_node};
 use crate::runtime::cache::{Cache, CacheVersion};
+use crate::runtime::retry::retry;
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 /// Time after which a reader asks the owners again, and they forget it. It limits the delay if an
@@ -148,13 +149,16 @@ impl Feed {
         });
         let mut watches = self.0.quiet.watches.lock();
         if watches.is_none() {
-            self.spawn(self.clone().check_watches());
+            self.0.node.duties.spawn(self.clone().check_watches());
         }
         let watches = watches.get_or_insert_default();
         let former = watches.insert((watcher, query.key), Arc::clone(&watch));
         // Another reader of that node may rely on the former watch, which is due.
         if former.is_some_and(|former| !former.is_like(&watch)) {
-            self.spawn(self.clone().notify(watcher, vec![query.key]));
+            self.0
+                .node
+                .duties
+                .spawn(self.clone().notify(watcher, vec![query.key]));
         }
     }
 
@@ -174,7 +178,7 @@ impl Feed {
                 }
             }
             for (watcher, keys) in due {
-                self.spawn(self.clone().notify(watcher, keys));
+                self.0.node.duties.spawn(self.clone().notify(watcher, keys));
             }
         }
     }
@@ -199,13 +203,12 @@ impl Feed {
     /// Tries until the watcher would ask again anyway.
     async fn notify(self, watcher: NodeId, keys: Vec<FeedKey>) {
         let until = self.0.node.clock.mono() + QUIET_FOR;
-        while self.0.node.clock.mono() < until {
+        let attempt = || async {
             let request = FeedChanged { keys: keys.clone() };
-            if ask_node(&self, watcher, request).await == Ok(Some(())) {
-                return;
-            }
-            sleep(RETRY_DELAY).await;
-        }
+            let is_late = self.0.node.clock.mono() >= until;
+            (is_late || ask_node(&self, watcher, request).await == Ok(Some(()))).then_some(())
+        };
+        retry(RETRY_DELAY, attempt).await;
     }
 }
 

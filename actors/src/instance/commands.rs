@@ -9,6 +9,7 @@ use zajil_model::problem;
 
 use super::actor::InstanceMsg;
 use super::actor::handle::InstanceHandle;
+use crate::runtime::retry::retry;
 use crate::runtime::shard_router::{CONFIRM_TIMEOUT, OwnerError};
 use crate::runtime::{Barrier, EngineError};
 
@@ -40,18 +41,13 @@ pub(crate) async fn call_actor<T>(
     handle: &Arc<InstanceHandle>,
     request: impl Fn(oneshot::Sender<T>) -> InstanceMsg,
 ) -> Option<T> {
-    let call = async {
-        loop {
-            let (reply, answer) = oneshot::channel();
-            if handle.send(request(reply))
-                && let Ok(answer) = answer.await
-            {
-                return answer;
-            }
-            tokio::time::sleep(CALL_RETRY_DELAY).await;
-        }
+    let call = || async {
+        let (reply, answer) = oneshot::channel();
+        handle.send(request(reply)).then_some(answer)?.await.ok()
     };
-    timeout(CONFIRM_TIMEOUT, call).await.ok()
+    timeout(CONFIRM_TIMEOUT, retry(CALL_RETRY_DELAY, call))
+        .await
+        .ok()
 }
 
 /// Returns the barrier of a stored change that the owner of the instance did not confirm.

@@ -16,6 +16,8 @@ use zajil_storage::{QueueBacklog, QueuedChunk};
 use super::batch_starts::BatchStarts;
 use crate::instance::Instances;
 use crate::metrics::{Backlog, LocalGauges};
+use crate::runtime::duties::{DutyError, Round};
+use crate::runtime::retry::retry;
 
 /// Maximum number of queues whose oldest message is read for one scrape, because each needs a read
 /// of the store. The queues that may have waited longest come first, so the first read nearly
@@ -27,8 +29,7 @@ const MAX_QUEUES_READ: usize = 8;
 /// that it deletes.
 const COUNT_INTERVAL: Duration = Duration::from_secs(300);
 
-/// Delay before another count if the last one failed, or instances were created or deleted during
-/// it.
+/// Delay before another count if instances were created or deleted during the last one.
 const COUNT_RETRY_DELAY: Duration = Duration::from_secs(5);
 
 /// Wait from which a message misses the objective of being sent in time.
@@ -117,23 +118,18 @@ impl Instances {
 
     /// Counts the instances of this node, now and periodically.
     pub(super) fn count_instances(&self) {
-        let (context, stop) = (self.context.clone(), self.node.stop.clone());
-        let counting = async move {
-            loop {
-                let owns = |shard| context.node.ownership.owns(shard);
-                let wait = match context.directory.count_instances(owns).await {
-                    Ok(true) => COUNT_INTERVAL,
-                    Ok(false) => COUNT_RETRY_DELAY,
-                    Err(error) => {
-                        tracing::warn!(%error, "cannot count the instances");
-                        COUNT_RETRY_DELAY
-                    }
-                };
-                tokio::time::sleep(wait).await;
-            }
+        let duties = &self.node.duties;
+        duties.every("instance_count", COUNT_INTERVAL, self, Self::count_exactly);
+    }
+
+    async fn count_exactly(self) -> Result<Round, DutyError> {
+        let count = || async {
+            let owns = |shard| self.node.ownership.owns(shard);
+            let is_exact = self.context.directory.count_instances(owns).await;
+            is_exact.map(|is_exact| is_exact.then_some(())).transpose()
         };
-        let counting = stop.run_until_cancelled_owned(counting);
-        self.node.tasks.spawn(counting);
+        retry(COUNT_RETRY_DELAY, count).await?;
+        Ok(Round::Done)
     }
 
     /// Removes the queues of drafts (batches that were not started), because these do not count as

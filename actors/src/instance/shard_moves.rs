@@ -12,6 +12,7 @@ use super::Instances;
 use super::actor::InstanceMsg;
 use super::actor::handle::InstanceHandle;
 use super::actor::handover::InstanceHandover;
+use crate::runtime::retry::wait_until;
 
 /// Time limit for messages that are being accepted when their shard leaves this node. The outcome
 /// of slower requests is reported as unknown.
@@ -91,11 +92,9 @@ impl Instances {
 
     /// Waits until no request holds a guard of an instance of the shard.
     async fn wait_guards_released(&self, shard: Shard) {
-        let left = async {
-            while self.registry.of_shard(shard).iter().any(|h| h.has_guards()) {
-                tokio::time::sleep(CLOSE_POLL_INTERVAL).await;
-            }
-        };
+        let left = wait_until(CLOSE_POLL_INTERVAL, || {
+            !self.registry.of_shard(shard).iter().any(|h| h.has_guards())
+        });
         if tokio::time::timeout(ACCEPT_TIMEOUT, left).await.is_err() {
             tracing::warn!(%shard, "moving a shard while messages are being accepted");
         }
@@ -103,19 +102,16 @@ impl Instances {
 
     /// Stops the instances of a shard after they have written their outcomes.
     async fn drain_shard(&self, shard: Shard) {
-        let leaving = async {
-            loop {
-                let handles = self.registry.of_shard(shard);
-                // An instance without an actor has nothing to finish.
-                let mut busy = handles.iter().filter(|h| h.send(InstanceMsg::Drain));
-                if busy.next().is_none() {
-                    return;
-                }
-                // `filter` sends the message, so run it for the remaining instances, too.
-                busy.for_each(|_| ());
-                tokio::time::sleep(CLOSE_POLL_INTERVAL).await;
-            }
-        };
+        let leaving = wait_until(CLOSE_POLL_INTERVAL, || {
+            // `count` sends the message to every instance. One without an actor has nothing to
+            // finish.
+            let handles = self.registry.of_shard(shard);
+            handles
+                .iter()
+                .filter(|h| h.send(InstanceMsg::Drain))
+                .count()
+                == 0
+        });
         if tokio::time::timeout(LEAVE_TIMEOUT, leaving).await.is_err() {
             tracing::warn!(%shard, "moving a shard before all outcomes are written");
         }

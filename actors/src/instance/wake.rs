@@ -9,7 +9,7 @@ use super::Instances;
 use crate::runtime::EngineError;
 
 /// Delay before another attempt to start the actors of instances that have work.
-pub(crate) const WAKE_AGAIN: Duration = Duration::from_secs(1);
+const WAKE_AGAIN: Duration = Duration::from_secs(1);
 
 impl Instances {
     /// Starts the actors of all instances that have work. This runs in the background, so the node
@@ -24,17 +24,22 @@ impl Instances {
         if !self.node.ownership.is_alone() {
             return;
         }
-        let (instances, stop) = (self.clone(), self.node.stop.clone());
-        let wake = async move {
-            while let Err(error) = instances.wake_all(|_| true).await {
-                tracing::error!(%error, "cannot wake the instances that have work");
-                tokio::time::sleep(WAKE_AGAIN).await;
-            }
+        let instances = self.clone();
+        // Interrupting this is safe: the next start wakes the remaining instances.
+        let wake = async move { instances.wake_patiently(None).await };
+        self.node.duties.spawn(wake);
+    }
+
+    /// Starts the instances of one shard, or of all shards, and retries until all have started.
+    pub(crate) async fn wake_patiently(&self, only: Option<Shard>) {
+        let wake = || async {
+            // A shard that is being handed over must not get new actors.
+            only.map_or(Ok(()), |shard| self.node.ensure_owned(shard))?;
+            self.wake_all(|shard| only.is_none_or(|only| only == shard))
+                .await
         };
-        self.node.tasks.spawn(async move {
-            // Interrupting this is safe: the next start wakes the remaining instances.
-            stop.run_until_cancelled(wake).await;
-        });
+        let job = self.node.duties.job("instance_start");
+        job.retry(WAKE_AGAIN, wake).await;
     }
 
     /// Starts the instances of the selected shards that have work, and then their linked devices.

@@ -1,202 +1,237 @@
-//! Downloads the files of inbound messages from the messaging channel, which deletes them after a
+//! The duty to download the files of inbound messages from the channel, which deletes them after a
 //! week.
 //!
-//! A row for each missing file is stored with its message. So a later owner of the instance
-//! continues the downloads, and a backlog of missing files needs no memory.
+//! A row for each missing file is stored with its message. The row also counts the failed attempts,
+//! so that a restart does not shorten the pauses between them.
 
-use std::collections::BTreeSet;
-use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use parking_lot::Mutex;
-use rustc_hash::FxHashSet;
-use tokio::sync::{Semaphore, mpsc};
-use tokio::time::{MissedTickBehavior, interval};
-use zajil_model::id::{MessageId, Shard};
-use zajil_storage::{Room, StoreError};
+use serde::{Deserialize, Serialize};
+use zajil_model::backoff::Backoff;
+use zajil_model::id::{AccountId, InstanceId, MessageId, Shard};
+use zajil_model::instance::Instance;
+use zajil_model::message::FileOrigin;
+use zajil_model::time::Timestamp;
+use zajil_storage::{Room, RowWrite, StoreError, Table};
+use zajil_transport::{ManagementError, SecretsError};
 
-use super::MediaLibrary;
-use attempt::DOWNLOADS;
+use crate::directory::DirectoryError;
+use crate::inbound::{self, InboundRecord};
+use crate::media::save::NewFile;
+use crate::media::{MediaError, MediaLibrary, MediaSource};
+use crate::rows::{TypedRow, TypedTable};
+use crate::runtime::duties::{self, Driver, Duty, DutyError, Next};
 
-mod attempt;
+/// Pauses between the attempts for one file. A file gets about 35 attempts in a week.
+const PAUSES: Backoff = Backoff::doubling(Duration::from_secs(30), Duration::from_secs(6 * 3_600));
 
-pub(crate) use attempt::download_row;
+/// Meta deletes a file a week after its message.
+const KEPT_BY_CHANNEL: Duration = Duration::from_secs(7 * 86_400);
 
-/// Maximum number of concurrent downloads on a node: about 30 files a second, without delaying the
-/// messages that share the connection.
-const MAX_DOWNLOADS: usize = 8;
+/// How long a refused download is retried. A refusal mostly means that the channel has deleted the
+/// file. But the cause can also be an expired token, which a person replaces within a day.
+const REFUSAL_PATIENCE: Duration = Duration::from_secs(86_400);
 
-/// Maximum number of new files that wait in memory. Further files are found in the store.
-const MAX_WAITING: usize = 1_000;
-
-/// Interval between searches for files whose next attempt is due.
-const SEARCH_INTERVAL: Duration = Duration::from_secs(30);
-
-/// Rows that a search reads at a time.
-const SEARCH_ROWS: usize = 100;
-
-pub(super) struct Downloads {
-    /// Messages with new files; empty until the downloads are started.
-    soon: OnceLock<mpsc::Sender<MessageId>>,
-    /// Shards that may have rows of missing files.
-    shards: Mutex<BTreeSet<Shard>>,
-    running: Mutex<FxHashSet<MessageId>>,
-    slots: Arc<Semaphore>,
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct PendingDownload {
+    account: AccountId,
+    instance: InstanceId,
+    failures: u32,
+    /// Time of the next attempt.
+    next_at: Timestamp,
+    /// SHA-256 of content that arrived, if it differs from the hash that the channel stated.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    unexpected: Option<[u8; 32]>,
 }
 
-impl Default for Downloads {
-    fn default() -> Self {
-        Self {
-            soon: OnceLock::new(),
-            shards: Mutex::default(),
-            running: Mutex::default(),
-            slots: Arc::new(Semaphore::new(MAX_DOWNLOADS)),
+#[derive(Debug, thiserror::Error)]
+enum DownloadError {
+    #[error(transparent)]
+    Channel(#[from] ManagementError),
+    #[error(transparent)]
+    Media(#[from] MediaError),
+    #[error("the secrets of the instance cannot be read: {0}")]
+    Secrets(#[from] SecretsError),
+    #[error(transparent)]
+    Directory(#[from] DirectoryError),
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}
+
+fn row_of(message: MessageId) -> TypedRow<PendingDownload> {
+    MediaLibrary::ROWS.row(message.issuing_shard(), message)
+}
+
+/// Returns the row that makes the owner of an instance download the file of a message.
+pub(crate) fn download_row(instance: &Instance, message: MessageId) -> RowWrite {
+    let pending = PendingDownload {
+        account: instance.account,
+        instance: instance.id,
+        failures: 0,
+        next_at: Timestamp::default(),
+        unexpected: None,
+    };
+    row_of(message).put(&pending)
+}
+
+impl PendingDownload {
+    /// Returns the next attempt after a failure, or `None` to give up.
+    fn after(&self, error: &DownloadError, message: MessageId, now: Timestamp) -> Option<Self> {
+        let patience = match error {
+            DownloadError::Channel(ManagementError::Refused { .. }) => REFUSAL_PATIENCE,
+            DownloadError::Media(MediaError::TooLarge | MediaError::Empty) => Duration::ZERO,
+            _ => KEPT_BY_CHANNEL,
+        };
+        let next_at = now + PAUSES.pause(self.failures + 1);
+        let is_in_time = next_at < message.tick().time() + patience;
+        let unexpected = match error {
+            DownloadError::Media(MediaError::WrongHash(hash)) => Some(*hash),
+            _ => self.unexpected,
+        };
+        is_in_time.then(|| Self {
+            failures: self.failures + 1,
+            next_at,
+            unexpected,
+            ..self.clone()
+        })
+    }
+}
+
+impl Duty for MediaLibrary {
+    type Partition = Shard;
+    type Key = MessageId;
+    type Row = PendingDownload;
+
+    const NAME: &'static str = "downloads";
+    const ROWS: TypedTable<Shard, MessageId, PendingDownload> =
+        TypedTable::new(Table::MediaDownloads, "missing file");
+    /// About 30 files a second, without delaying the messages that share the connection.
+    const AT_ONCE: usize = 8;
+    /// Each file has its own [`PAUSES`], so a search only looks for the files that are due.
+    const RETRY: Backoff = Backoff::fixed(Duration::from_secs(30));
+    const IF_DAMAGED: &'static str = "The file of that inbound message is not downloaded. If the \
+                                      account needs it, the person has to send it again.";
+
+    fn driver(&self) -> &Driver {
+        &self.0.downloads
+    }
+
+    fn describe(message: MessageId) -> String {
+        format!("message {message}")
+    }
+
+    async fn run(
+        &self,
+        shard: Shard,
+        message: MessageId,
+        pending: Self::Row,
+    ) -> Result<Next, DutyError> {
+        let is_served = self.0.ports.ownership.owns(shard);
+        if !is_served || pending.next_at > self.now() || self.store().room() > Room::Ample {
+            return Ok(Next::Wait);
         }
-    }
-}
-
-/// Rows that a search cannot decode. They stay in the store, so every search finds them again.
-#[derive(Default)]
-struct DamagedRows {
-    count: usize,
-    /// Message of the first such row, and the error.
-    first: Option<(MessageId, StoreError)>,
-}
-
-impl DamagedRows {
-    fn add(&mut self, message: MessageId, error: StoreError) {
-        self.count += 1;
-        self.first.get_or_insert((message, error));
-    }
-}
-
-/// Removes a download from the running ones when dropped, so also if the download panics.
-struct RunningDownload {
-    library: MediaLibrary,
-    message: MessageId,
-}
-
-impl Drop for RunningDownload {
-    fn drop(&mut self) {
-        let running = &self.library.0.downloads.running;
-        running.lock().remove(&self.message);
+        match self.fetch_and_store(&pending, message).await {
+            Ok(None) => Ok(Next::Done(Vec::new())),
+            Ok(Some(record)) => {
+                let changed = inbound::replace(self.store(), pending.account, &record).await?;
+                // The person may have been erased during the download.
+                if changed.is_none() {
+                    self.delete_inbound(pending.account, &record).await?;
+                }
+                Ok(Next::Done(changed.into_iter().collect()))
+            }
+            Err(error) => {
+                self.0.metrics.downloads_failed.increment(1);
+                let write = match pending.after(&error, message, self.now()) {
+                    Some(next) => row_of(message).put(&next),
+                    None => {
+                        tracing::warn!(id = %message, %error, "gave up the file of a message");
+                        row_of(message).delete()
+                    }
+                };
+                self.store().write(vec![write]).await?;
+                Err(error.into())
+            }
+        }
     }
 }
 
 impl MediaLibrary {
-    /// Starts to download the files of the shards that this node serves. Later calls do nothing.
-    pub(crate) fn start_downloads(&self) {
-        let (soon, arrived) = mpsc::channel(MAX_WAITING);
-        if self.0.downloads.soon.set(soon).is_err() {
-            return;
-        }
-        let ports = &self.0.ports;
-        if ports.ownership.is_alone() {
-            self.0.downloads.shards.lock().extend(Shard::all());
-        }
-        // Use two tasks, which take turns at the slots, so that new files do not wait for a whole
-        // backlog.
-        let new = self.clone().download_new(arrived);
-        let new = ports.stop.clone().run_until_cancelled_owned(new);
-        ports.tasks.spawn(new);
-        let missing = self.clone().download_missing();
-        let missing = ports.stop.clone().run_until_cancelled_owned(missing);
-        ports.tasks.spawn(missing);
-    }
-
-    async fn download_new(self, mut arrived: mpsc::Receiver<MessageId>) {
-        while let Some(message) = arrived.recv().await {
-            self.begin_download(message).await;
-        }
-    }
-
-    async fn download_missing(self) {
-        let mut searches = interval(SEARCH_INTERVAL);
-        searches.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        loop {
-            searches.tick().await;
-            self.search_downloads().await;
-        }
+    /// Whether the file of a message may still arrive.
+    pub(super) async fn is_awaited(&self, message: MessageId) -> Result<bool, StoreError> {
+        Ok(row_of(message).get_bytes(self.store()).await?.is_some())
     }
 
     /// Downloads the file of a message whose [`download_row`] is stored.
     pub(crate) fn download_soon(&self, message: MessageId) {
-        let soon = self.0.downloads.soon.get();
-        if soon.is_none_or(|soon| soon.try_send(message).is_err()) {
-            self.resume_downloads(message.issuing_shard());
-        }
+        duties::run_soon(self, message.issuing_shard(), message);
     }
 
-    /// Continues the downloads of a shard at the next search.
-    pub(crate) fn resume_downloads(&self, shard: Shard) {
-        self.0.downloads.shards.lock().insert(shard);
-    }
-
-    async fn search_downloads(&self) {
-        let shards = std::mem::take(&mut *self.0.downloads.shards.lock());
-        let mut damaged = DamagedRows::default();
-        for shard in shards {
-            if let Err(error) = self.search_shard(shard, &mut damaged).await {
-                tracing::warn!(%shard, %error, "cannot search for missing files");
-                self.resume_downloads(shard);
-            }
-        }
-        if let Some((id, error)) = damaged.first {
-            let rows = damaged.count;
-            tracing::error!(%id, %error, rows, "skipped missing files whose rows are damaged");
-        }
-    }
-
-    async fn search_shard(
+    /// Returns the message with its stored file, or `None` if there is nothing to download.
+    async fn fetch_and_store(
         &self,
-        shard: Shard,
-        damaged: &mut DamagedRows,
-    ) -> Result<(), StoreError> {
-        let mut scan = DOWNLOADS.scan(shard);
-        while self.0.ports.ownership.owns(shard)
-            && let Some(rows) = scan.next(self.store(), SEARCH_ROWS).await?
-        {
-            // Search again until no row is left.
-            self.resume_downloads(shard);
-            for row in &rows {
-                let Some(message) = row.sort() else {
-                    continue;
-                };
-                match row.value() {
-                    Ok(pending) if pending.next_at <= self.now() => {
-                        self.begin_download(message).await;
-                    }
-                    Ok(_) => {}
-                    Err(error) => damaged.add(message, error),
-                }
-            }
-        }
-        Ok(())
+        pending: &PendingDownload,
+        message: MessageId,
+    ) -> Result<Option<InboundRecord>, DownloadError> {
+        let (account, directory) = (pending.account, &self.0.ports.directory);
+        let record = inbound::find(self.store(), account, message).await?;
+        let instance = directory.instance_of(account, pending.instance).await?;
+        let (Some(mut record), Some(instance)) = (record, instance) else {
+            return Ok(None);
+        };
+        let missing = record.message.media.as_mut();
+        let Some(media) = missing.filter(|media| media.stored.is_none()) else {
+            return Ok(None);
+        };
+        let channels = directory.channels();
+        let Some(factory) = channels.get(instance.transport) else {
+            return Ok(None);
+        };
+        let bytes = if channels.is_device(&instance) {
+            let id = channels.open_text(instance.id, &media.id)?;
+            factory.download_for_device(&id).await?
+        } else if let Some(management) = factory.management() {
+            let secrets = channels.secrets_of(&instance)?;
+            management
+                .download_media(&instance.settings, &secrets, &media.id)
+                .await?
+        } else {
+            return Ok(None);
+        };
+        // If the same content arrives twice, accept it: then the stated hash is wrong, not the
+        // content.
+        let hashes: Vec<_> = media.sha256.into_iter().chain(pending.unexpected).collect();
+        let origin = FileOrigin {
+            sender: record.message.sender.addresses().collect(),
+            received_at: record.received_at,
+        };
+        let new = NewFile {
+            account,
+            name: media.file_name.as_deref(),
+            instance: Some(pending.instance),
+            origin: Some(&origin),
+            source: MediaSource::Inbound,
+            check: None,
+            hashes: &hashes,
+        };
+        let stored = self.save(new, bytes).await?;
+        media.stored = Some(stored.id);
+        Ok(Some(record))
     }
+}
 
-    /// Waits for a free slot, and downloads the file of a message in the background.
-    async fn begin_download(&self, message: MessageId) {
-        let downloads = &self.0.downloads;
-        let slot = Arc::clone(&downloads.slots).acquire_owned().await;
-        if self.store().room() > Room::Ample {
-            return self.resume_downloads(message.issuing_shard());
-        }
-        if !downloads.running.lock().insert(message) {
-            return;
-        }
-        let entry = RunningDownload {
-            library: self.clone(),
-            message,
-        };
-        let work = async move {
-            let library = &entry.library;
-            if let Err(error) = library.try_download(message).await {
-                tracing::warn!(id = %message, %error, "cannot update a missing file");
-                library.resume_downloads(message.issuing_shard());
-            }
-            drop(slot);
-        };
-        let work = self.0.ports.stop.clone().run_until_cancelled_owned(work);
-        self.0.ports.tasks.spawn(work);
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{THREE, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        assert_key(
+            &row_of(id(3)).key,
+            Table::MediaDownloads,
+            &[&[0, 3]],
+            &[THREE],
+        );
     }
 }

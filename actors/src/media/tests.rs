@@ -78,14 +78,22 @@ impl Fixture {
             Channels::default(),
             None,
         );
+        let stop = CancellationToken::new();
         let library = MediaLibrary::new(MediaPorts {
+            duties: Duties::new(
+                store.clone(),
+                shared.clone(),
+                Ownership::alone(),
+                tasks.clone(),
+                stop.clone(),
+            ),
             store: store.clone(),
             clock: shared,
             ids,
             directory,
             ownership: Ownership::alone(),
             tasks: tasks.clone(),
-            stop: CancellationToken::new(),
+            stop,
         });
         Self {
             store,

@@ -18,6 +18,8 @@ use super::unconfirmed::Unconfirmed;
 use super::{OptOuts, pending};
 use crate::rows::read_all;
 use crate::runtime::EngineError;
+use crate::runtime::duties::{self, Duty as _, Job};
+use crate::runtime::group_queues::{GroupQueues, Grouped, Groups, Queue};
 
 /// Maximum number of requests in memory that some node has not confirmed: about 40 MiB. Further ones
 /// are read from their pending rows later.
@@ -41,16 +43,26 @@ pub(super) struct Announcement {
     pub(super) pending: Option<MessageId>,
     /// The owner follows the links of [early](super::early) requests again.
     pub(super) is_early: bool,
+    /// Counts the announcement in the backlog of the duty while it is in the queue.
+    pub(super) _backlog: Option<Job>,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Announcer(Mutex<State>);
+pub(super) struct Announcer {
+    state: Mutex<State>,
+    /// Gives each node that is behind one task, which tells it the requests that it lacks.
+    telling: Arc<GroupQueues<NodeId, Behind>>,
+}
+
+/// Signals that a node lacks requests. All nodes share one copy of the requests, in `State::queue`.
+#[derive(Debug)]
+struct Behind;
+
+impl Grouped for Behind {}
 
 #[derive(Debug, Default)]
 struct State {
     queue: Unconfirmed<Arc<Announcement>>,
-    /// Nodes for which a task runs.
-    telling: BTreeSet<NodeId>,
     is_confirming: bool,
     /// Shards with pending rows that did not fit into the queue.
     overflowed: BTreeSet<Shard>,
@@ -63,15 +75,17 @@ impl Announcement {
             requests,
             pending: None,
             is_early: false,
+            _backlog: None,
         }
     }
 }
 
 impl OptOuts {
     /// Begins to tell all nodes of requests that are applied on this node.
-    pub(super) fn announce(&self, announcement: Announcement) {
+    pub(super) fn announce(&self, mut announcement: Announcement) {
+        announcement._backlog = Some(self.node.duties.job_of_one(Self::NAME));
         let was_confirming = {
-            let mut state = self.announcer.0.lock();
+            let mut state = self.announcer.state.lock();
             let size = announcement.requests.len().max(1);
             if state.queue.size() < MAX_UNCONFIRMED {
                 state.queue.push(Arc::new(announcement), size);
@@ -83,36 +97,37 @@ impl OptOuts {
         };
         self.start_telling(self.node.ownership.nodes());
         if !was_confirming {
-            self.spawn(self.clone().confirm_all());
+            self.node.duties.spawn(self.clone().confirm_all());
         }
-    }
-
-    pub(crate) fn spawn(&self, work: impl Future<Output: Send> + Send + 'static) {
-        let until_stopped = self.node.stop.clone().run_until_cancelled_owned(work);
-        self.node.tasks.spawn(until_stopped);
     }
 
     fn start_telling(&self, nodes: impl IntoIterator<Item = NodeId>) {
         let me = self.node.ownership.node();
         for node in nodes.into_iter().filter(|node| *node != me) {
-            let mut state = self.announcer.0.lock();
-            if state.queue.is_behind(node) && state.telling.insert(node) {
-                self.spawn(self.clone().tell_all(node));
+            if self.announcer.state.lock().queue.is_behind(node) {
+                let signal = |queue: &mut Queue<_>| queue.waiting.resize_with(1, || Behind);
+                let start = |signals| self.node.duties.spawn(self.clone().tell_all(node, signals));
+                self.announcer.telling.add(node, signal, start);
             }
         }
     }
 
     /// Ends when a node has all requests, or no longer needs them.
-    async fn tell_all(self, node: NodeId) {
+    async fn tell_all(self, node: NodeId, mut signals: Groups<NodeId, Behind>) {
+        let job = self.node.duties.job(Self::NAME);
         loop {
-            let (next, position) = {
-                let mut state = self.announcer.0.lock();
-                if !state.queue.is_behind(node) {
-                    state.telling.remove(&node);
-                    return;
+            let (next, position) = self
+                .announcer
+                .state
+                .lock()
+                .queue
+                .next_for(node, CALL_REQUESTS);
+            if next.is_empty() {
+                match signals.next_group() {
+                    Some(_) => continue,
+                    None => return,
                 }
-                state.queue.next_for(node, CALL_REQUESTS)
-            };
+            }
             let mut requests = Vec::new();
             for announcement in &next {
                 requests.extend(
@@ -122,37 +137,52 @@ impl OptOuts {
                         .map(|request| (announcement.account, request)),
                 );
             }
-            match self.tell(node, &requests, None).await {
-                Ok(_) => self.announcer.0.lock().queue.on_told(node, position),
-                Err(_) => sleep(RETRY_DELAY).await,
+            let told = self.tell(node, &requests, None);
+            if job
+                .attempt_on(|| format!("node {}", node.0), told)
+                .await
+                .is_ok()
+            {
+                self.announcer.state.lock().queue.on_told(node, position);
+                job.succeeded();
+            } else {
+                sleep(RETRY_DELAY).await;
             }
         }
     }
 
     /// Ends when the queue is empty.
     async fn confirm_all(self) {
+        let job = self.node.duties.job(Self::NAME);
         loop {
             sleep(CONFIRM_INTERVAL).await;
-            if let Err(error) = self.confirm_once().await {
-                tracing::warn!(%error, "cannot confirm yet that all nodes know the latest opt-outs");
+            if job.attempt(self.confirm_once()).await.is_ok() {
+                job.succeeded();
             }
-            let mut state = self.announcer.0.lock();
+            let mut state = self.announcer.state.lock();
             if state.queue.size() == 0 {
                 state.is_confirming = false;
-                let overflowed = std::mem::take(&mut state.overflowed);
-                return self.spawn(self.clone().resume_shards(overflowed));
+                for shard in std::mem::take(&mut state.overflowed) {
+                    duties::resume(&self, shard);
+                }
+                return;
             }
         }
     }
 
     async fn confirm_once(&self) -> Result<(), EngineError> {
-        let end = self.announcer.0.lock().queue.end();
+        let end = self.announcer.state.lock().queue.end();
         let nodes = self.node.other_live_nodes().await?;
         self.start_telling(nodes.iter().copied());
-        let confirmed = self.announcer.0.lock().queue.take_confirmed(&nodes, end);
+        let confirmed = self
+            .announcer
+            .state
+            .lock()
+            .queue
+            .take_confirmed(&nodes, end);
         let finished = self.finish(&confirmed).await;
         if finished.is_err() {
-            let mut state = self.announcer.0.lock();
+            let mut state = self.announcer.state.lock();
             for announcement in confirmed {
                 let size = announcement.requests.len().max(1);
                 state.queue.push(announcement, size);

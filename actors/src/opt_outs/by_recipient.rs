@@ -14,7 +14,7 @@ use super::{OptOuts, SuppressionSet, pending, requests};
 use crate::feed::events::AccountEvent;
 use crate::identity::lasting;
 use crate::rows::read_all;
-use crate::runtime::EngineError;
+use crate::runtime::{EngineError, duties};
 
 /// Requests that are about to be appended.
 #[derive(Debug)]
@@ -75,8 +75,9 @@ impl OptOuts {
             return appended;
         }
         if appended == Err(EngineError::OutcomeUnknown) {
-            // If the append is durable, its repetition is skipped. Only its pending row remains.
-            self.spawn(self.clone().resume_shards([planned.id.issuing_shard()]));
+            // If the append is durable after all, the channel's repetition of the replies is
+            // skipped as a duplicate. Then only the pending row can tell the other nodes.
+            duties::resume(self, planned.id.issuing_shard());
         }
         appended?;
         let stored = Announcement {

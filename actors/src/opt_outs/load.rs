@@ -14,6 +14,7 @@ use zajil_storage::{RowKey, RowStore, StoreError};
 use super::OptOuts;
 use crate::directory::{Directory, DirectoryError};
 use crate::rows::SCAN_ROWS;
+use crate::runtime::retry::retry;
 
 /// Number of accounts that are read at a time, so that a large one delays no other.
 const LOADED_AT_ONCE: usize = 8;
@@ -103,24 +104,21 @@ impl OptOuts {
     }
 
     async fn wait_for_accounts(&self, directory: &Directory) -> Vec<AccountId> {
-        loop {
+        let read = || async {
             match directory.accounts().await {
                 Err(DirectoryError::Store(error)) if self.may_pass(&error) => {
                     tracing::warn!(%error, "cannot read the opt-outs yet");
-                    sleep(RETRY_DELAY).await;
+                    None
                 }
-                accounts => {
-                    return accounts
-                        .iter()
-                        .flatten()
-                        .map(|account| account.id)
-                        .collect();
-                }
+                accounts => Some(accounts.unwrap_or_default()),
             }
-        }
+        };
+        let accounts = retry(RETRY_DELAY, read).await;
+        accounts.iter().map(|account| account.id).collect()
     }
 
-    /// Waiting mends neither damaged data nor the disk of a single node.
+    /// Whether an error can end by itself. Damaged data and the disk of a single node do not
+    /// recover.
     fn may_pass(&self, error: &StoreError) -> bool {
         matches!(error, StoreError::Io { .. } | StoreError::Overloaded)
             && !self.node.ownership.is_alone()

@@ -1,7 +1,7 @@
 //! Erases one person. Every step can be repeated.
 //!
-//! The erasure is put in force first, which needs only the store. Whatever needs the owners of
-//! shards delays neither that nor the deletion of rows, and retention finishes it if they are absent.
+//! The erasure is put in force first, which needs only the store. Some later steps need the owners
+//! of shards. They delay no other step, and a [duty](super::unfinished) repeats them if they fail.
 
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout_at};
@@ -12,21 +12,16 @@ use zajil_model::lifecycle::Status;
 use zajil_model::problem::{self, Problem};
 use zajil_model::suppression::{OptOutRequest, Wish};
 use zajil_model::time::Timestamp;
-use zajil_storage::Table;
 
 use super::People;
 use super::messages::PAGE;
 use crate::directory::DirectoryError;
 use crate::inbound;
 use crate::instance::CancelError;
-use crate::rows::{SCAN_ROWS, TypedTable, run_all};
+use crate::rows::run_all;
+use crate::runtime::duties::Duty as _;
 use crate::runtime::shard_router::CALL_TIMEOUT;
 use crate::runtime::{Barrier, EngineError};
-
-/// Erasures that retention carries out once more, by their time and a random number. That completes
-/// one whose node has ended, and deletes what was being written at the same moment.
-const UNCHECKED: TypedTable<AccountId, (Timestamp, u64), Erasure> =
-    TypedTable::new(Table::People, "erasure").prefixed("erasures");
 
 /// What an erasure has removed.
 #[derive(Debug, Default)]
@@ -42,7 +37,7 @@ pub struct Erased {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Erasure {
+pub(crate) struct Erasure {
     pub(super) addresses: Vec<Address>,
     pub(super) at: Timestamp,
     source: String,
@@ -109,7 +104,7 @@ impl People {
         let people = self.clone();
         let erase = async move {
             let key = (erasure.at, rand::random());
-            UNCHECKED
+            Self::ROWS
                 .row(account, key)
                 .set(&*people.node.store, &erasure)
                 .await?;
@@ -119,37 +114,16 @@ impl People {
         self.node.run_to_end(erase).await?
     }
 
-    pub(crate) async fn check_erasures(&self, account: AccountId) -> Result<(), Problem> {
-        let (store, mut scan) = (&*self.node.store, UNCHECKED.scan(account));
-        let mut checked = Ok(());
-        while let Some(rows) = scan.next(store, SCAN_ROWS).await? {
-            for row in rows {
-                let (key, mut erasure) = (row.sort().unwrap_or_default(), row.value()?);
-                let (_, is_complete) =
-                    Box::pin(self.carry_out(account, key, &mut erasure, None)).await;
-                if !is_complete {
-                    checked = Err(problem::erasure_unfinished());
-                    continue;
-                }
-                // Only now, so that a repeated request still finds the waiting messages.
-                for address in erasure.addresses {
-                    store.forget_recipient(account, address, erasure.at).await?;
-                }
-                store.write(vec![row.delete()]).await?;
-            }
-        }
-        checked
-    }
-
-    /// Goes on after a step has failed, and stores what is left. Also returns whether none has.
-    async fn carry_out(
+    /// Runs the steps of an erasure, also after one has failed, and stores what is left to do. Also
+    /// returns whether the erasure is complete.
+    pub(super) async fn carry_out(
         &self,
         account: AccountId,
         key: (Timestamp, u64),
         erasure: &mut Erasure,
         request: Option<&Request>,
     ) -> (Erased, bool) {
-        let (store, row) = (&*self.node.store, UNCHECKED.row(account, key));
+        let (store, row) = (&*self.node.store, Self::ROWS.row(account, key));
         let (before, mut erased) = (erasure.clone(), Erased::default());
         let deadline = request.and_then(|request| request.deadline);
         let survey = async {
@@ -224,7 +198,8 @@ impl People {
             & erased.note("contacts", contacts)
     }
 
-    /// An instance cancels the others when their turn comes.
+    /// Cancels the waiting messages that the search has found. If it has missed one, the instance
+    /// cancels that message when it is due.
     async fn cancel(
         &self,
         account: AccountId,
@@ -288,8 +263,9 @@ impl People {
 }
 
 impl Erasure {
-    /// A complete erasure has left only what was written while it ran. Other rows are new, even if
-    /// it is dated behind them.
+    /// Whether a row that was stored at this time must be deleted. When a complete erasure runs
+    /// again, only the rows that were written during its first run are left to delete. Other rows
+    /// are new, even if a wrong clock has dated the erasure after them.
     fn covers(&self, stored_at: Timestamp) -> bool {
         let is_concurrent = |begun: Timestamp| (begun - MAX_STEP..=begun).contains(&stored_at);
         self.begun_at.map_or(stored_at <= self.at, is_concurrent)

@@ -21,6 +21,7 @@ use zajil_model::wa_id::WaIdKey;
 use zajil_storage::{MessageQueries, Store, StoreError};
 
 use super::EngineError;
+use super::duties::Duties;
 use super::ids::{IdGenerator, ShardClocks};
 use super::shard_router::ShardRouter;
 use crate::metrics::Metrics;
@@ -60,6 +61,7 @@ pub struct NodeContext {
     pub stop: CancellationToken,
     /// Whether sending is on hold after a restore or import.
     pub sending_held: AtomicBool,
+    pub duties: Duties,
     pub metrics: Metrics,
     /// Seed of the next random choice.
     pub(crate) seed: AtomicU64,

@@ -1,13 +1,13 @@
-//! Queues of changes that are stored in groups.
+//! Queues whose items are processed in groups, with one queue for each key.
 //!
-//! One task empties the queue of each key. While it stores a group, the next one forms.
+//! One task empties each queue. While it works on a group, the next group forms, so groups grow
+//! with the load. A queue exists only while its task runs, so an idle key costs nothing, and a key
+//! whose work fails delays no other key.
 
 use std::collections::VecDeque;
 use std::hash::Hash;
-use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
-use futures_util::FutureExt as _;
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use tokio::sync::oneshot;
@@ -16,39 +16,101 @@ use zajil_model::problem;
 
 use super::EngineError;
 
-/// Number of changes at which a group takes no further request: one read for each partition.
-const GROUP_CHANGES: usize = 1_000;
+/// Maximum number of [submitted](GroupQueues::submit) requests that wait for one key: four for each
+/// of 5,000 numbers.
+const MAX_WAITING_REQUESTS: usize = 20_000;
 
-/// Maximum number of waiting requests of a key: four for each of 5,000 numbers.
-const MAX_WAITING: usize = 20_000;
+/// An item of a queue. An item is never split among groups.
+pub(crate) trait Grouped {
+    /// Total size at which a group takes no further item. A thousand small changes fit into one
+    /// append.
+    const GROUP_SIZE: usize = 1_000;
 
-/// A queue exists while its task runs.
-#[derive(Debug)]
-pub(crate) struct GroupQueues<K, Q, A>(Mutex<FxHashMap<K, VecDeque<Waiting<Q, A>>>>);
-
-#[derive(Debug)]
-struct Waiting<Q, A> {
-    request: Q,
-    changes: usize,
-    reply: oneshot::Sender<Result<A, EngineError>>,
+    fn size(&self) -> usize {
+        1
+    }
 }
 
-impl<K, Q, A> GroupQueues<K, Q, A>
+/// Queues of items `T` by a key `K`. Each queue can have a state `S`, which ends with the queue.
+#[derive(Debug)]
+pub(crate) struct GroupQueues<K, T, S = ()>(Mutex<FxHashMap<K, Queue<T, S>>>);
+
+#[derive(Debug)]
+pub(crate) struct Queue<T, S = ()> {
+    /// Items that are not part of a group yet, oldest first.
+    pub(crate) waiting: VecDeque<T>,
+    pub(crate) state: S,
+}
+
+/// The right to empty one queue. If its task panics or is cancelled, the queue is dropped with its
+/// items, and the next item starts another task.
+pub(crate) struct Groups<K: Eq + Hash, T, S = ()> {
+    queues: Arc<GroupQueues<K, T, S>>,
+    key: K,
+    /// Once this is set, a queue with the same key belongs to another task.
+    has_ended: bool,
+}
+
+/// An item whose caller waits for an answer `A`.
+#[derive(Debug)]
+pub(crate) struct Request<Q, A> {
+    pub(crate) request: Q,
+    pub(crate) size: usize,
+    pub(crate) reply: oneshot::Sender<Result<A, EngineError>>,
+}
+
+impl<Q, A> Grouped for Request<Q, A> {
+    fn size(&self) -> usize {
+        self.size
+    }
+}
+
+impl<K, T, S> Default for GroupQueues<K, T, S> {
+    fn default() -> Self {
+        Self(Mutex::default())
+    }
+}
+
+impl<K: Copy + Eq + Hash, T, S: Default> GroupQueues<K, T, S> {
+    /// Lets `add` add items to the queue of a key, and returns its result. `add` also enforces the
+    /// limit of the queue. If the queue is new, `start` must start the task that empties it.
+    pub(crate) fn add<R>(
+        self: &Arc<Self>,
+        key: K,
+        add: impl FnOnce(&mut Queue<T, S>) -> R,
+        start: impl FnOnce(Groups<K, T, S>),
+    ) -> R {
+        let mut queues = self.0.lock();
+        let is_new = !queues.contains_key(&key);
+        let result = add(queues.entry(key).or_insert_with(|| Queue {
+            waiting: VecDeque::new(),
+            state: S::default(),
+        }));
+        drop(queues);
+        if is_new {
+            start(Groups {
+                queues: Arc::clone(self),
+                key,
+                has_ended: false,
+            });
+        }
+        result
+    }
+}
+
+impl<K, Q, A> GroupQueues<K, Request<Q, A>>
 where
     K: Copy + Eq + Hash + Send + Sync + 'static,
     Q: Send + 'static,
     A: Clone + Send + 'static,
 {
-    pub(crate) fn new() -> Arc<Self> {
-        Arc::new(Self(Mutex::default()))
-    }
-
-    /// Queues a request with this many changes. `store` answers each request of a group.
+    /// Queues a request with `size` changes, and waits for its answer. `store` gets the requests of
+    /// a group, and returns an answer for each.
     pub(crate) async fn submit<F>(
         self: &Arc<Self>,
         tasks: &TaskTracker,
         key: K,
-        changes: usize,
+        size: usize,
         request: Q,
         store: impl Fn(Vec<Q>) -> F + Send + Sync + 'static,
     ) -> Result<A, EngineError>
@@ -56,36 +118,70 @@ where
         F: Future<Output = Result<Vec<A>, EngineError>> + Send + 'static,
     {
         let (reply, answered) = oneshot::channel();
-        {
-            let mut queues = self.0.lock();
-            let queue = queues.entry(key).or_insert_with(|| {
-                tasks.spawn(Arc::clone(self).empty(key, store));
-                VecDeque::new()
-            });
-            if queue.len() >= MAX_WAITING {
+        let add = |queue: &mut Queue<_>| {
+            if queue.waiting.len() >= MAX_WAITING_REQUESTS {
                 return Err(EngineError::Unavailable(problem::counts_waiting()));
             }
-            queue.push_back(Waiting {
+            queue.waiting.push_back(Request {
                 request,
-                changes,
+                size,
                 reply,
             });
-        }
+            Ok(())
+        };
+        self.add(key, add, |groups| drop(tasks.spawn(groups.answer(store))))?;
         answered.await.unwrap_or(Err(EngineError::OutcomeUnknown))
     }
+}
 
-    async fn empty<F>(self: Arc<Self>, key: K, store: impl Fn(Vec<Q>) -> F)
+impl<K: Eq + Hash, T: Grouped, S> Groups<K, T, S> {
+    /// Whether items wait. If none does, the queue is removed, and the task must end.
+    pub(crate) fn has_more(&mut self) -> bool {
+        let mut queues = self.queues.0.lock();
+        if !self.has_ended && queues[&self.key].waiting.is_empty() {
+            queues.remove(&self.key);
+            self.has_ended = true;
+        }
+        !self.has_ended
+    }
+
+    /// Takes the oldest items. After `None`, the task must end.
+    pub(crate) fn next_group(&mut self) -> Option<Vec<T>> {
+        self.has_more().then(|| self.take_group())
+    }
+
+    /// Takes the oldest items, after [`Self::has_more`] has returned true.
+    pub(crate) fn take_group(&self) -> Vec<T> {
+        let (mut group, mut size) = (Vec::new(), 0);
+        self.with_queue(|queue| {
+            while size < T::GROUP_SIZE
+                && let Some(item) = queue.waiting.pop_front()
+            {
+                size += item.size();
+                group.push(item);
+            }
+        });
+        group
+    }
+
+    pub(crate) fn with_queue(&self, change: impl FnOnce(&mut Queue<T, S>)) {
+        if let Some(queue) = self.queues.0.lock().get_mut(&self.key) {
+            change(queue);
+        }
+    }
+}
+
+impl<K: Eq + Hash, Q, A: Clone> Groups<K, Request<Q, A>> {
+    async fn answer<F>(mut self, store: impl Fn(Vec<Q>) -> F)
     where
         F: Future<Output = Result<Vec<A>, EngineError>>,
     {
-        while let Some(group) = self.next_group(key) {
+        while let Some(group) = self.next_group() {
             let (requests, replies): (_, Vec<_>) = group
                 .into_iter()
                 .map(|waiting| (waiting.request, waiting.reply))
                 .unzip();
-            // After a panic, the queue would be left without a task.
-            let stored = AssertUnwindSafe(store(requests)).catch_unwind().await;
-            let stored = stored.unwrap_or(Err(EngineError::OutcomeUnknown));
+            let stored = store(requests).await;
             for (index, reply) in replies.into_iter().enumerate() {
                 let answer = stored.as_ref().map(|answers| answers[index].clone());
                 // The caller may have stopped waiting.
@@ -93,20 +189,62 @@ where
             }
         }
     }
+}
 
-    /// Removes the queue if nothing waits.
-    fn next_group(&self, key: K) -> Option<Vec<Waiting<Q, A>>> {
-        let (mut queues, mut group, mut changes) = (self.0.lock(), Vec::new(), 0);
-        while changes < GROUP_CHANGES
-            && let Some(waiting) = queues.get_mut(&key)?.pop_front()
-        {
-            changes += waiting.changes;
-            group.push(waiting);
+impl<K: Eq + Hash, T, S> Drop for Groups<K, T, S> {
+    fn drop(&mut self) {
+        if !self.has_ended {
+            self.queues.0.lock().remove(&self.key);
         }
-        if group.is_empty() {
-            queues.remove(&key);
-            return None;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    impl Grouped for usize {
+        fn size(&self) -> usize {
+            *self
         }
-        Some(group)
+    }
+
+    /// Returns the groups of the queue if the item has to start a task.
+    fn add(queues: &Arc<GroupQueues<(), usize>>, item: usize) -> Option<Groups<(), usize>> {
+        let mut started = None;
+        let start = |groups| started = Some(groups);
+        queues.add((), |queue| queue.waiting.push_back(item), start);
+        started
+    }
+
+    #[test]
+    fn one_task_gets_all_items_in_groups() {
+        let queues = Arc::default();
+        let mut groups = add(&queues, 600).unwrap();
+
+        assert!([700, 5].iter().all(|item| add(&queues, *item).is_none()));
+
+        let taken = Vec::from_iter(std::iter::from_fn(|| groups.next_group()));
+        assert_eq!(taken, [vec![600, 700], vec![5]]);
+    }
+
+    #[test]
+    fn ended_task_leaves_the_next_queue_alone() {
+        let queues = Arc::default();
+        let mut first = add(&queues, 1).unwrap();
+        while first.next_group().is_some() {}
+
+        let mut second = add(&queues, 2).unwrap();
+        drop(first);
+
+        assert_eq!(second.next_group(), Some(vec![2]));
+    }
+
+    #[test]
+    fn item_after_a_crash_starts_another_task() {
+        let queues = Arc::default();
+        drop(add(&queues, 1));
+
+        assert_eq!(add(&queues, 2).unwrap().next_group(), Some(vec![2]));
     }
 }

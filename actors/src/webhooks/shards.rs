@@ -57,7 +57,10 @@ impl Webhooks {
     }
 
     pub(super) async fn watch_shards(self) {
-        let due = &self.0.due;
+        let (due, job) = (
+            &self.0.due,
+            self.0.context.node.duties.job("webhook_search"),
+        );
         let mut searches = interval(SEARCH_INTERVAL);
         searches.set_missed_tick_behavior(MissedTickBehavior::Delay);
         due.shards.lock().extend(Shard::all());
@@ -71,14 +74,22 @@ impl Webhooks {
                 () = due.added.notified() => {}
             }
             let shards = std::mem::take(&mut *due.shards.lock());
-            let mut found = BTreeSet::new();
+            let (mut found, mut has_failed) = (BTreeSet::new(), false);
             for shard in &shards {
                 due.with_endpoints.lock().remove(shard);
-                if let Err(error) = self.search(*shard, &mut found).await {
-                    tracing::warn!(%shard, %error, "cannot search for webhook endpoints yet");
+                let search = self.search(*shard, &mut found);
+                if job
+                    .attempt_on(|| format!("shard {shard}"), search)
+                    .await
+                    .is_err()
+                {
+                    has_failed = true;
                     // The next regular search tries again.
                     due.add_with_endpoints(*shard);
                 }
+            }
+            if !has_failed {
+                job.succeeded();
             }
             // Deleted endpoints have no row, but their actors may still run.
             let others = self.0.actors.collect(|running| {

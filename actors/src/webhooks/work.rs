@@ -21,6 +21,7 @@ use super::post_slots::OwnSlots;
 use super::receiver::Receiver;
 use super::record::EndpointRecord;
 use crate::feed::FeedCursor;
+use crate::runtime::retry::retry;
 
 #[cfg(test)]
 mod tests;
@@ -135,22 +136,18 @@ impl EndpointWork {
     /// Returns the body of each event. Only these are kept while waiting for the
     /// receiver: a message would keep its whole chunk in memory.
     async fn read_bodies(&self, events: &[EndpointEvent], delivered: FeedCursor) -> Vec<Bytes> {
-        loop {
-            let details = self.context.details(&self.record, events, delivered);
-            match details.await {
-                Ok(details) => {
-                    let bodies = details
-                        .iter()
-                        .map(|details| self.ports.format.body(details));
-                    return bodies.collect();
-                }
-                Err(error) => {
-                    // The endpoint did not cause this error, so the delivery waits instead of
-                    // failing.
-                    tracing::warn!(endpoint = %self.record.id, %error, "cannot read an event yet");
-                    tokio::time::sleep(READ_RETRY_DELAY).await;
-                }
-            }
-        }
+        // The endpoint does not cause an error here, so the delivery waits instead of failing.
+        let read = || async {
+            let details = self.context.details(&self.record, events, delivered).await;
+            let warn = |error: &_| {
+                tracing::warn!(endpoint = %self.record.id, %error, "cannot read an event yet");
+            };
+            details.inspect_err(warn).ok()
+        };
+        let details = retry(READ_RETRY_DELAY, read).await;
+        details
+            .iter()
+            .map(|details| self.ports.format.body(details))
+            .collect()
     }
 }

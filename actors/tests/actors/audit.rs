@@ -89,7 +89,7 @@ async fn lines_are_kept_for_three_years() {
     }
 
     let later = now + YEAR * 9 / 2;
-    engine.delete_old_events(later, YEAR / 12).await.unwrap();
+    engine.run_retention_sweep(later, YEAR / 12).await.unwrap();
 
     assert_eq!(subjects(&world, 10).await, [3, 2]);
 }
@@ -182,7 +182,7 @@ async fn retention_deletes_links_only_for_an_unfinished_erasure() {
     assert_eq!(erase(&world).await.barrier.missing, ["contacts"]);
     assert_eq!(addresses(&world).await, 2);
     store.fail_reads_of_partition(b"nothing".to_vec());
-    world.engine.finish_erasures().await.unwrap();
+    world.engine.people().finish_erasures().await.unwrap();
     assert_eq!(addresses(&world).await, 1);
 
     erase(&world).await;
@@ -190,7 +190,7 @@ async fn retention_deletes_links_only_for_an_unfinished_erasure() {
     reply(&world, "Hi again").await;
     world
         .engine
-        .delete_old_events(world.clock.now(), YEAR)
+        .run_retention_sweep(world.clock.now(), YEAR)
         .await
         .unwrap();
     assert_eq!(addresses(&world).await, 2);

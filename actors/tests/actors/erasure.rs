@@ -112,7 +112,7 @@ async fn later_messages_are_sent_and_kept_also_after_a_restart() {
     world.crash_and_restart().await;
     world
         .engine
-        .delete_old_events(world.clock.now(), RETENTION)
+        .run_retention_sweep(world.clock.now(), RETENTION)
         .await
         .unwrap();
     let new = world.send(vec![text(SARA, "new")]).await.first;
@@ -186,7 +186,7 @@ async fn no_file_has_the_person_after_the_stated_time() {
         world.wait_for_status(id, Status::Sent).await;
         world
             .engine
-            .delete_old_events(world.clock.now(), RETENTION)
+            .run_retention_sweep(world.clock.now(), RETENTION)
             .await
             .unwrap();
         store
@@ -268,7 +268,7 @@ async fn erasure_after_a_clock_that_was_ahead_covers_only_the_past() {
     sleep(Duration::from_secs(1)).await;
     world.sara_writes("again").await;
     let new = world.send(vec![text(SARA, "new")]).await.first;
-    world.engine.finish_erasures().await.unwrap();
+    world.engine.people().finish_erasures().await.unwrap();
 
     world.wait_for_status(new, Status::Sent).await;
     let is_shown = async |id| world.engine.queries().message(id).await.unwrap().is_some();

@@ -160,7 +160,9 @@ async fn old_keys_are_deleted_although_an_older_list_is_unreadable() {
     }
 
     let retention = Duration::from_secs(45 * 86_400);
-    let swept = world.engine.delete_old_events(world.clock.now(), retention);
+    let swept = world
+        .engine
+        .run_retention_sweep(world.clock.now(), retention);
 
     assert!(swept.await.is_err());
     for row in &rows {

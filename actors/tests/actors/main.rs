@@ -13,6 +13,7 @@ mod day_cap;
 mod delivery;
 mod devices;
 mod disconnected;
+mod duties;
 mod earlier;
 mod erasure;
 mod feed;

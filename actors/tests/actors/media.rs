@@ -7,6 +7,7 @@ use std::io;
 use std::ops::Range;
 use std::time::Duration;
 
+use crate::support::duties::{damage, report_of, set_aside};
 use crate::support::people::inbound_page;
 use crate::support::{World, per_second, phone, text};
 use bytes::Bytes;
@@ -18,7 +19,7 @@ use zajil_model::id::SHARDS;
 use zajil_model::inbound::{InboundMedia, InboundMessage, Sender};
 use zajil_model::message::{MediaKind, MediaMessage, Message, Payload};
 use zajil_model::time::Timestamp;
-use zajil_storage::{RowKey, RowWrite, Table};
+use zajil_storage::{RowKey, Table};
 use zajil_transport::TransportEvent;
 
 const ANNA: &str = "+966501234567";
@@ -75,16 +76,14 @@ impl World {
     }
 
     /// Stores a damaged row in the list of pending downloads. It is sorted before the row of the
-    /// only inbound message, so it is read first. Returns the key of the damaged row.
-    async fn add_damaged_download(&self) -> RowKey {
+    /// only inbound message, so it is read first.
+    async fn add_damaged_download(&self) {
         let id = self.inbound().await.id;
         let shard = id.issuing_shard().number();
         let earlier = id.get() - u64::from(SHARDS);
         let (partition, sort) = (shard.to_be_bytes(), earlier.to_be_bytes());
         let key = RowKey::new(Table::MediaDownloads, partition, sort);
-        let row = RowWrite::put(key.clone(), b"damaged".to_vec());
-        self.store.write(vec![row]).await.unwrap();
-        key
+        damage(&*self.store, key).await;
     }
 
     /// Returns up to 100 inbound messages, newest first.
@@ -272,13 +271,16 @@ async fn damaged_row_stops_no_other_download() {
     seconds(1).await;
     world.receive_file().await;
     seconds(5).await;
-    let damaged = world.add_damaged_download().await;
+    world.add_damaged_download().await;
+    let failed = report_of(&world.engine, "downloads");
+    assert_eq!((failed.backlog, failed.last_error.is_some()), (1, true));
 
     world.whatsapp.files.set_inbound_file(b"two boxes, please");
     seconds(120).await;
 
     let expected = Some(b"two boxes, please".to_vec());
     assert_eq!(world.inbound_file().await, expected);
-    let row = world.store.row(&damaged).await.unwrap();
-    assert!(row.is_some(), "an operator may need it");
+    assert_eq!(set_aside(&*world.store).await, 1, "an operator may need it");
+    let report = report_of(&world.engine, "downloads");
+    assert_eq!((report.backlog, report.damaged_rows), (0, 1));
 }

@@ -292,7 +292,7 @@ async fn retention_deletes_messages_of_any_age_and_format_but_no_opt_out() {
     assert_eq!(world.engine.convert_earlier_data().await, Ok(true));
     world
         .engine
-        .delete_old_events(now + 44 * DAY, 45 * DAY)
+        .run_retention_sweep(now + 44 * DAY, 45 * DAY)
         .await
         .unwrap();
     let kept = world.messages_of_person(1).await;
@@ -300,7 +300,7 @@ async fn retention_deletes_messages_of_any_age_and_format_but_no_opt_out() {
 
     world
         .engine
-        .delete_old_events(now + 100 * DAY, 45 * DAY)
+        .run_retention_sweep(now + 100 * DAY, 45 * DAY)
         .await
         .unwrap();
 

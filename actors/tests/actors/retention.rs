@@ -26,7 +26,7 @@ impl World {
     }
 
     pub(crate) async fn sweep(&self) {
-        let swept = self.engine.delete_old_events(self.clock.now(), RETENTION);
+        let swept = self.engine.run_retention_sweep(self.clock.now(), RETENTION);
         Box::pin(swept).await.unwrap();
     }
 }
@@ -51,7 +51,7 @@ async fn unreadable_account_keeps_no_data_of_others() {
 
     let deleted = world
         .engine
-        .delete_old_events(now + 2 * RETENTION, RETENTION)
+        .run_retention_sweep(now + 2 * RETENTION, RETENTION)
         .await;
 
     assert!(deleted.is_err(), "the first account is not readable");
@@ -81,7 +81,7 @@ async fn emptied_lists_remain_readable() {
     faults.limit_deleted_rows(10);
 
     for _ in 0..2 {
-        let deleted = engine.delete_old_events(now, RETENTION).await;
+        let deleted = engine.run_retention_sweep(now, RETENTION).await;
         assert_eq!(deleted, Ok(()));
     }
 }

@@ -11,6 +11,8 @@ pub(crate) mod whatsapp;
 
 pub(crate) mod channel_files;
 
+pub(crate) mod duties;
+
 pub(crate) mod faulty_store;
 
 pub(crate) mod test_cluster;

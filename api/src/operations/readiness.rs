@@ -1,9 +1,11 @@
-//! Response of `/readyz`: checks of the node, and the durability of accepted messages.
+//! Response of `/readyz`: checks of the node, its duties, and the durability of accepted messages.
 
 use std::collections::BTreeMap;
 
 use zajil_actors::engine::{ClusterStatus, Engine, Health};
-use zajil_contract::operations::{Readiness, ReadinessCheck};
+use zajil_actors::runtime::duties;
+use zajil_contract::operations::{DamagedRow, DamagedRows, DutyReport, Readiness, ReadinessCheck};
+use zajil_contract::time::ApiTime;
 use zajil_model::id::SHARDS;
 
 /// Durability with the embedded store.
@@ -46,6 +48,28 @@ pub(super) fn of(engine: &Engine, is_draining: bool) -> Readiness {
         ready: checks.values().all(|check| check.ok || !check.vital),
         checks: checks.into_iter().map(shown).collect(),
         durability: if cluster.is_some() { CQL } else { EMBEDDED }.to_owned(),
+        duties: engine.duties().reports().into_iter().map(of_duty).collect(),
+    }
+}
+
+fn of_duty(duty: duties::DutyReport) -> DutyReport {
+    let (last_error_at, last_error) = duty.last_error.unzip();
+    let of_row = |row: duties::DamagedRow| DamagedRow {
+        name: row.name,
+        set_aside_at: ApiTime(row.set_aside_at),
+    };
+    DutyReport {
+        name: duty.name.to_owned(),
+        backlog: duty.backlog,
+        last_success_at: duty.last_success.map(ApiTime),
+        last_error,
+        last_error_at: last_error_at.map(ApiTime),
+        failing_seconds: duty.failing_for.map(|time| time.as_secs()),
+        damaged: (duty.damaged_rows > 0).then(|| DamagedRows {
+            count: duty.damaged_rows,
+            newest: duty.newest_damaged.into_iter().map(of_row).collect(),
+            advice: duty.if_damaged.to_owned(),
+        }),
     }
 }
 

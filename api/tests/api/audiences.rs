@@ -376,7 +376,7 @@ async fn responses_say_that_old_lists_have_no_columns() {
 
     server
         .engine
-        .delete_old_events(later, retention)
+        .run_retention_sweep(later, retention)
         .await
         .unwrap();
 

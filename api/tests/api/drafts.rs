@@ -101,7 +101,7 @@ async fn changes_prolong_the_draft_but_not_its_list() {
     for (days, expected) in [(29, (200, true)), (30, (200, false)), (31, (404, false))] {
         let sweep = server
             .engine
-            .delete_old_events(list.uploaded_at + DAY * days, DAY * 90);
+            .run_retention_sweep(list.uploaded_at + DAY * days, DAY * 90);
         sweep.await.unwrap();
 
         let status = server.dashboard("GET", &draft, Value::Null).await.status;

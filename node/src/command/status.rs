@@ -6,6 +6,7 @@ use anyhow::Result;
 use clap::Args;
 use serde::Serialize;
 use serde_json::{Value, json};
+use zajil_contract::operations::DutyReport;
 use zajil_contract::webhooks::ShownEndpoint;
 use zajil_contract::words::ConnectionStatus;
 use zajil_model::time::Clock;
@@ -17,6 +18,7 @@ use crate::clock::SystemClock;
 use crate::output;
 
 mod collect;
+mod duties;
 mod problems;
 mod screen;
 mod webhooks;
@@ -52,6 +54,8 @@ struct Overview {
     webhooks: Vec<WebhookLine>,
     /// Number of such webhooks that are not shown.
     other_webhooks: usize,
+    /// Background work of the node that has responded.
+    duties: Vec<DutyReport>,
     problems: Vec<String>,
 }
 

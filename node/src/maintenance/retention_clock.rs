@@ -55,6 +55,13 @@ impl RetentionClock {
         None
     }
 
+    /// Like [`Self::now`], without a line in the log.
+    pub(super) fn steady_now(&self) -> Option<Timestamp> {
+        let watch = self.observe();
+        let is_steady = watch.paused_until(self.pause).is_none();
+        is_steady.then(|| watch.record().seen)
+    }
+
     /// Reads the clock, and warns if it has jumped.
     pub(super) fn observe(&self) -> ClockWatch {
         let (watch, stored) = &mut *self.state.lock();

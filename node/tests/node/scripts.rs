@@ -213,6 +213,23 @@ fn status_shows_the_backlog_and_why_it_waits() {
         "{screen}"
     );
     assert_eq!(overview["waiting"], 1, "{overview}");
+    let duties = overview["duties"].as_array().unwrap();
+    for name in [
+        "opt_outs",
+        "feed_events",
+        "downloads",
+        "erasures",
+        "retention_sweep",
+    ] {
+        assert!(screen.contains(&format!("\n{name} ")), "{screen}");
+        let duty = duties.iter().find(|duty| duty["name"] == name).unwrap();
+        assert!(
+            duty["backlog"] == 0 && duty["last_error"].is_null(),
+            "{duty}"
+        );
+    }
+    let has_run = |duty: &serde_json::Value| duty["last_success_at"].is_string();
+    assert!(duties.iter().any(has_run), "{overview}");
     let is_past_midnight = today() != day;
     assert!(
         overview["today"]["pending"] == 1 || is_past_midnight,

@@ -16,7 +16,7 @@ use zajil_tests::wait::seconds;
 const MAX_CONCURRENT_TASKS: usize = 16;
 
 /// Metrics that operators rely on. All of them exist before the first event.
-const FAMILIES: [&str; 89] = [
+const FAMILIES: [&str; 94] = [
     "process_cpu_seconds_total counter",
     "process_open_fds gauge",
     "process_resident_memory_bytes gauge",
@@ -32,6 +32,11 @@ const FAMILIES: [&str; 89] = [
     "zajil_claims_taken_total counter",
     "zajil_build_info gauge",
     "zajil_delivery_duration_seconds histogram",
+    "zajil_duty_backlog gauge",
+    "zajil_duty_damaged_rows gauge",
+    "zajil_duty_failing_seconds gauge",
+    "zajil_duty_last_error_time_seconds gauge",
+    "zajil_duty_last_success_time_seconds gauge",
     "zajil_excess_wait_seconds histogram",
     "zajil_http_connections gauge",
     "zajil_http_in_flight gauge",

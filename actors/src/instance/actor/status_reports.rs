@@ -1,6 +1,6 @@
 //! Reports connections, disconnections and restrictions of instances as events of their accounts.
 //!
-//! A background task of the node checks for changes every two seconds. So no actor waits for the
+//! A periodic duty of the node checks for changes every two seconds. So no actor waits for the
 //! store, and a very short interruption causes no event. The last reported status is stored, so an
 //! idle instance that starts again is not reported as connected again. If a node could not report a
 //! change, the next owner of the instance does.
@@ -23,6 +23,7 @@ use crate::instance::actor::handle::InstanceHandle;
 use crate::instance::context::InstanceContext;
 use crate::rows::{TypedTable, run_all};
 use crate::runtime::EngineError;
+use crate::runtime::duties::{DutyError, Round};
 
 const REPORTED: TypedTable<InstanceId, (), ReportedStatus> =
     TypedTable::new(Table::Checkpoints, "reported status").named("reported");
@@ -91,35 +92,36 @@ fn is_same(one: &Hold, other: &Hold) -> bool {
 
 /// Reports changes until the node stops.
 pub(crate) fn start(context: &Arc<InstanceContext>) {
-    let (context, stop) = (Arc::clone(context), context.node.stop.clone());
-    let tasks = context.node.tasks.clone();
-    let reports = async move {
-        loop {
-            tokio::time::sleep(REPORT_INTERVAL).await;
-            let changed = std::mem::take(&mut *context.status_reports.0.lock());
-            // Concurrently, so that the numbers of a campaign share writes.
-            let mut reports = Vec::new();
-            for handle in changed.into_values() {
-                let context = &context;
-                // Each has its own task, so that a panic does not prevent the next reports.
-                reports.push(async move {
-                    let report = report(Arc::clone(context), handle);
-                    if let Err(error) = context.node.tasks.spawn(report).await {
-                        tracing::error!(%error, "cannot report the status of an instance");
-                    }
-                });
-            }
-            run_all(reports).await;
-        }
-    };
-    tasks.spawn(stop.run_until_cancelled_owned(reports));
+    let duties = &context.node.duties;
+    duties.every("instance_events", REPORT_INTERVAL, context, report_all);
 }
 
-async fn report(context: Arc<InstanceContext>, handle: Arc<InstanceHandle>) {
-    if let Err(error) = try_report(&context, &handle).await {
-        tracing::warn!(instance = %handle.instance(), %error, "cannot report the status of an instance yet");
-        context.status_reports.add(&handle);
+async fn report_all(context: Arc<InstanceContext>) -> Result<Round, DutyError> {
+    let changed = std::mem::take(&mut *context.status_reports.0.lock());
+    // Report concurrently, so that the numbers of a campaign share writes. Each report has its own
+    // task, so that a panic does not lose the other reports.
+    let spawn = |handle| {
+        let context = &context;
+        async move {
+            context
+                .node
+                .tasks
+                .spawn(report(Arc::clone(context), handle))
+                .await
+        }
+    };
+    for reported in run_all(changed.into_values().map(spawn).collect()).await {
+        reported??;
     }
+    Ok(Round::Done)
+}
+
+async fn report(
+    context: Arc<InstanceContext>,
+    handle: Arc<InstanceHandle>,
+) -> Result<(), EngineError> {
+    let reported = try_report(&context, &handle).await;
+    reported.inspect_err(|_| context.status_reports.add(&handle))
 }
 
 async fn try_report(

@@ -192,7 +192,7 @@ async fn link_to_user_id_expires_unless_it_was_needed() {
         for (days, expected) in [(89, 2), (136, left)] {
             world
                 .engine
-                .delete_old_events(clock.now() + days * DAY, 365 * DAY)
+                .run_retention_sweep(clock.now() + days * DAY, 365 * DAY)
                 .await
                 .unwrap();
             assert_eq!(world.addresses_of(USER).await.len(), expected, "{event}");

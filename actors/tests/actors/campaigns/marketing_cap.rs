@@ -230,7 +230,7 @@ async fn old_places_are_deleted_also_after_the_cap_is_removed() {
         seconds(DAY / 4).await;
         world
             .engine
-            .delete_old_events(world.clock.now(), Duration::from_secs(90 * DAY))
+            .run_retention_sweep(world.clock.now(), Duration::from_secs(90 * DAY))
             .await
             .unwrap();
         let mut pages = 0;

@@ -94,7 +94,7 @@ async fn slow_search_delays_nothing_and_ends_after_the_takeover() {
     let planned = vec![due_in(15, cluster.clock.now())];
     let new = cluster.send(alive, &instance, planned).await.unwrap().first;
     let owner = cluster.engine(cluster.owner_of(account.shard()));
-    owner.finish_erasures().await.unwrap();
+    owner.people().finish_erasures().await.unwrap();
     for id in [old, old.plus(1)] {
         assert_eq!(stored_status(&*cluster.store, id).await, Status::Cancelled);
     }
@@ -123,7 +123,7 @@ async fn missed_message() -> (World, MessageId) {
         erase(&world.engine, world.account).await.barrier.missing,
         ["search"]
     );
-    world.engine.finish_erasures().await.unwrap_err();
+    world.engine.people().finish_erasures().await.unwrap_err();
     *faults.list_fault.lock() = None;
     (world, id)
 }
@@ -132,7 +132,7 @@ async fn missed_message() -> (World, MessageId) {
 async fn later_search_covers_what_is_dated_ahead() {
     let (world, id) = missed_message().await;
 
-    world.engine.finish_erasures().await.unwrap();
+    world.engine.people().finish_erasures().await.unwrap();
 
     assert!(world.engine.queries().message(id).await.unwrap().is_none());
     assert_eq!(stored_status(&*world.store, id).await, Status::Cancelled);
@@ -146,7 +146,7 @@ async fn later_search_keeps_what_follows_a_repeated_request() {
     world.sara_writes("again").await;
     let new = world.send(vec![text(SARA, "new")]).await.first;
 
-    world.engine.finish_erasures().await.unwrap();
+    world.engine.people().finish_erasures().await.unwrap();
 
     assert!(world.engine.queries().message(new).await.unwrap().is_some());
     assert_eq!(

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use futures_util::future::try_join_all;
+use zajil_storage::RowWrite;
 use zajil_transport::{MediaIdError, MediaIds as _};
 
 use super::*;

@@ -12,6 +12,7 @@ use zajil_model::suppression::{Decision, OptOutRequest, OptOutScope, REPLY, Wish
 use zajil_storage::{RowKey, RowWrite, Table};
 
 use super::ANNA;
+use crate::support::duties::{damage, report_of, set_aside};
 use crate::support::people::{person, report, suppresses, written};
 use crate::support::test_cluster::TestCluster;
 use crate::support::{opt_out, per_second, text};
@@ -112,6 +113,14 @@ async fn unreachable_node_delays_neither_the_stop_nor_the_other_nodes() {
 
     sleep(Duration::from_secs(60)).await;
     assert_eq!(fixture.pending_rows().await, 1);
+    let duty = report_of(fixture.cluster.engine(nodes[0]), "opt_outs");
+    assert_eq!((duty.backlog, duty.failing_for.is_some()), (1, true));
+    assert!(
+        duty.last_error
+            .unwrap()
+            .1
+            .starts_with(&format!("node {}:", nodes[2]))
+    );
     fixture
         .cluster
         .network
@@ -119,6 +128,33 @@ async fn unreachable_node_delays_neither_the_stop_nor_the_other_nodes() {
     sleep(Duration::from_secs(10)).await;
     assert_eq!(fixture.stopped_on(&nodes).await, [true; 3]);
     assert_eq!(fixture.pending_rows().await, 0);
+    let duty = report_of(fixture.cluster.engine(nodes[0]), "opt_outs");
+    assert_eq!((duty.backlog, duty.failing_for), (0, None));
+}
+
+#[tokio::test(start_paused = true)]
+async fn damaged_pending_row_hides_no_stop_behind_it() {
+    let mut fixture = Fixture::new().await;
+    let [owner, others @ ..] = fixture.nodes;
+    let first = RowKey::new(
+        Table::People,
+        fixture.pending_partition(),
+        1_u64.to_be_bytes(),
+    );
+    damage(&*fixture.cluster.store, first).await;
+    others.iter().for_each(|node| fixture.cut(*node));
+    fixture.stop().await;
+
+    fixture.cluster.kill(owner);
+    fixture.cluster.wait_until_balanced().await;
+    sleep(Duration::from_secs(1)).await;
+
+    assert_eq!(fixture.stopped_on(&others).await, [true; 2]);
+    let next = fixture
+        .cluster
+        .engine(fixture.cluster.owner(&fixture.instance));
+    assert_eq!(report_of(next, "opt_outs").damaged_rows, 1);
+    assert_eq!(set_aside(&*fixture.cluster.store).await, 1);
 }
 
 #[tokio::test(start_paused = true)]

@@ -17,6 +17,40 @@ pub struct Readiness {
     pub checks: BTreeMap<String, ReadinessCheck>,
     /// Where an accepted message is when its response leaves, as a sentence for people.
     pub durability: String,
+    /// The background work of the node. It has no effect on `ready`. A node of 0.4 does not send
+    /// it.
+    #[serde(default)]
+    pub duties: Vec<DutyReport>,
+}
+
+/// What one kind of background work has done on a node since the node started.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct DutyReport {
+    pub name: String,
+    /// Pieces of work that wait or run.
+    pub backlog: u64,
+    pub last_success_at: Option<ApiTime>,
+    /// The latest error. It stays after the work has recovered.
+    pub last_error: Option<String>,
+    pub last_error_at: Option<ApiTime>,
+    /// How long some of the work has been failing, if any is.
+    pub failing_seconds: Option<u64>,
+    pub damaged: Option<DamagedRows>,
+}
+
+/// Rows of a duty that could not be read, and were set aside.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct DamagedRows {
+    pub count: u64,
+    pub newest: Vec<DamagedRow>,
+    /// What is lost with such a row, and what to do about it.
+    pub advice: String,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct DamagedRow {
+    pub name: String,
+    pub set_aside_at: ApiTime,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

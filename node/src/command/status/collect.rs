@@ -12,7 +12,7 @@ use zajil_contract::operations::{
 use zajil_contract::stats::{GetStats, InstanceStats, Stats};
 use zajil_contract::words::{BatchState, ConnectionStatus, Status};
 
-use super::{Counts, InstanceLine, Overview, problems};
+use super::{Counts, InstanceLine, Overview, duties, problems};
 use crate::client::{Client, NodeClient, RequestError};
 use crate::command::{cluster, ready, unsettled};
 use crate::output::shown;
@@ -84,6 +84,10 @@ async fn node(client: &NodeClient) -> Result<Overview, RequestError> {
         }));
     }
     overview.problems.extend(cluster::notes(&cluster));
+    overview
+        .problems
+        .extend(readiness.duties.iter().flat_map(duties::problems));
+    overview.duties = readiness.duties;
     for node in &cluster.nodes {
         count(&mut overview.nodes, &shown(&node.state), 1);
     }

@@ -1,6 +1,6 @@
 //! Formats the output of `zajil status`.
 
-use super::{InstanceLine, Overview, WebhookLine};
+use super::{InstanceLine, Overview, WebhookLine, duties};
 use crate::command::webhook::screen::{last_failure, undelivered};
 use crate::output::{self, Column, pace, shown, shown_time};
 
@@ -48,6 +48,7 @@ pub(super) fn text(overview: &Overview) -> String {
         let others = overview.other_webhooks;
         text.push_str(&format!("and {others} more: zajil webhook list\n"));
     }
+    text += &duties::table(&overview.duties);
     if !overview.problems.is_empty() {
         let problems = overview.problems.join("\n  ");
         text.push_str(&format!("\nProblems:\n  {problems}\n"));
@@ -117,6 +118,7 @@ mod tests {
                 json: Value::Null,
             }],
             other_webhooks: 1,
+            duties: Vec::new(),
             problems: vec!["12 shards are moving".to_owned()],
         };
 

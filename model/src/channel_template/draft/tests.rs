@@ -106,7 +106,11 @@ fn faults_of_other_parts_name_their_field() {
     let reply = || json!({ "type": "QUICK_REPLY", "text": "Yes" });
     let shop = || link("https://shop.example");
     for (part, path, words) in [
-        (json!(7), "1", &*problem::button_without_type().to_string()),
+        (
+            json!(7),
+            "1",
+            &*problem::component_without_type().to_string(),
+        ),
         (body("Again"), "1", "second BODY"),
         (
             json!({ "type": "FOOTER", "text": "By {{1}}" }),

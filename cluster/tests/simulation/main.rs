@@ -11,12 +11,14 @@
 //! ([`Variant`](world::Variant)), and all runs together must reach a list of rare states
 //! ([`rare`]).
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
+use crate::nemesis::Nemesis;
 use crate::oracle::Verdict;
 use crate::rare::Reached;
 use crate::world::Variant;
@@ -41,13 +43,18 @@ const SEEDS_LONG: u64 = 50_000;
 /// Number of simulated clusters among which a missing safeguard must cause at least one error.
 const SEEDS_OF_VARIANT: u64 = 400;
 
-fn run_seed(seed: u64, variant: Variant) -> Verdict {
+/// Runs a future in simulated time. The tasks that it has started end with it.
+fn simulate<T>(future: impl Future<Output = T>) -> T {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_time()
         .start_paused(true)
         .build()
         .expect("a runtime without I/O can always be built");
-    runtime.block_on(nemesis::run(seed, variant))
+    runtime.block_on(future)
+}
+
+fn run_seed(seed: u64, variant: Variant) -> Verdict {
+    simulate(nemesis::run(seed, variant))
 }
 
 /// Returns the first seed and the number of seeds. If `ZAJIL_TEST_SEED` requests a seed, that is
@@ -132,6 +139,13 @@ fn shards_have_one_sender_and_keep_acked_entries_under_faults() {
         count == 1 || missing.is_empty(),
         "no run reached {missing:?}"
     );
+}
+
+#[test]
+fn finished_run_frees_its_memory() {
+    let oracle = simulate(async { Arc::downgrade(&Nemesis::quiet(3).await.world.oracle) });
+
+    assert_eq!(oracle.strong_count(), 0);
 }
 
 #[test]

@@ -285,6 +285,17 @@ impl World {
     }
 }
 
+/// The workers point to the network and the oracle, and both point back to the workers. If nothing
+/// broke these cycles, every run would stay in memory: about 10 GB in a long run.
+impl Drop for World {
+    fn drop(&mut self) {
+        self.network.nodes.lock().clear();
+        for process in 1..=self.started {
+            self.oracle.ends(ProcessId(process));
+        }
+    }
+}
+
 async fn note_end(process: &Process, oracle: &Oracle) {
     if let Err(ClusterError::DuplicateNode(_)) = process.cluster.wait_ended().await {
         let lived = process.folder.previous().is_some();

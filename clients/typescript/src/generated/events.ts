@@ -85,6 +85,17 @@ export interface EndpointTestEvent {
     type: "endpoint.test";
 }
 
+export interface ErrorCause {
+    /** Stable code, such as `too_long`. `other` if the cause has no code of its own yet. */
+    code: string;
+    /** Path of the field, if the cause has one. */
+    field?: string | null;
+    /** The cause as a sentence for people. */
+    message: string;
+    /** What the cause is about, such as `max` or `column`. */
+    values: Record<string, unknown>;
+}
+
 export interface ChangedTemplate {
     /** Category after the change. */
     category: "marketing" | "utility" | "authentication";
@@ -116,6 +127,7 @@ export interface InstanceName {
 export interface InstanceEventData {
     /** Time at which the channel gave the warning. */
     at?: string;
+    cause?: ErrorCause | null;
     /** Error code of the channel. 0 if no refused message caused the restriction. */
     channel_code?: number;
     channel_template?: ChangedTemplate | null;

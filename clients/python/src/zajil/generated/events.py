@@ -89,6 +89,17 @@ EndpointTestEvent = TypedDict("EndpointTestEvent", {
     "type": Literal["endpoint.test"],
 })
 
+ErrorCause = TypedDict("ErrorCause", {
+    # Stable code, such as `too_long`. `other` if the cause has no code of its own yet.
+    "code": str,
+    # Path of the field, if the cause has one.
+    "field": NotRequired[str | None],
+    # The cause as a sentence for people.
+    "message": str,
+    # What the cause is about, such as `max` or `column`.
+    "values": dict[str, Any],
+})
+
 ChangedTemplate = TypedDict("ChangedTemplate", {
     # Category after the change.
     "category": Literal["marketing", "utility", "authentication"],
@@ -120,6 +131,7 @@ InstanceName = TypedDict("InstanceName", {
 InstanceEventData = TypedDict("InstanceEventData", {
     # Time at which the channel gave the warning.
     "at": NotRequired[str],
+    "cause": NotRequired[ErrorCause | None],
     # Error code of the channel. 0 if no refused message caused the restriction.
     "channel_code": NotRequired[int],
     "channel_template": NotRequired[ChangedTemplate | None],

@@ -200,6 +200,10 @@ export interface Batch {
      * After a restore: why the batch can neither send nor be retried, and what to do.
      */
     unconfirmed?: string | null;
+    /**
+     * `unconfirmed` with its code.
+     */
+    unconfirmed_cause?: ErrorCause | null;
 }
 
 
@@ -351,6 +355,10 @@ export interface BatchDetail {
      */
     unconfirmed?: string | null;
     /**
+     * `unconfirmed` with its code.
+     */
+    unconfirmed_cause?: ErrorCause | null;
+    /**
      * Rows by the first button that their recipient tapped.
      */
     button_taps?: Array<ButtonTaps>;
@@ -453,7 +461,7 @@ export interface BatchDetail {
  */
 export interface BatchDetailResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -547,7 +555,7 @@ export interface BatchPage {
  */
 export interface BatchPageResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -577,6 +585,10 @@ export interface BatchPause {
      * `client`, or `rule` if the batch has paused by itself. Only a client resumes it.
      */
     by: PausedBy;
+    /**
+     * `message` with its code.
+     */
+    cause?: ErrorCause | null;
     /**
      * Error code of the channel for that reason.
      */
@@ -859,7 +871,7 @@ export interface BulkSent {
  */
 export interface BulkSentResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -1131,7 +1143,7 @@ export interface Changes {
  */
 export interface ChangesResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -1202,6 +1214,10 @@ export interface ChannelTemplate {
      */
     remedy?: string | null;
     /**
+     * `remedy` with its code.
+     */
+    remedy_cause?: ErrorCause | null;
+    /**
      * `approved`, `pending`, `rejected`, `paused`, `disabled` or `archived`.
      */
     status: TemplateStatus;
@@ -1219,7 +1235,7 @@ export interface ChannelTemplate {
  */
 export interface ChannelTemplateListResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -1246,7 +1262,7 @@ export interface ChannelTemplateListResponse {
  */
 export interface ChannelTemplateResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -1276,6 +1292,10 @@ export interface ChannelWarning {
      * Time at which the channel gave the warning.
      */
     at: string;
+    /**
+     * `message` with its code.
+     */
+    cause?: ErrorCause | null;
     /**
      * Stable code of the warning.
      */
@@ -1336,7 +1356,7 @@ export interface CheckedNumber {
  */
 export interface CheckedNumberListResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -1521,7 +1541,7 @@ export interface ContactGroup {
  */
 export interface ContactGroupListResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -1559,7 +1579,7 @@ export interface ContactGroupName {
  */
 export interface ContactGroupResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -1653,7 +1673,7 @@ export interface ContactPage {
  */
 export interface ContactPageResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -1680,7 +1700,7 @@ export interface ContactPageResponse {
  */
 export interface ContactResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -1846,7 +1866,7 @@ export interface DeclaredStopButton {
  */
 export interface DeclaredStopButtonListResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -1873,7 +1893,7 @@ export interface DeclaredStopButtonListResponse {
  */
 export interface DeclaredStopButtonResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -1903,6 +1923,10 @@ export interface DeliveryAttempt {
      * Whether the URL accepted the event.
      */
     accepted?: boolean;
+    /**
+     * `error` with its code.
+     */
+    cause?: ErrorCause | null;
     /**
      * Time until the response, in milliseconds.
      */
@@ -2133,7 +2157,7 @@ export interface Erasure {
  */
 export interface ErasureResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -2328,7 +2352,7 @@ export interface FailedRows {
  */
 export interface Failure {
     /**
-     * The causes of `validation` and `wrong_state`, with codes. At most 50.
+     * The causes with codes, at most 50. `validation` and `wrong_state` always have them.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -2501,7 +2525,7 @@ export interface Group {
  */
 export interface GroupListResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -2528,7 +2552,7 @@ export interface GroupListResponse {
  */
 export interface GroupResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -2697,7 +2721,7 @@ export interface ImportedContacts {
  */
 export interface ImportedResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -2927,7 +2951,7 @@ export interface InboundPage {
  */
 export interface InboundPageResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -2954,7 +2978,7 @@ export interface InboundPageResponse {
  */
 export interface InboundResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -3168,7 +3192,7 @@ export interface InstanceDetail {
  */
 export interface InstanceDetailResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -3195,7 +3219,7 @@ export interface InstanceDetailResponse {
  */
 export interface InstanceListResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -3293,7 +3317,7 @@ export interface InstanceStatus {
  */
 export interface InstanceStatusResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -3385,7 +3409,7 @@ export interface Me {
  */
 export interface MeResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -3488,7 +3512,7 @@ export type MediaKind = typeof MediaKind[keyof typeof MediaKind];
  */
 export interface MediaResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -3534,7 +3558,7 @@ export interface MembersChanged {
  */
 export interface MembersChangedResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -3727,7 +3751,7 @@ export interface MessageDetail {
  */
 export interface MessageDetailResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -3817,7 +3841,7 @@ export interface MessageKey {
  */
 export interface MessageListResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -3911,7 +3935,7 @@ export interface MessagePage {
  */
 export interface MessagePageResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -4004,7 +4028,7 @@ export interface MessageStatus {
  */
 export interface MessageStatusResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -4046,7 +4070,7 @@ export interface MessageStatuses {
  */
 export interface MessageStatusesResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -4542,7 +4566,7 @@ export interface OptOutDecision {
  */
 export interface OptOutDecisionResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -4782,7 +4806,7 @@ export interface PersonDetail {
  */
 export interface PersonDetailResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -4844,7 +4868,7 @@ export interface PersonExport {
  */
 export interface PersonExportResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -5108,7 +5132,7 @@ export interface PossibleOptOutPage {
  */
 export interface PossibleOptOutPageResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -5256,7 +5280,7 @@ export interface PreviewCounts {
  */
 export interface PreviewResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -5374,6 +5398,10 @@ export interface ReceiverAnswer {
      */
     accepted?: boolean;
     /**
+     * `error` with its code.
+     */
+    cause?: ErrorCause | null;
+    /**
      * Time until the response, in milliseconds.
      */
     duration_ms: number;
@@ -5397,7 +5425,7 @@ export interface ReceiverAnswer {
  */
 export interface ReceiverAnswerResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -5493,7 +5521,7 @@ export interface RetryPreview {
  */
 export interface RetryPreviewResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -6387,7 +6415,7 @@ export interface SentMessage {
  */
 export interface SentMessageResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -6443,7 +6471,7 @@ export interface SentPoll {
  */
 export interface SentPollResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -6491,7 +6519,7 @@ export interface SentReaction {
  */
 export interface SentReactionResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -6551,7 +6579,7 @@ export interface SentText {
  */
 export interface SentTextResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -6601,7 +6629,7 @@ export interface Stats {
  */
 export interface StatsResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -6816,7 +6844,7 @@ export interface SuppressionPage {
  */
 export interface SuppressionPageResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -6843,7 +6871,7 @@ export interface SuppressionPageResponse {
  */
 export interface SuppressionResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -6991,7 +7019,7 @@ export interface TemplatePage {
  */
 export interface TemplatePageResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -7018,7 +7046,7 @@ export interface TemplatePageResponse {
  */
 export interface TemplateResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -7075,7 +7103,7 @@ export interface TestMessage {
  */
 export interface TestMessageListResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -7260,7 +7288,7 @@ export interface UploadResult {
  */
 export interface UploadResultResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -7340,7 +7368,7 @@ export interface Votes {
  */
 export interface VotesResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -7739,7 +7767,7 @@ export interface WebhookDeliveryPage {
  */
 export interface WebhookDeliveryPageResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -7859,7 +7887,7 @@ export interface WebhookPage {
  */
 export interface WebhookPageResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**
@@ -7901,7 +7929,7 @@ export interface WebhookResend {
  */
 export interface WebhookResponse {
     /**
-     * The first 50 warnings, with codes. Absent for requests that send messages.
+     * The first 50 warnings, with codes.
      */
     causes?: Array<ErrorCause>;
     /**

@@ -15,6 +15,7 @@ from typing_extensions import Annotated
 from zajil.generated.models.auto_pause import AutoPause
 from zajil.generated.models.batch_state import BatchState
 from zajil.generated.models.duplicates import Duplicates
+from zajil.generated.models.error_cause import ErrorCause
 from zajil.generated.models.exclusion import Exclusion
 from zajil.generated.models.instance_name import InstanceName
 from zajil.generated.models.on_ambiguous import OnAmbiguous
@@ -54,8 +55,9 @@ class Batch(BaseModel):
     state: BatchState = Field(description="`draft`, `running`, `paused`, `finished` or `cancelled`.")
     ttl: Annotated[int, Field(strict=True, ge=0)] = Field(description="Time to live of each message in seconds.")
     unconfirmed: Optional[StrictStr] = Field(default=None, description="After a restore: why the batch can neither send nor be retried, and what to do.")
+    unconfirmed_cause: Optional[ErrorCause] = Field(default=None, description="`unconfirmed` with its code.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "name", "not_before", "on_ambiguous", "rate", "recipient_column", "retry_of", "sealed", "sending_hours", "start_at", "started_at", "state", "ttl", "unconfirmed"]
+    __properties: ClassVar[List[str]] = ["auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "name", "not_before", "on_ambiguous", "rate", "recipient_column", "retry_of", "sealed", "sending_hours", "start_at", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -120,6 +122,9 @@ class Batch(BaseModel):
         # override the default output from pydantic by calling `to_dict()` of sending_hours
         if self.sending_hours:
             _dict['sending_hours'] = self.sending_hours.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of unconfirmed_cause
+        if self.unconfirmed_cause:
+            _dict['unconfirmed_cause'] = self.unconfirmed_cause.to_dict()
         # puts key-value pairs in additional_properties in the top level
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
@@ -205,6 +210,11 @@ class Batch(BaseModel):
         if self.unconfirmed is None and "unconfirmed" in self.model_fields_set:
             _dict['unconfirmed'] = None
 
+        # set to None if unconfirmed_cause (nullable) is None
+        # and model_fields_set contains the field
+        if self.unconfirmed_cause is None and "unconfirmed_cause" in self.model_fields_set:
+            _dict['unconfirmed_cause'] = None
+
         return _dict
 
     @classmethod
@@ -242,7 +252,8 @@ class Batch(BaseModel):
             "started_at": obj.get("started_at"),
             "state": obj.get("state"),
             "ttl": obj.get("ttl"),
-            "unconfirmed": obj.get("unconfirmed")
+            "unconfirmed": obj.get("unconfirmed"),
+            "unconfirmed_cause": ErrorCause.from_dict(obj["unconfirmed_cause"]) if obj.get("unconfirmed_cause") is not None else None
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

@@ -19,6 +19,7 @@ from zajil.generated.models.batch_wait import BatchWait
 from zajil.generated.models.button_taps import ButtonTaps
 from zajil.generated.models.cost import Cost
 from zajil.generated.models.duplicates import Duplicates
+from zajil.generated.models.error_cause import ErrorCause
 from zajil.generated.models.exclusion import Exclusion
 from zajil.generated.models.failed_rows import FailedRows
 from zajil.generated.models.instance_name import InstanceName
@@ -61,6 +62,7 @@ class BatchDetail(BaseModel):
     state: BatchState = Field(description="`draft`, `running`, `paused`, `finished` or `cancelled`.")
     ttl: Annotated[int, Field(strict=True, ge=0)] = Field(description="Time to live of each message in seconds.")
     unconfirmed: Optional[StrictStr] = Field(default=None, description="After a restore: why the batch can neither send nor be retried, and what to do.")
+    unconfirmed_cause: Optional[ErrorCause] = Field(default=None, description="`unconfirmed` with its code.")
     button_taps: Optional[List[ButtonTaps]] = Field(default=None, description="Rows by the first button that their recipient tapped.")
     by_status: Dict[str, Annotated[int, Field(strict=True, ge=0)]] = Field(description="Number of messages with each status.")
     cost: Optional[Cost] = Field(default=None, description="What Meta charges for the rows that are delivered so far.")
@@ -85,7 +87,7 @@ class BatchDetail(BaseModel):
     time_zones: Optional[List[TimeZoneRows]] = Field(default=None, description="Unsettled rows by time zone, if the batch has sending hours.")
     waiting: Optional[List[BatchWait]] = Field(default=None, description="What the unsettled rows of each instance wait for.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "name", "not_before", "on_ambiguous", "rate", "recipient_column", "retry_of", "sealed", "sending_hours", "start_at", "started_at", "state", "ttl", "unconfirmed", "button_taps", "by_status", "cost", "deleted_instances", "duplicate_rows", "eta", "excluded", "expires_at", "failures", "held_back", "missing", "opt_outs", "pause", "per_instance", "rate_now", "refused", "replies", "retries", "rows_received", "suppressed", "taken", "time_zones", "waiting"]
+    __properties: ClassVar[List[str]] = ["auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "name", "not_before", "on_ambiguous", "rate", "recipient_column", "retry_of", "sealed", "sending_hours", "start_at", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause", "button_taps", "by_status", "cost", "deleted_instances", "duplicate_rows", "eta", "excluded", "expires_at", "failures", "held_back", "missing", "opt_outs", "pause", "per_instance", "rate_now", "refused", "replies", "retries", "rows_received", "suppressed", "taken", "time_zones", "waiting"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -150,6 +152,9 @@ class BatchDetail(BaseModel):
         # override the default output from pydantic by calling `to_dict()` of sending_hours
         if self.sending_hours:
             _dict['sending_hours'] = self.sending_hours.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of unconfirmed_cause
+        if self.unconfirmed_cause:
+            _dict['unconfirmed_cause'] = self.unconfirmed_cause.to_dict()
         # override the default output from pydantic by calling `to_dict()` of each item in button_taps (list)
         _items = []
         if self.button_taps:
@@ -271,6 +276,11 @@ class BatchDetail(BaseModel):
         if self.unconfirmed is None and "unconfirmed" in self.model_fields_set:
             _dict['unconfirmed'] = None
 
+        # set to None if unconfirmed_cause (nullable) is None
+        # and model_fields_set contains the field
+        if self.unconfirmed_cause is None and "unconfirmed_cause" in self.model_fields_set:
+            _dict['unconfirmed_cause'] = None
+
         # set to None if cost (nullable) is None
         # and model_fields_set contains the field
         if self.cost is None and "cost" in self.model_fields_set:
@@ -329,6 +339,7 @@ class BatchDetail(BaseModel):
             "state": obj.get("state"),
             "ttl": obj.get("ttl"),
             "unconfirmed": obj.get("unconfirmed"),
+            "unconfirmed_cause": ErrorCause.from_dict(obj["unconfirmed_cause"]) if obj.get("unconfirmed_cause") is not None else None,
             "button_taps": [ButtonTaps.from_dict(_item) for _item in obj["button_taps"]] if obj.get("button_taps") is not None else None,
             "by_status": obj.get("by_status"),
             "cost": Cost.from_dict(obj["cost"]) if obj.get("cost") is not None else None,

@@ -12,6 +12,7 @@ from datetime import datetime
 from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
+from zajil.generated.models.error_cause import ErrorCause
 from zajil.generated.models.failure_reason import FailureReason
 from zajil.generated.models.pause_rule import PauseRule
 from zajil.generated.models.paused_by import PausedBy
@@ -24,6 +25,7 @@ class BatchPause(BaseModel):
     Why a batch is paused.
     """ # noqa: E501
     by: PausedBy = Field(description="`client`, or `rule` if the batch has paused by itself. Only a client resumes it.")
+    cause: Optional[ErrorCause] = Field(default=None, description="`message` with its code.")
     channel_code: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Error code of the channel for that reason.")
     count: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Number of failures or opt-outs that the rule counted.")
     message: StrictStr = Field(description="The cause as a sentence for people.")
@@ -33,7 +35,7 @@ class BatchPause(BaseModel):
     rule: Optional[PauseRule] = Field(default=None, description="The rule that has paused the batch: `same_failure`, or a field of `auto_pause`.")
     since: datetime = Field(description="Start of the pause.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["by", "channel_code", "count", "message", "of", "reason", "remedy", "rule", "since"]
+    __properties: ClassVar[List[str]] = ["by", "cause", "channel_code", "count", "message", "of", "reason", "remedy", "rule", "since"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -77,10 +79,18 @@ class BatchPause(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of cause
+        if self.cause:
+            _dict['cause'] = self.cause.to_dict()
         # puts key-value pairs in additional_properties in the top level
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
+
+        # set to None if cause (nullable) is None
+        # and model_fields_set contains the field
+        if self.cause is None and "cause" in self.model_fields_set:
+            _dict['cause'] = None
 
         # set to None if channel_code (nullable) is None
         # and model_fields_set contains the field
@@ -125,6 +135,7 @@ class BatchPause(BaseModel):
 
         _obj = cls.model_validate({
             "by": obj.get("by"),
+            "cause": ErrorCause.from_dict(obj["cause"]) if obj.get("cause") is not None else None,
             "channel_code": obj.get("channel_code"),
             "count": obj.get("count"),
             "message": obj.get("message"),

@@ -10,6 +10,7 @@ import json
 
 from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
+from zajil.generated.models.error_cause import ErrorCause
 from zajil.generated.models.instance_name import InstanceName
 from zajil.generated.models.stop_button import StopButton
 from zajil.generated.models.template_category import TemplateCategory
@@ -33,10 +34,11 @@ class ChannelTemplate(BaseModel):
     rejection_explanation: Optional[StrictStr] = Field(default=None, description="The channel's own explanation of the rejection, if it gave one.")
     rejection_reason: Optional[StrictStr] = Field(default=None, description="Why the channel rejected the template, such as `incorrect_category`.")
     remedy: Optional[StrictStr] = Field(default=None, description="What you can do if the template cannot be sent, or its quality is low.")
+    remedy_cause: Optional[ErrorCause] = Field(default=None, description="`remedy` with its code.")
     status: TemplateStatus = Field(description="`approved`, `pending`, `rejected`, `paused`, `disabled` or `archived`.")
     stop_buttons: Optional[List[StopButton]] = Field(default=None, description="The quick replies that opt a person out.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["category", "components", "instance", "language", "name", "next_category", "parameters", "quality", "rejection_explanation", "rejection_reason", "remedy", "status", "stop_buttons"]
+    __properties: ClassVar[List[str]] = ["category", "components", "instance", "language", "name", "next_category", "parameters", "quality", "rejection_explanation", "rejection_reason", "remedy", "remedy_cause", "status", "stop_buttons"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -83,6 +85,9 @@ class ChannelTemplate(BaseModel):
         # override the default output from pydantic by calling `to_dict()` of instance
         if self.instance:
             _dict['instance'] = self.instance.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of remedy_cause
+        if self.remedy_cause:
+            _dict['remedy_cause'] = self.remedy_cause.to_dict()
         # override the default output from pydantic by calling `to_dict()` of each item in stop_buttons (list)
         _items = []
         if self.stop_buttons:
@@ -119,6 +124,11 @@ class ChannelTemplate(BaseModel):
         if self.remedy is None and "remedy" in self.model_fields_set:
             _dict['remedy'] = None
 
+        # set to None if remedy_cause (nullable) is None
+        # and model_fields_set contains the field
+        if self.remedy_cause is None and "remedy_cause" in self.model_fields_set:
+            _dict['remedy_cause'] = None
+
         # set to None if stop_buttons (nullable) is None
         # and model_fields_set contains the field
         if self.stop_buttons is None and "stop_buttons" in self.model_fields_set:
@@ -147,6 +157,7 @@ class ChannelTemplate(BaseModel):
             "rejection_explanation": obj.get("rejection_explanation"),
             "rejection_reason": obj.get("rejection_reason"),
             "remedy": obj.get("remedy"),
+            "remedy_cause": ErrorCause.from_dict(obj["remedy_cause"]) if obj.get("remedy_cause") is not None else None,
             "status": obj.get("status"),
             "stop_buttons": [StopButton.from_dict(_item) for _item in obj["stop_buttons"]] if obj.get("stop_buttons") is not None else None
         })

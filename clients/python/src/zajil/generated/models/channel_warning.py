@@ -10,7 +10,8 @@ import json
 
 from datetime import datetime
 from pydantic import BaseModel, ConfigDict, Field, StrictStr
-from typing import Any, ClassVar, Dict, List
+from typing import Any, ClassVar, Dict, List, Optional
+from zajil.generated.models.error_cause import ErrorCause
 from zajil.generated.models.warning_kind import WarningKind
 from typing import Optional, Set
 from typing_extensions import Self
@@ -21,11 +22,12 @@ class ChannelWarning(BaseModel):
     A warning that the channel may restrict or ban the sender.
     """ # noqa: E501
     at: datetime = Field(description="Time at which the channel gave the warning.")
+    cause: Optional[ErrorCause] = Field(default=None, description="`message` with its code.")
     kind: WarningKind = Field(description="Stable code of the warning.")
     message: StrictStr = Field(description="What has happened, as a sentence for people.")
     remedy: StrictStr = Field(description="What you can do.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["at", "kind", "message", "remedy"]
+    __properties: ClassVar[List[str]] = ["at", "cause", "kind", "message", "remedy"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -69,10 +71,18 @@ class ChannelWarning(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of cause
+        if self.cause:
+            _dict['cause'] = self.cause.to_dict()
         # puts key-value pairs in additional_properties in the top level
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
+
+        # set to None if cause (nullable) is None
+        # and model_fields_set contains the field
+        if self.cause is None and "cause" in self.model_fields_set:
+            _dict['cause'] = None
 
         return _dict
 
@@ -87,6 +97,7 @@ class ChannelWarning(BaseModel):
 
         _obj = cls.model_validate({
             "at": obj.get("at"),
+            "cause": ErrorCause.from_dict(obj["cause"]) if obj.get("cause") is not None else None,
             "kind": obj.get("kind"),
             "message": obj.get("message"),
             "remedy": obj.get("remedy")

@@ -21,7 +21,7 @@ class Failure(BaseModel):
     """
     An error response.
     """ # noqa: E501
-    causes: Optional[List[ErrorCause]] = Field(default=None, description="The causes of `validation` and `wrong_state`, with codes. At most 50.")
+    causes: Optional[List[ErrorCause]] = Field(default=None, description="The causes with codes, at most 50. `validation` and `wrong_state` always have them.")
     error_code: ErrorCode = Field(description="Stable code of the error, for programs.")
     errors: Optional[Dict[str, List[StrictStr]]] = Field(default=None, description="Error messages by the path of the field.")
     expected_row: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Number of the row at which an upload must continue, after `row_gap`.")

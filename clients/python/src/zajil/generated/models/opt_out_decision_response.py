@@ -20,7 +20,7 @@ class OptOutDecisionResponse(BaseModel):
     """
     A successful response.
     """ # noqa: E501
-    causes: Optional[List[ErrorCause]] = Field(default=None, description="The first 50 warnings, with codes. Absent for requests that send messages.")
+    causes: Optional[List[ErrorCause]] = Field(default=None, description="The first 50 warnings, with codes.")
     data: OptOutDecision
     message: Optional[StrictStr] = Field(default=None, description="Result as a sentence for people.")
     success: StrictBool = Field(description="Always `true`.")

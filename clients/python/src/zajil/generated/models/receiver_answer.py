@@ -11,6 +11,7 @@ import json
 from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
+from zajil.generated.models.error_cause import ErrorCause
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
@@ -20,12 +21,13 @@ class ReceiverAnswer(BaseModel):
     How the URL of a webhook answered a post.
     """ # noqa: E501
     accepted: Optional[StrictBool] = Field(default=None, description="Whether the URL accepted the event.")
+    cause: Optional[ErrorCause] = Field(default=None, description="`error` with its code.")
     duration_ms: Annotated[int, Field(strict=True, ge=0)] = Field(description="Time until the response, in milliseconds.")
     error: Optional[StrictStr] = Field(default=None, description="Why there was no response.")
     response: Optional[StrictStr] = Field(default=None, description="Beginning of the response. The log of deliveries has it for failures only.")
     status: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="HTTP status. `null` if there was no response.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["accepted", "duration_ms", "error", "response", "status"]
+    __properties: ClassVar[List[str]] = ["accepted", "cause", "duration_ms", "error", "response", "status"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -69,10 +71,18 @@ class ReceiverAnswer(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of cause
+        if self.cause:
+            _dict['cause'] = self.cause.to_dict()
         # puts key-value pairs in additional_properties in the top level
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
+
+        # set to None if cause (nullable) is None
+        # and model_fields_set contains the field
+        if self.cause is None and "cause" in self.model_fields_set:
+            _dict['cause'] = None
 
         # set to None if error (nullable) is None
         # and model_fields_set contains the field
@@ -102,6 +112,7 @@ class ReceiverAnswer(BaseModel):
 
         _obj = cls.model_validate({
             "accepted": obj.get("accepted"),
+            "cause": ErrorCause.from_dict(obj["cause"]) if obj.get("cause") is not None else None,
             "duration_ms": obj.get("duration_ms"),
             "error": obj.get("error"),
             "response": obj.get("response"),

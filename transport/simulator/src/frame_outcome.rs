@@ -132,7 +132,7 @@ pub(crate) fn decide(
 }
 
 /// Returns the first rule that refuses this frame.
-fn refusal<'a>(
+pub(crate) fn refusal<'a>(
     script: &'a Script,
     random: SeededRandom,
     frame: &Frame,

@@ -12,7 +12,7 @@ use zajil_model::phone::Phone;
 use zajil_model::refusal::Refusal;
 use zajil_model::time::Mono;
 
-use super::frame_outcome::{Frame, ScheduledSteps, SimulatedEvent, decide, receipts};
+use super::frame_outcome::{Frame, ScheduledSteps, SimulatedEvent, decide, receipts, refusal};
 use super::instance::{ClockReading, ConnectionPhase, SimulatedInstance};
 use super::script::{Script, SessionEnd};
 use super::seeded_random::{RandomEvent, SeededRandom, fingerprint};
@@ -270,8 +270,10 @@ impl World {
         let mut steps = std::mem::take(&mut self.steps);
         let trigger = connection_events::by_frame(&script, number);
         let reaches = if let Some(trigger) = trigger.filter(|trigger| trigger.breaks()) {
-            let reaches =
-                random.happens(RandomEvent::Caught, trigger.delivery_probability(&script));
+            // The connection breaks before the answer, but the server still applies its refusals.
+            // Otherwise, a recipient who does not exist could read the message.
+            let reaches = refusal(&script, random, frame, number).is_none()
+                && random.happens(RandomEvent::Caught, trigger.delivery_probability(&script));
             if reaches && !is_repeated {
                 receipts(&script, random, frame.wa_id, 0, &mut steps);
             }

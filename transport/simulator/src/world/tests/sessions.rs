@@ -23,6 +23,24 @@ fn disconnect_makes_unanswered_frames_ambiguous_then_reconnects() {
 }
 
 #[test]
+fn disconnect_shows_no_message_that_the_script_refuses() {
+    let shown = |refusals: &str| {
+        let mut scene = Scene::of(&format!(
+            r#"{{"refusals": {refusals},
+            "disconnects": [{{"after_frames": 1, "for_ms": 1000, "shown": 1}}]}}"#
+        ));
+        scene.submit(0, &[frame(1)]);
+        scene.shown
+    };
+
+    assert_eq!(shown("[]"), [true]);
+    assert_eq!(
+        shown(r#"[{"class": "no_such_recipient", "every": 1}]"#),
+        [false]
+    );
+}
+
+#[test]
 fn receipts_for_offline_instance_arrive_after_reconnect() {
     let script = r#"{"latency": {"min_ms": 1, "max_ms": 1},
         "disconnects": [{"at_ms": 10, "for_ms": 5000}]}"#;

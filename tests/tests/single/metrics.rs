@@ -202,7 +202,9 @@ async fn many_instances_create_no_more_series() -> Result<()> {
         let series = format!("zajil_stage_duration_seconds_count{{stage=\"{stage}\"}}");
         assert_eq!(page.value(&series), expected, "{stage}");
     }
-    assert_eq!(page.value("zajil_instances{state=\"open\"}"), expected);
+    // On a slow machine, the first instances fall asleep before the last ones are created.
+    let instances = |state| page.value(&format!("zajil_instances{{state=\"{state}\"}}"));
+    assert_eq!(instances("open") + instances("asleep"), expected);
     assert_eq!(page.value("zajil_queue_messages{state=\"pending\"}"), 0.0);
     assert_eq!(page.value("zajil_queue_oldest_age_seconds"), 0.0);
     Ok(())

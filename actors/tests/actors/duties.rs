@@ -64,6 +64,8 @@ async fn appended(engine: &Engine, account: AccountId) -> Vec<u64> {
 
 impl World {
     async fn leave_events_and_restart(&mut self, serials: &[u64]) {
+        // A crashed engine of a test keeps running, and would resume the rows, too.
+        self.engine.drain(MINUTE).await;
         leave_events(&*self.store, self.account, self.clock.now(), serials).await;
         self.crash_and_restart().await;
         sleep(MINUTE).await;

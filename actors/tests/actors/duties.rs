@@ -91,6 +91,8 @@ impl World {
 #[tokio::test(start_paused = true)]
 async fn damaged_event_is_set_aside_and_the_others_keep_their_order() {
     let mut world = World::new(per_second(1.0)).await;
+    // Let the first engine finish its search, so that only the next one finds the row.
+    sleep(MINUTE).await;
     damage(&*world.store, unsent_key(world.account, 2)).await;
 
     world.leave_events_and_restart(&[1, 3, 4]).await;

@@ -23,21 +23,21 @@ pub(super) fn text(detail: &BatchDetail) -> String {
 
 fn complete(batch: &BatchSummary) -> Option<String> {
     let id = batch.id;
-    let command = match (batch.retry_of, &batch.incomplete_audience) {
+    let repetition = match (batch.retry_of, &batch.incomplete_audience) {
         _ if !batch.incomplete => return None,
-        (Some(source), _) => format!("retry {source}"),
+        (Some(source), _) => Some(format!("retry {source}")),
         (_, Some(audience)) if batch.duplicates == Duplicates::Skip => {
-            format!("send --draft --resume {id}{}", options(audience))
+            Some(format!("send --draft --resume {id}{}", options(audience)))
         }
-        _ => format!("cancel {id}"),
+        _ => None,
     };
-    // The rows of an unconfirmed batch, or of one that is too old, cannot be copied.
-    let way_out = batch
-        .retry_of
-        .map(|_| format!("If that is refused: zajil batch cancel {id}\n"));
+    // Every repetition can be refused for good. For example, the group has been emptied since, or
+    // the source batch is too old. So the last step is always to cancel the batch.
+    let first = repetition.map(|command| format!("zajil batch {command}\nIf that is refused: "));
     Some(format!(
-        "Incomplete: its rows are not all copied.\nIf the copy was interrupted: zajil batch {command}\n{}",
-        way_out.unwrap_or_default()
+        "Incomplete: its rows are not all copied.\n\
+         If the copy was interrupted: {}zajil batch cancel {id}\n",
+        first.unwrap_or_default()
     ))
 }
 

@@ -86,6 +86,10 @@ fn each_kind_of_unsent_row_has_its_command() {
             resume,
         ),
         (
+            json!({"incomplete": true, "incomplete_audience": audience}),
+            "cancel 7",
+        ),
+        (
             json!({"incomplete": true, "duplicates": "keep"}),
             "cancel 7",
         ),

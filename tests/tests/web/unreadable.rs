@@ -174,7 +174,6 @@ async fn wait_for_the_history_is_named_wherever_it_shows() -> Result<()> {
     for shown in [
         run(&format!("message status {message}")).await?,
         run(&format!("batch show {batch}")).await?,
-        linked.console_page(&format!("/campaigns/{batch}")).await?,
     ] {
         assert!(
             shown.contains(&problem::awaits_history().to_string())
@@ -182,6 +181,12 @@ async fn wait_for_the_history_is_named_wherever_it_shows() -> Result<()> {
             "{shown}"
         );
     }
+    // The console has its own words for the states of a number.
+    let page = linked.console_page(&format!("/campaigns/{batch}")).await?;
+    assert!(
+        page.contains("may have written STOP") && !page.contains("Start or resume"),
+        "{page}"
+    );
     let status = run("status").await?;
     assert!(status.contains("waits for the phone's history"), "{status}");
     eventually(PATIENCE, true, async || {

@@ -1,59 +1,38 @@
 //! Routes that show and change the settings of an account.
 
-use axum::extract::{Request, State};
 use zajil_actors::directory::CampaignSettings;
-use zajil_contract::accounts::{
-    AccountSettings, AccountSettingsChange, GetAccount, Prices, UpdateAccount,
-};
+use zajil_contract::accounts::{AccountSettings, GetAccount, Prices, UpdateAccount};
 use zajil_contract::batches::{AutoPauseRules, RuleFields, SendingHours};
 use zajil_contract::instances::Rate;
 use zajil_contract::operations::{AccountChange, CountryChange, StopWords};
-use zajil_contract::validate::typed::read_strictly;
-use zajil_model::id::AccountId;
 use zajil_model::marketing_cap::MarketingCap;
-use zajil_model::problem::{self, Problem};
+use zajil_model::problem;
 
-use crate::auth::Authorized;
-use crate::body::MAX_BODY;
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
-use crate::request::WriteRequest;
+use crate::auth::Caller;
+use crate::call::{Call, Context};
+use crate::error::{Answer, ApiError};
 use crate::router::Router;
-use crate::state::ApiState;
 
 pub(crate) mod country;
 pub(crate) mod record;
 
-pub(crate) fn serve(router: &mut Router<ApiState>) {
-    router.serve(get_account);
-    router.serve(update_account);
+pub(crate) fn serve(router: &mut Router) {
+    router.serve(get_account).serve(update_account);
 }
 
-async fn get_account(
-    State(api): State<ApiState>,
-    caller: Authorized<GetAccount>,
-) -> HandlerResult<AccountSettings> {
-    let settings = api
-        .engine
-        .directory()
-        .campaign_settings(caller.account)
-        .await?;
-    envelope::data(show_account_settings(&api, caller.account, settings).await?).answer()
+async fn get_account(call: &Call<GetAccount>) -> Answer<AccountSettings> {
+    let settings = call.directory().campaign_settings(call.account).await?;
+    show_account_settings(call, settings).await
 }
 
-async fn update_account(
-    State(api): State<ApiState>,
-    caller: Authorized<UpdateAccount>,
-    request: Request,
-) -> HandlerResult<AccountSettings> {
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let (body, mut report) = request.read(read_strictly::<AccountSettingsChange>)?;
-    let directory = api.engine.directory();
-    let before = directory.campaign_settings(caller.account).await?.rules;
+async fn update_account(call: &Call<UpdateAccount>) -> Answer<AccountSettings> {
+    let (body, mut report) = call.body_and_report()?;
+    let directory = call.directory();
+    let before = directory.campaign_settings(call.account).await?.rules;
     let fields = RuleFields {
         country: body
             .country
-            .unwrap_or(country::default_country(&api, &caller).await?),
+            .unwrap_or(country::default_country(call).await?),
         sending_hours: body.sending_hours,
         end_at: None,
         rate: body.rate,
@@ -68,10 +47,10 @@ async fn update_account(
     if let Some(price) = &mut one_price {
         price.check(&mut report);
     }
-    let mut warnings = report.into_warnings()?;
+    call.validate(report)?;
     if let Some(cap) = body.marketing_cap.0 {
-        warnings.extend(set_marketing_cap(&api, caller.account, cap.map(Into::into)).await?);
-        caller.changed(caller.account, Some("marketing_cap".to_owned()));
+        set_marketing_cap(call, cap.map(Into::into)).await?;
+        call.changed(call.account, Some("marketing_cap".to_owned()));
     }
     let of_record = AccountChange {
         country: body.country.map(CountryChange),
@@ -84,8 +63,8 @@ async fn update_account(
         ..AccountChange::default()
     };
     if !record::is_empty(&of_record) {
-        record::change(&api, caller.account, &of_record).await?;
-        caller.changed(caller.account, request.field_names());
+        record::change(call, call.account, &of_record).await?;
+        call.changed(call.account, call.field_names());
     }
     let change = |settings: &mut CampaignSettings| {
         if rules != before {
@@ -102,45 +81,37 @@ async fn update_account(
         }
     };
     let settings = directory
-        .change_campaign_settings(caller.account, change)
+        .change_campaign_settings(call.account, change)
         .await?;
-    caller.changed(caller.account, request.field_names());
-    envelope::data(show_account_settings(&api, caller.account, settings).await?)
-        .warnings(warnings)
-        .message("Account updated successfully")
-        .answer()
+    call.changed(call.account, call.field_names());
+    show_account_settings(call, settings).await
 }
 
-/// Returns warnings.
-async fn set_marketing_cap(
-    api: &ApiState,
-    account: AccountId,
-    cap: Option<MarketingCap>,
-) -> Result<Vec<Problem>, ApiError> {
-    let (caps, mut warnings) = (api.engine.marketing_caps(), Vec::new());
-    match (caps.of(account), cap) {
-        (None, Some(_)) => warnings.push(problem::cap_begins()),
+/// Sets the cap, and warns that it cannot count the messages that were sent before.
+async fn set_marketing_cap(call: &Context, cap: Option<MarketingCap>) -> Answer<()> {
+    let caps = call.marketing_caps();
+    call.warn(match (caps.of(call.account), cap) {
+        (None, Some(_)) => Some(problem::cap_begins()),
         (Some(before), Some(cap)) if cap.days > before.days => {
-            warnings.push(problem::cap_forgets(before.days))
+            Some(problem::cap_forgets(before.days))
         }
-        _ => {}
+        _ => None,
+    });
+    if !caps.set(call.account, cap).await? {
+        call.warn([problem::cap_unconfirmed()]);
     }
-    if !caps.set(account, cap).await? {
-        warnings.push(problem::cap_unconfirmed());
-    }
-    Ok(warnings)
+    Ok(())
 }
 
 async fn show_account_settings(
-    api: &ApiState,
-    account: AccountId,
+    caller: &Caller,
     CampaignSettings {
         rules,
         list_language,
         prices,
     }: CampaignSettings,
-) -> Result<AccountSettings, ApiError> {
-    let record = api.engine.directory().account(account).await?;
+) -> Answer<AccountSettings> {
+    let record = caller.directory().account(caller.account).await?;
     let record = record.ok_or(ApiError::NOT_FOUND)?;
     Ok(AccountSettings {
         sending_hours: rules.hours.as_deref().map(SendingHours::from),
@@ -148,7 +119,7 @@ async fn show_account_settings(
         auto_pause: AutoPauseRules::of(&rules.auto_pause),
         list_language,
         prices: prices.map(Prices::from),
-        marketing_cap: api.engine.marketing_caps().of(account).map(Into::into),
+        marketing_cap: caller.marketing_caps().of(caller.account).map(Into::into),
         country: record.country.map(String::from),
         stop_words: record.stop_words,
         ambiguous_words_stop: Some(record.ambiguous_words_stop.into()),

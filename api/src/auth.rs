@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::net::IpAddr;
+use std::ops::Deref;
 use std::sync::Arc;
 
 use axum::Router;
@@ -19,7 +20,7 @@ use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::problem;
 
 use crate::config::ACCESS_LOG;
-use crate::error::ApiError;
+use crate::error::{Answer, ApiError};
 use crate::state::ApiState;
 use account::find_account;
 
@@ -28,7 +29,7 @@ pub(crate) mod account;
 mod room;
 pub(crate) mod trail;
 
-pub(crate) use access::{Anybody, Authorized, Operator};
+pub(crate) use access::{Admitted, Visitor};
 
 const API_KEY: HeaderName = HeaderName::from_static("x-api-key");
 
@@ -41,7 +42,7 @@ const RESET: HeaderName = HeaderName::from_static("x-ratelimit-reset");
 /// Header with the id or name of the account for which an operator acts.
 const ACCOUNT: HeaderName = HeaderName::from_static("x-account");
 
-/// Lets the line of a response name its caller.
+/// Attaches the caller to a response, so that the line in the access log can name the caller.
 pub(crate) fn naming(mut response: Response, caller: Arc<Caller>) -> Response {
     if tracing::enabled!(target: ACCESS_LOG, Level::INFO) {
         response.extensions_mut().insert(caller);
@@ -49,9 +50,11 @@ pub(crate) fn naming(mut response: Response, caller: Arc<Caller>) -> Response {
     response
 }
 
-/// An authenticated client that acts for one account.
+/// An authenticated client that acts for one account. It dereferences to the state of the API, so
+/// that a function which acts for a caller needs no second parameter.
 #[derive(Debug)]
 pub(crate) struct Caller {
+    pub(crate) api: ApiState,
     pub(crate) account: AccountId,
     pub(crate) identity: Identity,
     pub(crate) address: IpAddr,
@@ -69,8 +72,14 @@ pub(crate) enum Identity {
 }
 
 impl Caller {
-    pub(crate) const fn new(account: AccountId, identity: Identity, address: IpAddr) -> Self {
+    pub(crate) fn new(
+        api: &ApiState,
+        account: AccountId,
+        identity: Identity,
+        address: IpAddr,
+    ) -> Self {
         Self {
+            api: api.clone(),
             account,
             identity,
             address,
@@ -109,6 +118,14 @@ impl Caller {
             Identity::User(signed_in, _) => format!("user:{}", signed_in.user.id),
             Identity::Operator => "operator".to_owned(),
         }
+    }
+}
+
+impl Deref for Caller {
+    type Target = ApiState;
+
+    fn deref(&self) -> &ApiState {
+        &self.api
     }
 }
 
@@ -213,7 +230,7 @@ async fn authenticate_key(
         // The node is overloaded, so refuse the request without parsing its body.
         return with_quota_headers(ApiError::from(error).into_response(), &quota);
     }
-    let caller = Caller::new(key.account, Identity::Key(key, quota), address);
+    let caller = Caller::new(state, key.account, Identity::Key(key, quota), address);
     with_quota_headers(call_as(caller, request, router).await, &quota)
 }
 
@@ -285,11 +302,7 @@ async fn find_key(
     directory.authenticate(&text, address, state.now()).await
 }
 
-async fn find_session(
-    state: &ApiState,
-    headers: &HeaderMap,
-    address: IpAddr,
-) -> Result<Caller, ApiError> {
+async fn find_session(state: &ApiState, headers: &HeaderMap, address: IpAddr) -> Answer<Caller> {
     let token = bearer(headers).ok_or(ApiError::NO_SESSION)?;
     if state
         .config
@@ -298,7 +311,7 @@ async fn find_session(
         .is_some_and(|operator| operator.matches(token))
     {
         let account = named_account(state, headers).await?;
-        return Ok(Caller::new(account, Identity::Operator, address));
+        return Ok(Caller::new(state, account, Identity::Operator, address));
     }
     let signed_in = state
         .engine
@@ -311,7 +324,7 @@ async fn find_session(
         return Err(problem::account_suspended().into());
     }
     let identity = Identity::User(signed_in, token.to_owned());
-    Ok(Caller::new(account, identity, address))
+    Ok(Caller::new(state, account, identity, address))
 }
 
 /// Returns the token of an `Authorization: Bearer` header.
@@ -325,7 +338,7 @@ pub(crate) fn bearer(headers: &HeaderMap) -> Option<&str> {
 
 /// Finds the account that an operator acts for. If the header `X-Account` is missing, returns the
 /// only account.
-async fn named_account(state: &ApiState, headers: &HeaderMap) -> Result<AccountId, ApiError> {
+async fn named_account(state: &ApiState, headers: &HeaderMap) -> Answer<AccountId> {
     let named = headers.get(ACCOUNT).and_then(|value| value.to_str().ok());
     Ok(find_account(state, named, "X-Account").await?.id)
 }

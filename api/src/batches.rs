@@ -1,8 +1,6 @@
 //! Routes that list, show and control batches. A batch sends a message to each row of uploaded
 //! lists.
 
-use axum::extract::{Request, State};
-use http::StatusCode;
 use zajil_actors::batch::{BatchRecord, BatchUpdate};
 use zajil_contract::batches::{
     BatchDetail, BatchSummary, CancelBatch, GetBatch, ListBatches, PauseBatch, ResumeBatch,
@@ -12,14 +10,11 @@ use zajil_contract::page::Paged;
 use zajil_model::batch::BatchCommand;
 use zajil_model::id::BatchId;
 
-use crate::auth::{Authorized, Caller};
-use crate::envelope::{self, HandlerResult, status};
-use crate::error::ApiError;
-use crate::page::{self, PageQuery};
-use crate::request::{PathParam, RequestUrl, WriteRequest};
+use crate::auth::Caller;
+use crate::call::{Call, Context, Reply};
+use crate::error::{Answer, ApiError};
+use crate::page;
 use crate::router::Router;
-use crate::state::ApiState;
-use crate::validate;
 use view::{show_batch_detail, show_batch_summary};
 
 mod audience;
@@ -43,47 +38,50 @@ mod upload;
 pub(crate) mod view;
 mod warnings;
 
-pub(crate) fn serve(router: &mut Router<ApiState>) {
+pub(crate) fn serve(router: &mut Router) {
     drafts::serve(router);
-    router.serve(content::get_batch_content);
-    router.serve(list_batches);
-    router.serve(get_batch);
-    router.serve(start_batch);
-    router.serve(seal_batch);
-    router.serve(pause_batch);
-    router.serve(resume_batch);
-    router.serve(cancel_batch);
-    router.serve(audience::add_batch_audience);
-    router.serve(audience::preview_batch_audience);
-    router.serve(create::create_batch);
-    router.serve(preview::preview_batch);
-    router.serve(retry::retry_batch);
-    router.serve(retry::preview_batch_retry);
-    router.serve(test_send::test_batch);
-    router.serve(update::update_batch);
-    router.serve(upload::upload_recipients);
-    router.serve(downloads::list_batch_messages);
-    router.serve(report::get_batch_report);
-    router.serve(refusals::get_batch_refusals);
-}
-
-pub(crate) async fn find(api: &ApiState, caller: &Caller, id: &str) -> Result<BatchId, ApiError> {
-    find_record(api, caller, id).await.map(|record| record.id)
+    router
+        .serve(content::get_batch_content)
+        .serve(list_batches)
+        .serve(get_batch)
+        .serve(start_batch)
+        .serve(seal_batch)
+        .serve(pause_batch)
+        .serve(resume_batch)
+        .serve(cancel_batch)
+        .serve(audience::add_batch_audience)
+        .serve(audience::preview_batch_audience)
+        .serve(create::create_batch)
+        .serve(preview::preview_batch)
+        .serve(retry::retry_batch)
+        .serve(retry::preview_batch_retry)
+        .serve(test_send::test_batch)
+        .serve(update::update_batch)
+        .serve(upload::upload_recipients)
+        .serve(downloads::list_batch_messages)
+        .serve(report::get_batch_report)
+        .serve(refusals::get_batch_refusals);
 }
 
 /// Finds a batch. Also returns `NotFound` if the batch has an instance that the caller may not use.
-pub(crate) async fn find_record(
-    api: &ApiState,
-    caller: &Caller,
-    id: &str,
-) -> Result<BatchRecord, ApiError> {
-    let id = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
-    let record = api.engine.batches().record(caller.account, id).await?;
+pub(crate) async fn find_record(caller: &Caller, id: BatchId) -> Answer<BatchRecord> {
+    let record = caller.batches().record(caller.account, id).await?;
     if may_use(caller, &record) {
         Ok(record)
     } else {
         Err(ApiError::NOT_FOUND)
     }
+}
+
+/// Finds the batch whose id is a number in a body.
+async fn find_numbered(caller: &Caller, number: i64) -> Answer<BatchRecord> {
+    find_record(caller, numbered_id(number)?).await
+}
+
+/// A number that is too large or negative gets 404, like any other unknown id.
+fn numbered_id(number: i64) -> Answer<BatchId> {
+    let id = u64::try_from(number).ok().and_then(BatchId::new);
+    id.ok_or(ApiError::NOT_FOUND)
 }
 
 fn may_use(caller: &Caller, record: &BatchRecord) -> bool {
@@ -93,109 +91,60 @@ fn may_use(caller: &Caller, record: &BatchRecord) -> bool {
         .all(|sender| caller.may_use(sender.instance))
 }
 
-async fn list_batches(
-    State(api): State<ApiState>,
-    caller: Authorized<ListBatches>,
-    url: RequestUrl,
-) -> HandlerResult<Paged<BatchSummary>> {
-    let query = validate::query(url.uri(), PageQuery::read)?;
-    let page = api
-        .engine
-        .batches()
-        .list(caller.account, query.request())
-        .await?;
-    page::answer_stored(&url, query, page, |record| {
-        may_use(&caller, &record).then(|| show_batch_summary(&record))
+async fn list_batches(call: &Call<ListBatches>) -> Answer<Paged<BatchSummary>> {
+    let (batches, query) = (call.batches(), &call.query.page);
+    let page = batches.list(call.account, page::request(query)).await?;
+    Ok(page::of_stored(&call.url(), query, page, |record| {
+        may_use(call, &record).then(|| show_batch_summary(&record))
+    }))
+}
+
+async fn get_batch(call: &Call<GetBatch>) -> Answer<BatchDetail> {
+    let id = find_record(call, call.id).await?.id;
+    let view = call.batches().get(call.account, id).await?;
+    Ok(show_batch_detail(call, &view, Vec::new()).await)
+}
+
+async fn start_batch(call: &Call<StartBatch>) -> Answer<Reply<BatchDetail>> {
+    change(call, call.id, BatchCommand::Start).await
+}
+
+async fn seal_batch(call: &Call<SealBatch>) -> Answer<Reply<BatchDetail>> {
+    change(call, call.id, BatchCommand::Seal).await
+}
+
+async fn pause_batch(call: &Call<PauseBatch>) -> Answer<Reply<BatchDetail>> {
+    change(call, call.id, BatchCommand::Pause).await
+}
+
+async fn resume_batch(call: &Call<ResumeBatch>) -> Answer<Reply<BatchDetail>> {
+    change(call, call.id, BatchCommand::Resume).await
+}
+
+async fn cancel_batch(call: &Call<CancelBatch>) -> Answer<Reply<BatchDetail>> {
+    change(call, call.id, BatchCommand::Cancel).await
+}
+
+async fn change(call: &Context, id: BatchId, command: BatchCommand) -> Answer<Reply<BatchDetail>> {
+    call.run_once(async {
+        let id = find_record(call, id).await?.id;
+        let BatchUpdate { view, barrier } = call
+            .batches()
+            .command(call.account, id, command)
+            .await
+            .map_err(|error| call.doubting(error))?;
+        call.warn(if command == BatchCommand::Start {
+            Box::pin(warnings::at_start(call, &view)).await
+        } else {
+            warnings::late(&view, call.now())
+        });
+        // A scheduled batch starts without a request, and rows can follow a start.
+        if command == BatchCommand::Seal {
+            call.warn(clocks::of_batch(call, &view).await);
+        }
+        call.confirmed_by(&barrier);
+
+        Ok(show_batch_detail(call, &view, barrier.missing).await)
     })
-}
-
-async fn get_batch(
-    State(api): State<ApiState>,
-    caller: Authorized<GetBatch>,
-    PathParam(id): PathParam,
-) -> HandlerResult<BatchDetail> {
-    let id = find(&api, &caller, &id).await?;
-    let view = api.engine.batches().get(caller.account, id).await?;
-    envelope::data(show_batch_detail(&api, &view, Vec::new()).await).answer()
-}
-
-async fn start_batch(
-    State(api): State<ApiState>,
-    caller: Authorized<StartBatch>,
-    PathParam(id): PathParam,
-    request: Request,
-) -> HandlerResult<BatchDetail> {
-    change(&api, &caller, &id, request, BatchCommand::Start).await
-}
-
-async fn seal_batch(
-    State(api): State<ApiState>,
-    caller: Authorized<SealBatch>,
-    PathParam(id): PathParam,
-    request: Request,
-) -> HandlerResult<BatchDetail> {
-    change(&api, &caller, &id, request, BatchCommand::Seal).await
-}
-
-async fn pause_batch(
-    State(api): State<ApiState>,
-    caller: Authorized<PauseBatch>,
-    PathParam(id): PathParam,
-    request: Request,
-) -> HandlerResult<BatchDetail> {
-    change(&api, &caller, &id, request, BatchCommand::Pause).await
-}
-
-async fn resume_batch(
-    State(api): State<ApiState>,
-    caller: Authorized<ResumeBatch>,
-    PathParam(id): PathParam,
-    request: Request,
-) -> HandlerResult<BatchDetail> {
-    change(&api, &caller, &id, request, BatchCommand::Resume).await
-}
-
-async fn cancel_batch(
-    State(api): State<ApiState>,
-    caller: Authorized<CancelBatch>,
-    PathParam(id): PathParam,
-    request: Request,
-) -> HandlerResult<BatchDetail> {
-    change(&api, &caller, &id, request, BatchCommand::Cancel).await
-}
-
-async fn change(
-    api: &ApiState,
-    caller: &Caller,
-    id: &str,
-    request: Request,
-    command: BatchCommand,
-) -> HandlerResult<BatchDetail> {
-    let request = WriteRequest::empty(api, request).await?;
-    request
-        .run_once(api, caller, async {
-            let id = find(api, caller, id).await?;
-            let BatchUpdate { view, barrier } = api
-                .engine
-                .batches()
-                .command(caller.account, id, command)
-                .await
-                .map_err(|error| caller.doubting(error))?;
-            let mut warnings = if command == BatchCommand::Start {
-                Box::pin(warnings::at_start(api, &view)).await
-            } else {
-                warnings::late(&view, api.now())
-            };
-            // A scheduled batch starts without a request, and rows can follow a start.
-            if command == BatchCommand::Seal {
-                warnings.extend(clocks::of_batch(api, &view).await);
-            }
-            let code = status(&barrier, StatusCode::OK);
-            envelope::data(show_batch_detail(api, &view, barrier.missing).await)
-                .status(code)
-                .message(format!("Batch {}", command.participle()))
-                .warnings(warnings)
-                .answer()
-        })
-        .await
+    .await
 }

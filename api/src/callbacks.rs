@@ -4,17 +4,17 @@
 
 use axum::extract::{Path, Query, Request, State};
 use axum::response::{IntoResponse, Response};
-use http::Method;
 use http::header::{CONTENT_TYPE, HeaderValue};
+use http::{Method, StatusCode};
 use tokio::time::timeout;
 use zajil_actors::callbacks::STORE_TIMEOUT;
+use zajil_contract::envelope::Done;
 use zajil_model::instance::TransportKind;
 use zajil_model::problem;
 
-use crate::body;
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
+use crate::error::{Answer, ApiError};
 use crate::state::ApiState;
+use crate::{body, response};
 
 /// Maximum size of a callback in bytes. Meta sends up to 3 MB.
 const MAX_BODY: usize = 4 << 20;
@@ -25,13 +25,9 @@ pub(crate) async fn verify_callback(
     State(api): State<ApiState>,
     Path((channel, app)): Path<(String, String)>,
     Query(query): Query<Vec<(String, String)>>,
-) -> Result<Response, ApiError> {
+) -> Answer<Response> {
     let kind = parse_kind(&channel)?;
-    let answer = api
-        .engine
-        .callbacks()
-        .answer_challenge(kind, &app, &query)
-        .await;
+    let answer = api.callbacks().answer_challenge(kind, &app, &query).await;
     match answer.map_err(ApiError::from)? {
         Some(text) => {
             let plain = HeaderValue::from_static("text/plain; charset=utf-8");
@@ -58,7 +54,7 @@ pub(crate) async fn receive_callback(
     State(api): State<ApiState>,
     Path((channel, app)): Path<(String, String)>,
     request: Request,
-) -> HandlerResult<()> {
+) -> Answer<Response> {
     store(&api, parse_kind(&channel)?, &app, request).await
 }
 
@@ -68,7 +64,7 @@ pub(crate) async fn store(
     kind: TransportKind,
     app: &str,
     mut request: Request,
-) -> HandlerResult<()> {
+) -> Answer<Response> {
     // The request is freed piece by piece while it is in the caches, and not after the wait.
     let headers = std::mem::take(request.headers_mut());
     let body = body::read_all(&headers, request.into_body(), MAX_BODY, &api.bodies).await?;
@@ -80,15 +76,18 @@ pub(crate) async fn store(
         let value = headers.get(name)?.to_str().ok()?;
         Some(value.to_owned())
     };
-    let processed = api.engine.callbacks().process(kind, app, header, body);
+    let processed = api.callbacks().process(kind, app, header, body);
     match timeout(STORE_TIMEOUT, processed).await {
-        Ok(Ok(())) => envelope::message_only("Events stored").answer(),
+        Ok(Ok(())) => Ok(response::json(
+            StatusCode::OK,
+            &Done::with_message("Events stored"),
+        )),
         Ok(Err(error)) => Err(error.into()),
         Err(_) => Err(problem::events_not_stored().into()),
     }
 }
 
-fn parse_kind(channel: &str) -> Result<TransportKind, ApiError> {
+fn parse_kind(channel: &str) -> Answer<TransportKind> {
     channel.parse().map_err(|_| ApiError::NOT_FOUND)
 }
 

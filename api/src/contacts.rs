@@ -1,11 +1,9 @@
 //! Routes that list, create, change and delete the contacts of an account.
 
-use axum::extract::{Request, State};
-use http::StatusCode;
 use zajil_actors::directory::{self, ContactFilter};
 use zajil_contract::contacts::{
-    Contact, ContactChange, CreateContact, DeleteContact, GetContact, ListContacts, MAX_WORDS,
-    NewContact, ReplaceContact, UpdateContact,
+    Contact, ContactChange, CreateContact, DeleteContact, GetContact, ListContacts, NewContact,
+    ReplaceContact, UpdateContact,
 };
 use zajil_contract::page::Paged;
 use zajil_contract::route::Nothing;
@@ -16,38 +14,33 @@ use zajil_model::id::ContactId;
 use zajil_model::phone::Country;
 
 use crate::accounts::country::default_country;
-use crate::auth::Authorized;
-use crate::auth::Caller;
-use crate::body::MAX_BODY;
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
-use crate::page::{self, PageQuery};
-use crate::request::{PathParam, RequestUrl, WriteRequest};
+use crate::call::{Call, Context, Reply};
+use crate::error::{Answer, ApiError};
+use crate::page;
 use crate::router::Router;
-use crate::state::ApiState;
-use crate::validate;
 
 mod groups;
 mod import;
 mod members;
 mod row;
 
-pub(crate) fn serve(router: &mut Router<ApiState>) {
-    router.serve(list_contacts);
-    router.serve(create_contact);
-    router.serve(get_contact);
-    router.serve(replace_contact);
-    router.serve(update_contact);
-    router.serve(delete_contact);
-    router.serve(groups::list_contact_groups);
-    router.serve(groups::create_contact_group);
-    router.serve(groups::name_contact_group);
-    router.serve(groups::delete_contact_group);
-    router.serve(members::add_to_contact_group);
-    router.serve(members::remove_from_contact_group);
-    router.serve(members::clear_contact_group);
-    router.serve(import::import_contacts);
-    router.serve(import::preview_contact_import);
+pub(crate) fn serve(router: &mut Router) {
+    router
+        .serve(list_contacts)
+        .serve(create_contact)
+        .serve(get_contact)
+        .serve(replace_contact)
+        .serve(update_contact)
+        .serve(delete_contact)
+        .serve(groups::list_contact_groups)
+        .serve(groups::create_contact_group)
+        .serve(groups::name_contact_group)
+        .serve(groups::delete_contact_group)
+        .serve(members::add_to_contact_group)
+        .serve(members::remove_from_contact_group)
+        .serve(members::clear_contact_group)
+        .serve(import::import_contacts)
+        .serve(import::preview_contact_import);
 }
 
 pub(crate) fn show_contact(contact: directory::Contact) -> Contact {
@@ -95,26 +88,18 @@ fn check_contact_change(
     }
 }
 
-async fn list_contacts(
-    State(api): State<ApiState>,
-    caller: Authorized<ListContacts>,
-    url: RequestUrl,
-) -> HandlerResult<Paged<Contact>> {
-    let parse = |key: &str| key.parse::<ContactId>().ok();
-    let ((query, before), filter) = validate::query(url.uri(), |form| {
-        let search = form.optional("search", field::text(1, MAX_WORDS));
-        let group_id = form.optional("group_id", field::whole(i64::MIN, i64::MAX));
-        (
-            PageQuery::read_keyed(form, parse),
-            ContactFilter { search, group_id },
-        )
-    })?;
+async fn list_contacts(call: &Call<ListContacts>) -> Answer<Paged<Contact>> {
+    let query = &call.query.page;
+    let filter = ContactFilter {
+        search: call.query.search.as_deref().map(str::to_owned),
+        group_id: call.query.group_id,
+    };
     // One more than a page tells whether there is a next one.
-    let mut request = query.request();
+    let mut request = page::request(query);
     request.limit += 1;
-    let directory = api.engine.directory();
+    let directory = call.directory();
     let mut page = directory
-        .contacts(caller.account, &filter, before, request)
+        .contacts(call.account, &filter, query.last_key, request)
         .await?;
     let has_more = page.items.len() > query.per_page;
     page.items.truncate(query.per_page);
@@ -124,96 +109,61 @@ async fn list_contacts(
         .filter(|_| has_more)
         .map(|last| last.id.to_string());
     let contacts = page.items.into_iter().map(show_contact).collect();
-    page::answer_keyed(&url, query, (contacts, page.total), next)
+    Ok(page::of_keyed(
+        &call.url(),
+        query,
+        contacts,
+        page.total,
+        next,
+    ))
 }
 
-async fn create_contact(
-    State(api): State<ApiState>,
-    caller: Authorized<CreateContact>,
-    request: Request,
-) -> HandlerResult<Contact> {
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let country = default_country(&api, &caller).await?;
-    let (body, mut report) = request.parse::<NewContact>()?;
+async fn create_contact(call: &Call<CreateContact>) -> Answer<Reply<Contact>> {
+    let country = default_country(call).await?;
+    let (body, mut report) = call.body_and_report()?;
     let new = check_new_contact(body, country, &mut report);
-    let warnings = report.into_warnings()?;
+    call.validate(report)?;
     let new = new.ok_or(ApiError::INTERNAL)?;
-    request
-        .run_once(&api, &caller, async {
-            let contact = api
-                .engine
-                .directory()
-                .create_contact(caller.account, new)
-                .await?;
-            envelope::data(show_contact(contact))
-                .status(StatusCode::CREATED)
-                .message("Contact created successfully")
-                .warnings(warnings)
-                .answer()
-        })
-        .await
+    call.run_once(async {
+        let contact = call.directory().create_contact(call.account, new).await?;
+        Ok(show_contact(contact))
+    })
+    .await
 }
 
-async fn get_contact(
-    State(api): State<ApiState>,
-    caller: Authorized<GetContact>,
-    PathParam(id): PathParam,
-) -> HandlerResult<Contact> {
-    let id: ContactId = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
-    let contact = api.engine.directory().contact(caller.account, id).await?;
-    envelope::data(show_contact(contact.ok_or(ApiError::NOT_FOUND)?)).answer()
+async fn get_contact(call: &Call<GetContact>) -> Answer<Contact> {
+    let contact = call.directory().contact(call.account, call.id).await?;
+    Ok(show_contact(contact.ok_or(ApiError::NOT_FOUND)?))
 }
 
-async fn replace_contact(
-    State(api): State<ApiState>,
-    caller: Authorized<ReplaceContact>,
-    PathParam(id): PathParam,
-    request: Request,
-) -> HandlerResult<Contact> {
-    change(&api, &caller, &id, request).await
+async fn replace_contact(call: &Call<ReplaceContact>) -> Answer<Contact> {
+    change(call, call.id, call.body_and_report()?).await
 }
 
-async fn update_contact(
-    State(api): State<ApiState>,
-    caller: Authorized<UpdateContact>,
-    PathParam(id): PathParam,
-    request: Request,
-) -> HandlerResult<Contact> {
-    change(&api, &caller, &id, request).await
+async fn update_contact(call: &Call<UpdateContact>) -> Answer<Contact> {
+    change(call, call.id, call.body_and_report()?).await
 }
 
 async fn change(
-    api: &ApiState,
-    caller: &Caller,
-    id: &str,
-    request: Request,
-) -> HandlerResult<Contact> {
-    let id: ContactId = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
-    let request = WriteRequest::json(api, request, MAX_BODY).await?;
-    let country = default_country(api, caller).await?;
-    let (body, mut report) = request.parse::<ContactChange>()?;
+    call: &Context,
+    id: ContactId,
+    (body, mut report): (ContactChange, ValidationReport),
+) -> Answer<Contact> {
+    let country = default_country(call).await?;
+
     let change = check_contact_change(body, country, &mut report);
-    let warnings = report.into_warnings()?;
-    let contact = api
-        .engine
+    call.validate(report)?;
+    let contact = call
         .directory()
-        .update_contact(caller.account, id, change)
+        .update_contact(call.account, id, change)
         .await?;
-    envelope::data(show_contact(contact))
-        .message("Contact updated successfully")
-        .warnings(warnings)
-        .answer()
+
+    Ok(show_contact(contact))
 }
 
-async fn delete_contact(
-    State(api): State<ApiState>,
-    caller: Authorized<DeleteContact>,
-    PathParam(id): PathParam,
-) -> HandlerResult<Nothing> {
-    let id: ContactId = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
-    api.engine
-        .directory()
-        .delete_contact(caller.account, id)
+async fn delete_contact(call: &Call<DeleteContact>) -> Answer<Nothing> {
+    call.directory()
+        .delete_contact(call.account, call.id)
         .await?;
-    envelope::message_only("Contact deleted successfully").answer()
+    Ok(())
 }

@@ -26,6 +26,9 @@ const RETRY_SOON_S: u64 = 1;
 /// `Retry-After` while the disk is full. Somebody has to free space first.
 const RETRY_FULL_S: u64 = 30;
 
+/// The result of a handler, or of one of its steps.
+pub(crate) type Answer<T> = Result<T, ApiError>;
+
 /// The code of [`ApiError::Meta`], as an extension of its response.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct MetaCode(pub(crate) u32);
@@ -217,4 +220,14 @@ fn summary(problems: &[Problem]) -> Problem {
         2 => problem::one_more_error(first),
         count => problem::more_errors(first, count - 1),
     }
+}
+
+/// Returns the problems of those errors that concern a field.
+pub(crate) fn field_errors(
+    errors: impl IntoIterator<Item = DirectoryError>,
+) -> impl Iterator<Item = Problem> {
+    errors.into_iter().filter_map(|error| match error {
+        DirectoryError::Field(problem) => Some(problem),
+        DirectoryError::NotFound(_) | DirectoryError::Busy | DirectoryError::Store(_) => None,
+    })
 }

@@ -14,9 +14,8 @@ use zajil_model::time::Timestamp;
 use zajil_model::webhook::{EventKind, WebhookFormat};
 
 use crate::graph;
-use crate::request::RequestUrl;
+use crate::request_url::RequestUrl;
 use crate::router::Router;
-use crate::state::ApiState;
 use data::{
     UnstoredInbound, UnstoredMessage, show_batch_data, show_instance_data, show_received_data,
     show_status_data,
@@ -29,7 +28,7 @@ mod feed;
 /// Initial capacity of a body, in bytes. Few bodies are larger, so most need no second allocation.
 const USUAL_BYTES: usize = 1_024;
 
-pub(crate) fn serve(router: &mut Router<ApiState>) {
+pub(crate) fn serve(router: &mut Router) {
     router.serve(feed::list_changes);
 }
 

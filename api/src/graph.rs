@@ -8,10 +8,10 @@ use serde::Serialize;
 use serde_json::json;
 use zajil_contract::route::File;
 
-use crate::envelope::{HandlerResult, Reply};
+use crate::call::Reply;
+use crate::error::Answer;
 use crate::response;
 use crate::router::Router;
-use crate::state::ApiState;
 
 pub(crate) mod error;
 mod files;
@@ -25,20 +25,21 @@ mod send;
 mod templates;
 pub(crate) mod webhook;
 
-pub(crate) fn serve(router: &mut Router<ApiState>) {
-    router.serve(send::graph_send);
-    router.serve(files::graph_upload);
-    router.serve(files::graph_download);
-    router.serve(files::graph_delete);
-    router.serve(lookups::graph_read);
-    router.serve(lookups::graph_numbers);
-    router.serve(templates::graph_templates);
+pub(crate) fn serve(router: &mut Router) {
+    router
+        .serve(send::graph_send)
+        .serve(files::graph_upload)
+        .serve(files::graph_download)
+        .serve(files::graph_delete)
+        .serve(lookups::graph_read)
+        .serve(lookups::graph_numbers)
+        .serve(templates::graph_templates);
 }
 
-fn answer(body: &impl Serialize) -> HandlerResult<File> {
+fn answer(body: &impl Serialize) -> Answer<Reply<File>> {
     Ok(Reply::unchecked(response::json(StatusCode::OK, body)))
 }
 
-fn success() -> HandlerResult<File> {
+fn success() -> Answer<Reply<File>> {
     answer(&json!({ "success": true }))
 }

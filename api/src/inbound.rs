@@ -4,17 +4,15 @@ use std::collections::BTreeSet;
 use std::slice::from_ref;
 use std::sync::Arc;
 
-use axum::extract::{Request, State};
 use serde_json::Value;
 use zajil_actors::inbound::{self, InboundQuery, InboundRecord};
 use zajil_contract::inbound::{
     GetInbound, Inbound, InboundChoice, InboundFile, ListInbound, ReadInbound,
 };
 use zajil_contract::messages::MessageKey;
-use zajil_contract::page::Paged;
+use zajil_contract::page::{PageCursor, Paged};
 use zajil_contract::route::Nothing;
 use zajil_contract::time::ApiTime;
-use zajil_contract::validate::field;
 use zajil_model::address::Address;
 use zajil_model::id::MessageId;
 use zajil_model::inbound::{InboundMessage, Selected};
@@ -23,17 +21,14 @@ use zajil_model::problem;
 use zajil_model::time::Day;
 use zajil_transport::device::{DeviceCall, Typing};
 
-use crate::auth::{Authorized, Caller};
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
+use crate::auth::Caller;
+use crate::call::{Call, Reply};
+use crate::error::{Answer, ApiError};
 use crate::instances::lookup::{InstanceNames, find as find_instance, selected_instances};
-use crate::messages::days;
 use crate::messages::view::jid;
-use crate::page::{self, PageCursor, PageItems, PageQuery};
-use crate::request::{PathParam, RequestUrl, WriteRequest};
+use crate::page::{self, PageItems};
 use crate::router::Router;
 use crate::state::ApiState;
-use crate::validate;
 use file::files_of;
 
 pub(crate) mod file;
@@ -48,11 +43,12 @@ const MAX_DAYS: i32 = 93;
 /// Maximum of `total`. If more messages match, `total_capped` is `true`.
 const MAX_COUNTED: usize = 10_000;
 
-pub(crate) fn serve(router: &mut Router<ApiState>) {
-    router.serve(list_inbound);
-    router.serve(get_inbound);
-    router.serve(read_inbound);
-    router.serve(votes::get_message_votes);
+pub(crate) fn serve(router: &mut Router) {
+    router
+        .serve(list_inbound)
+        .serve(get_inbound)
+        .serve(read_inbound)
+        .serve(votes::get_message_votes);
 }
 
 pub(crate) fn show_inbound(
@@ -119,44 +115,37 @@ pub(crate) async fn mark_read(
     instance: &Arc<Instance>,
     channel_id: Box<str>,
     typing_to: Option<Address>,
-) -> Result<(), ApiError> {
-    if !api.engine.channels().is_device(instance) {
-        let channel = api.engine.channel_management();
+) -> Answer<()> {
+    if !api.channels().is_device(instance) {
+        let channel = api.channel_management();
         return Ok(channel
             .mark_read(instance, &channel_id, typing_to.is_some())
             .await?);
     }
     let typing = typing_to.map(|chat| DeviceCall::Typing(chat, Typing::Typing));
     for call in std::iter::once(DeviceCall::MarkRead(channel_id)).chain(typing) {
-        api.engine.instances().call_device(instance, call).await?;
+        api.instances().call_device(instance, call).await?;
     }
     Ok(())
 }
 
-async fn list_inbound(
-    State(api): State<ApiState>,
-    caller: Authorized<ListInbound>,
-    url: RequestUrl,
-) -> HandlerResult<Paged<Inbound>> {
-    let (query, instance, (from, to)) = validate::query(url.uri(), |form| {
-        let instance = form.optional("instance", field::instance);
-        (PageQuery::read(form), instance, days(form))
-    })?;
-    let end = to.unwrap_or(Day(api.now().day().0 + 1));
+async fn list_inbound(call: &Call<ListInbound>) -> Answer<Paged<Inbound>> {
+    let (query, from, to) = (&call.query.page, call.query.from, call.query.to);
+    let end = to.unwrap_or(Day(call.now().day().0 + 1));
     let begin = from.unwrap_or(Day(end.0.saturating_sub(DEFAULT_DAYS)));
     if end.0.saturating_sub(begin.0) > MAX_DAYS {
         return Err(ApiError::field("from", problem::period_too_long(MAX_DAYS)));
     }
-    let instances = selected_instances(&api, &caller, instance.as_deref()).await?;
+    let instances = selected_instances(call, call.query.instance.as_deref()).await?;
     let ids: BTreeSet<_> = instances.iter().map(|instance| instance.id).collect();
     let wanted = InboundQuery {
-        account: caller.account,
+        account: call.account,
         instances: &ids,
         first: begin,
         last: to.map(|to| Day(to.0 - 1)),
-        today: api.now().day(),
+        today: call.now().day(),
     };
-    let store = api.engine.rows();
+    let store = call.rows();
     let counted = inbound::count(store, wanted, MAX_COUNTED + 1).await?;
     let skip = usize::try_from(query.skip()).unwrap_or(usize::MAX);
     let needed = skip.saturating_add(query.per_page);
@@ -169,7 +158,7 @@ async fn list_inbound(
         .and(page.last())
         .map(|last| PageCursor::Below(last.id));
     let names = InstanceNames::of(&instances);
-    let files = files_of(&api, caller.account, &url, &page).await?;
+    let files = files_of(call, call.account, &call.url(), &page).await?;
     let items = page
         .into_iter()
         .zip(files)
@@ -181,54 +170,32 @@ async fn list_inbound(
         capped: counted > MAX_COUNTED,
         next,
     };
-    page::answer(&url, query, page_items)
+    Ok(page::of_items(&call.url(), query, page_items))
 }
 
-async fn get_inbound(
-    State(api): State<ApiState>,
-    caller: Authorized<GetInbound>,
-    PathParam(id): PathParam,
-    url: RequestUrl,
-) -> HandlerResult<Inbound> {
-    let record = find(&api, &caller, &id).await?;
-    let files = files_of(&api, caller.account, &url, from_ref(&record)).await?;
-    let instance = api
-        .engine
-        .directory()
-        .instance_by_id(record.instance)
-        .await?;
-    envelope::data(show_inbound(
+async fn get_inbound(call: &Call<GetInbound>) -> Answer<Inbound> {
+    let record = find(call, call.id).await?;
+    let files = files_of(call, call.account, &call.url(), from_ref(&record)).await?;
+    let instance = call.directory().instance_by_id(record.instance).await?;
+    Ok(show_inbound(
         record,
         &InstanceNames::of(instance.as_slice()),
         files.into_iter().next().flatten(),
     ))
-    .answer()
 }
 
-async fn read_inbound(
-    State(api): State<ApiState>,
-    caller: Authorized<ReadInbound>,
-    PathParam(id): PathParam,
-    request: Request,
-) -> HandlerResult<Nothing> {
-    let request = WriteRequest::empty(&api, request).await?;
-    request
-        .run_once(&api, &caller, async {
-            let record = find(&api, &caller, &id).await?;
-            let instance = find_instance(&api, &caller, &record.instance.to_string()).await?;
-            mark_read(&api, &instance, record.message.channel_id, None).await?;
-            envelope::message_only("Message marked as read").answer()
-        })
-        .await
+async fn read_inbound(call: &Call<ReadInbound>) -> Answer<Reply<Nothing>> {
+    call.run_once(async {
+        let record = find(call, call.id).await?;
+        let instance = find_instance(call, &record.instance.to_string()).await?;
+        mark_read(call, &instance, record.message.channel_id, None).await?;
+        Ok(())
+    })
+    .await
 }
 
-pub(crate) async fn find(
-    api: &ApiState,
-    caller: &Caller,
-    id: &str,
-) -> Result<InboundRecord, ApiError> {
-    let id: MessageId = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
-    let record = inbound::find(api.engine.rows(), caller.account, id).await?;
+pub(crate) async fn find(caller: &Caller, id: MessageId) -> Answer<InboundRecord> {
+    let record = inbound::find(caller.rows(), caller.account, id).await?;
     record
         .filter(|record| caller.may_use(record.instance))
         .ok_or(ApiError::NOT_FOUND)

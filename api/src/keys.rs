@@ -1,36 +1,31 @@
 //! Routes that create, list, rotate and revoke API keys.
 
-use axum::extract::{Request, State};
-use http::StatusCode;
 use zajil_actors::directory::{ApiKey, KeySecret, NewKey};
-use zajil_contract::keys::{
-    CreateApiKey, ListApiKeys, NewApiKey, RevokeApiKey, RotateApiKey, Rotation, ShownKey,
-};
+use zajil_contract::keys::{CreateApiKey, ListApiKeys, RevokeApiKey, RotateApiKey, ShownKey};
 use zajil_contract::time::{ApiTime, optional_time};
 use zajil_model::access::{DEFAULT_RATE_LIMIT, MAX_RATE_LIMIT};
-use zajil_model::id::{KeyId, UserId};
+use zajil_model::id::UserId;
 use zajil_model::problem;
 
-use crate::auth::{Authorized, Caller, Identity};
-use crate::body::MAX_BODY;
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
+use crate::auth::{Caller, Identity};
+use crate::call::Call;
+use crate::error::Answer;
 use crate::instances::lookup::find_listed;
-use crate::request::{PathParam, WriteRequest};
 use crate::router::Router;
-use crate::state::ApiState;
 
 mod current;
 
-const DEFAULT_OVERLAP_S: i64 = 86_400;
+/// Time for which the old secret still works after a rotation: a day to update all programs.
+const DEFAULT_OVERLAP_S: u32 = 86_400;
 
-pub(crate) fn serve(router: &mut Router<ApiState>) {
-    router.serve(list_api_keys);
-    router.serve(create_api_key);
-    router.serve(revoke_api_key);
-    router.serve(rotate_api_key);
-    router.serve(current::ping);
-    router.serve(current::me);
+pub(crate) fn serve(router: &mut Router) {
+    router
+        .serve(list_api_keys)
+        .serve(create_api_key)
+        .serve(revoke_api_key)
+        .serve(rotate_api_key)
+        .serve(current::ping)
+        .serve(current::me);
 }
 
 fn show_key(key: &ApiKey, text: Option<&KeySecret>) -> ShownKey {
@@ -52,44 +47,34 @@ fn show_key(key: &ApiKey, text: Option<&KeySecret>) -> ShownKey {
     }
 }
 
-async fn list_api_keys(
-    State(api): State<ApiState>,
-    caller: Authorized<ListApiKeys>,
-) -> HandlerResult<Vec<ShownKey>> {
-    let mut keys = api.engine.directory().keys(caller.account).await?;
-    let cap = quota_cap(&api, &caller).await?;
+async fn list_api_keys(call: &Call<ListApiKeys>) -> Answer<Vec<ShownKey>> {
+    let mut keys = call.directory().keys(call.account).await?;
+    let cap = quota_cap(call).await?;
     for key in &mut keys {
         key.rate_limit = key.rate_limit.min(cap);
     }
-    let keys: Vec<ShownKey> = keys.iter().map(|key| show_key(key, None)).collect();
-    envelope::data(keys).answer()
+    Ok(keys.iter().map(|key| show_key(key, None)).collect())
 }
 
-async fn create_api_key(
-    State(api): State<ApiState>,
-    caller: Authorized<CreateApiKey>,
-    request: Request,
-) -> HandlerResult<ShownKey> {
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let now = api.now();
-    let (body, mut report) = request.parse::<NewApiKey>()?;
-    if body.expires_at.is_some_and(|at| at <= now) {
+async fn create_api_key(call: &Call<CreateApiKey>) -> Answer<ShownKey> {
+    let (body, mut report) = call.body_and_report()?;
+    if body.expires_at.is_some_and(|at| at <= call.now()) {
         report.add_error("expires_at", problem::time_passed());
     }
     let permissions = report.check("permissions", body.permissions.ok_or(problem::required()));
-    let cap = quota_cap(&api, &caller).await?;
+    let cap = quota_cap(call).await?;
     let rate_limit = body
         .rate_limit
-        .map_or(DEFAULT_RATE_LIMIT.min(cap), |limit| limit.0.unsigned_abs());
+        .map_or(DEFAULT_RATE_LIMIT.min(cap), |limit| limit.0);
     if rate_limit > cap {
         report.add_error("rate_limit", problem::above_quota_cap(cap));
     }
     let named = body.allowed_instances.unwrap_or_default().0;
     let path = "allowed_instances";
-    let allowed_instances = find_listed(&api, &caller, path, &named, &mut report).await?;
-    let warnings = report.into_warnings()?;
+    let allowed_instances = find_listed(call, path, &named, &mut report).await?;
+    call.validate(report)?;
     let new = NewKey {
-        user: user_of(&caller),
+        user: user_of(call),
         name: body.name.0,
         permissions: permissions.unwrap_or_default().0.into_iter().collect(),
         rate_limit,
@@ -97,59 +82,28 @@ async fn create_api_key(
         allowed_ips: body.allowed_ips.unwrap_or_default().0,
         allowed_instances,
     };
-    let (key, text) = api
-        .engine
-        .directory()
-        .create_key(caller.account, new)
-        .await?;
-    caller.changed(key.id, Some(key.name.clone()));
-    envelope::data(show_key(&key, Some(&text)))
-        .status(StatusCode::CREATED)
-        .message("API key created successfully. It is shown only once.")
-        .warnings(warnings)
-        .answer()
+    let (key, text) = call.directory().create_key(call.account, new).await?;
+    call.changed(key.id, Some(key.name.clone()));
+    Ok(show_key(&key, Some(&text)))
 }
 
-async fn revoke_api_key(
-    State(api): State<ApiState>,
-    caller: Authorized<RevokeApiKey>,
-    PathParam(id): PathParam,
-) -> HandlerResult<ShownKey> {
-    let id: KeyId = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
-    let key = api
-        .engine
-        .directory()
-        .revoke_key(caller.account, id)
-        .await?;
-    envelope::data(show_key(&key, None))
-        .message("API key revoked")
-        .answer()
+async fn revoke_api_key(call: &Call<RevokeApiKey>) -> Answer<ShownKey> {
+    let key = call.directory().revoke_key(call.account, call.id).await?;
+    Ok(show_key(&key, None))
 }
 
-async fn rotate_api_key(
-    State(api): State<ApiState>,
-    caller: Authorized<RotateApiKey>,
-    PathParam(id): PathParam,
-    request: Request,
-) -> HandlerResult<ShownKey> {
-    let id: KeyId = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
-    let request = WriteRequest::empty(&api, request).await?;
-    let (body, report) = request.parse_or_default::<Rotation>()?;
-    let warnings = report.into_warnings()?;
+async fn rotate_api_key(call: &Call<RotateApiKey>) -> Answer<ShownKey> {
+    let body = call.body()?;
     let overlap = body
         .overlap_s
         .map_or(DEFAULT_OVERLAP_S, |overlap| overlap.0);
-    let overlap = u32::try_from(overlap).unwrap_or_default();
-    let (key, text) = api
-        .engine
+
+    let (key, text) = call
         .directory()
-        .rotate_key(caller.account, id, overlap, user_of(&caller))
+        .rotate_key(call.account, call.id, overlap, user_of(call))
         .await?;
-    caller.changed(id, Some(format!("overlap {overlap} s")));
-    envelope::data(show_key(&key, Some(&text)))
-        .message("API key rotated. The new key is shown only once.")
-        .warnings(warnings)
-        .answer()
+    call.changed(call.id, Some(format!("overlap {overlap} s")));
+    Ok(show_key(&key, Some(&text)))
 }
 
 fn user_of(caller: &Caller) -> Option<UserId> {
@@ -159,8 +113,8 @@ fn user_of(caller: &Caller) -> Option<UserId> {
     }
 }
 
-async fn quota_cap(api: &ApiState, caller: &Caller) -> Result<u64, ApiError> {
-    let account = api.engine.directory().account(caller.account).await?;
+async fn quota_cap(caller: &Caller) -> Answer<u64> {
+    let account = caller.directory().account(caller.account).await?;
     Ok(account
         .and_then(|account| account.max_rate_limit)
         .unwrap_or(MAX_RATE_LIMIT))

@@ -1,21 +1,21 @@
 //! HTTP interface of a node: the Integration, Dashboard and operations APIs, and callbacks.
 //!
 //! `zajil-contract` declares the routes and their types. Each feature has its handlers in one
-//! folder here, and `routes` puts them together. `docs/ARCHITECTURE.md#the-path-of-a-message`
-//! follows a request through the files.
+//! folder here, and `routes` puts them together. `call` has what a handler receives.
+//! `docs/ARCHITECTURE.md#the-path-of-a-message` follows a request through the files.
 
 mod accounts;
 mod audit;
 mod auth;
 mod batches;
 mod body;
+mod call;
 mod callbacks;
 mod channel_templates;
 mod cluster;
 mod config;
 mod contacts;
 mod docs;
-mod envelope;
 mod error;
 mod events;
 mod graph;
@@ -37,7 +37,7 @@ mod overview;
 mod page;
 mod people;
 mod replies;
-mod request;
+mod request_url;
 mod response;
 mod router;
 mod routes;
@@ -47,7 +47,6 @@ mod state;
 mod stats;
 mod templates;
 mod users;
-mod validate;
 mod webhooks;
 
 pub use config::{ACCESS_LOG, ApiConfig, LeftOutChannel, OperatorToken, ServerLimits};

@@ -6,21 +6,21 @@ use zajil_transport::device::CallError;
 
 use crate::error::ApiError;
 use crate::router::Router;
-use crate::state::ApiState;
 
 mod groups;
 mod numbers;
 mod pairing;
 mod typing;
 
-pub(crate) fn serve(router: &mut Router<ApiState>) {
-    router.serve(pairing::start_pairing);
-    router.serve(pairing::get_pairing);
-    router.serve(pairing::cancel_pairing);
-    router.serve(groups::list_groups);
-    router.serve(groups::get_group);
-    router.serve(numbers::check_numbers);
-    router.serve(typing::send_typing);
+pub(crate) fn serve(router: &mut Router) {
+    router
+        .serve(pairing::start_pairing)
+        .serve(pairing::get_pairing)
+        .serve(pairing::cancel_pairing)
+        .serve(groups::list_groups)
+        .serve(groups::get_group)
+        .serve(numbers::check_numbers)
+        .serve(typing::send_typing);
 }
 
 pub(crate) fn unsupported() -> ApiError {

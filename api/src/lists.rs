@@ -2,9 +2,8 @@
 
 use zajil_actors::batch::RefusedRow;
 use zajil_contract::causes::Cause;
-use zajil_contract::lists::{HIDDEN_ROWS, RefusedRowBody};
+use zajil_contract::lists::RefusedRowBody;
 use zajil_contract::validate::sentences_by_field;
-use zajil_contract::validate::{ObjectReader, field};
 use zajil_lists::ListOptions;
 
 pub(crate) mod block;
@@ -17,9 +16,6 @@ pub(crate) mod rows;
 pub(crate) mod source;
 mod text_list;
 mod workbook;
-
-/// Maximum length of the name of a column or a worksheet.
-const MAX_NAME: usize = 255;
 
 pub(crate) fn show_refused_row(refused: RefusedRow) -> RefusedRowBody {
     RefusedRowBody {
@@ -35,16 +31,16 @@ pub(crate) fn show_refused_row(refused: RefusedRow) -> RefusedRowBody {
     }
 }
 
-/// Reads the parameters that select the cells of a list.
+/// Returns the options that the parameters of an upload stand for.
 pub(crate) fn list_options(
-    form: &mut ObjectReader<'_, '_>,
-    includes_hidden_by_default: bool,
+    recipient_column: Option<&str>,
+    worksheet: Option<&str>,
+    includes_hidden_rows: bool,
 ) -> ListOptions {
-    let hidden_rows = form.optional("hidden_rows", field::choice(HIDDEN_ROWS));
     ListOptions {
-        recipient_column: form.optional("recipient_column", field::text(1, MAX_NAME)),
-        includes_hidden_rows: hidden_rows.unwrap_or(includes_hidden_by_default),
-        worksheet: form.optional("worksheet", field::text(1, MAX_NAME)),
+        recipient_column: recipient_column.map(str::to_owned),
+        worksheet: worksheet.map(str::to_owned),
+        includes_hidden_rows,
         ..ListOptions::default()
     }
 }

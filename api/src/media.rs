@@ -1,6 +1,5 @@
 //! Routes that show and delete stored files: pictures, videos, audio and documents of messages.
 
-use axum::extract::State;
 use zajil_actors::media::{MAX_FILE_BYTES, MediaError, StoredMedia};
 use zajil_contract::media::{DeleteMedia, GetMedia, Media};
 use zajil_contract::route::Nothing;
@@ -8,12 +7,10 @@ use zajil_contract::time::ApiTime;
 use zajil_model::id::MediaId;
 use zajil_model::problem;
 
-use crate::auth::{Authorized, Caller};
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
-use crate::request::PathParam;
+use crate::auth::Caller;
+use crate::call::Call;
+use crate::error::{Answer, ApiError};
 use crate::router::Router;
-use crate::state::ApiState;
 
 pub(crate) mod choice;
 pub(crate) mod chosen_file;
@@ -27,11 +24,12 @@ pub(crate) mod upload;
 
 const MAX_FILE: usize = MAX_FILE_BYTES as usize;
 
-pub(crate) fn serve(router: &mut Router<ApiState>) {
-    router.serve(get_media);
-    router.serve(delete_media);
-    router.serve(content::get_media_content);
-    router.serve(upload::upload_media);
+pub(crate) fn serve(router: &mut Router) {
+    router
+        .serve(get_media)
+        .serve(delete_media)
+        .serve(content::get_media_content)
+        .serve(upload::upload_media);
 }
 
 fn show_media(stored: StoredMedia) -> Media {
@@ -46,39 +44,22 @@ fn show_media(stored: StoredMedia) -> Media {
     }
 }
 
-async fn get_media(
-    State(api): State<ApiState>,
-    caller: Authorized<GetMedia>,
-    PathParam(id): PathParam,
-) -> HandlerResult<Media> {
-    let stored = find(&api, &caller, &id).await?;
-    envelope::data(show_media(stored)).answer()
+async fn get_media(call: &Call<GetMedia>) -> Answer<Media> {
+    let stored = find(call, call.id).await?;
+    Ok(show_media(stored))
 }
 
-async fn delete_media(
-    State(api): State<ApiState>,
-    caller: Authorized<DeleteMedia>,
-    PathParam(id): PathParam,
-) -> HandlerResult<Nothing> {
-    let stored = find(&api, &caller, &id).await?;
-    api.engine.media().delete(caller.account, stored.id).await?;
-    envelope::message_only("File deleted successfully").answer()
-}
-
-pub(crate) async fn find(
-    api: &ApiState,
-    caller: &Caller,
-    id: &str,
-) -> Result<StoredMedia, ApiError> {
-    let id = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
-    find_by_id(api, caller, id).await
+async fn delete_media(call: &Call<DeleteMedia>) -> Answer<Nothing> {
+    let stored = find(call, call.id).await?;
+    call.media().delete(call.account, stored.id).await?;
+    Ok(())
 }
 
 /// Finds a file. Also returns `NotFound` if an instance received the file and the caller may not
 /// use this instance.
-async fn find_by_id(api: &ApiState, caller: &Caller, id: MediaId) -> Result<StoredMedia, ApiError> {
-    let stored = match api.engine.media().find(caller.account, id).await {
-        Err(MediaError::NotFound) => return Box::pin(inbound_id::find(api, caller, id)).await,
+pub(crate) async fn find(caller: &Caller, id: MediaId) -> Answer<StoredMedia> {
+    let stored = match caller.media().find(caller.account, id).await {
+        Err(MediaError::NotFound) => return Box::pin(inbound_id::find(caller, id)).await,
         found => found?,
     };
     if stored.instance.is_none_or(|to| caller.may_use(to)) {

@@ -1,35 +1,27 @@
 //! Routes that list, show and cancel messages.
 
-use axum::extract::{Request, State};
 use futures_util::future::try_join;
 use zajil_actors::batch::{BatchError, BatchRecord};
 use zajil_actors::engine::{ListFilter, ListRequest, MessageRecord, TotalsFilter};
 use zajil_actors::instance::Particulars;
-use zajil_contract::json::JsonValue;
 use zajil_contract::messages::{
     CancelMessage, GetMessage, GetMessageStatus, ListMessages, MessageDetail, MessageStatus,
     MessageSummary,
 };
-use zajil_contract::page::Paged;
-use zajil_contract::validate::{ObjectReader, field};
+use zajil_contract::page::{PageCursor, Paged};
+use zajil_contract::validate::field;
 use zajil_model::address::Address;
 use zajil_model::id::{BatchId, InstanceId};
-use zajil_model::lifecycle::Status;
-use zajil_model::message::limits::MAX_CALLBACK_DATA;
-use zajil_model::phone::Country;
-use zajil_model::problem::{self, Problem};
+use zajil_model::problem;
 use zajil_model::time::Day;
 
-use crate::accounts::country::{self, default_country};
-use crate::auth::{Authorized, Caller};
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
+use crate::accounts::country::default_country;
+use crate::auth::Caller;
+use crate::call::{Call, Reply};
+use crate::error::{Answer, ApiError};
 use crate::instances::lookup::{InstanceNames, selected_instances};
-use crate::page::{self, PageCursor, PageItems, PageQuery};
-use crate::request::{PathParam, RequestUrl, WriteRequest};
+use crate::page::{self, PageItems};
 use crate::router::Router;
-use crate::state::ApiState;
-use crate::validate;
 use view::{show_message_detail, show_message_status, show_message_summary};
 
 pub(crate) mod payload;
@@ -48,112 +40,54 @@ const MAX_COUNTED: usize = 10_000;
 
 type MessagePage = PageItems<MessageRecord>;
 
-pub(crate) fn serve(router: &mut Router<ApiState>) {
-    router.serve(statuses::get_message_statuses);
-    router.serve(list_messages);
-    router.serve(get_message);
-    router.serve(get_message_status);
-    router.serve(cancel_message);
+pub(crate) fn serve(router: &mut Router) {
+    router
+        .serve(statuses::get_message_statuses)
+        .serve(list_messages)
+        .serve(get_message)
+        .serve(get_message_status)
+        .serve(cancel_message);
 }
 
-#[derive(Debug)]
-struct MessageFilter {
-    instance: Option<String>,
-    status: Option<Status>,
-    batch: Option<BatchId>,
-    from: Option<Day>,
-    to: Option<Day>,
-    recipient: Option<Address>,
-    client_ref: Option<String>,
-}
-
-async fn list_messages(
-    State(api): State<ApiState>,
-    caller: Authorized<ListMessages>,
-    url: RequestUrl,
-) -> HandlerResult<Paged<MessageSummary>> {
-    let country = default_country(&api, &caller).await?;
-    let (query, filter) = validate::query(url.uri(), |form| {
-        (PageQuery::read(form), read_filter(form, country))
-    })?;
-    let instances = selected_instances(&api, &caller, filter.instance.as_deref()).await?;
+async fn list_messages(call: &Call<ListMessages>) -> Answer<Paged<MessageSummary>> {
+    let query = &call.query;
+    let country = query.country.or(default_country(call).await?);
+    let recipient = query
+        .recipient
+        .as_ref()
+        .map(|text| field::address_filter(text, country));
+    let recipient = recipient
+        .transpose()
+        .map_err(|error| ApiError::field("recipient", error))?;
+    let instances = selected_instances(call, query.instance.as_deref()).await?;
     let names = InstanceNames::of(&instances);
-    let ids: Vec<InstanceId> = instances.iter().map(|instance| instance.id).collect();
-    let page = if filter.recipient.is_some() || filter.client_ref.is_some() {
-        search(&api, &caller, filter, ids, query).await?
+    let ids = instances.iter().map(|instance| instance.id).collect();
+    let page = if recipient.is_some() || query.client_ref.is_some() {
+        search(call, ids, recipient).await?
     } else {
-        list(&api, &caller, filter, ids, query).await?
+        list(call, ids).await?
     };
-    let items = page
-        .items
-        .iter()
-        .map(|record| show_message_summary(record, &names))
-        .collect();
-    let PageItems {
-        total,
-        capped,
-        next,
-        ..
-    } = page;
-    page::answer(
-        &url,
-        query,
-        PageItems {
-            items,
-            total,
-            capped,
-            next,
-        },
-    )
-}
-
-fn read_filter(form: &mut ObjectReader<'_, '_>, country: Option<Country>) -> MessageFilter {
-    let country = country::country(form, country);
-    let recipient = |value| field::address_filter(&field::any_text(value)?, country);
-    let (from, to) = days(form);
-    MessageFilter {
-        instance: form.optional("instance", field::instance),
-        status: form.optional("status", status),
-        batch: form.optional("batch_id", field::id),
-        from,
-        to,
-        recipient: form.optional("recipient", recipient),
-        client_ref: form.optional("client_ref", field::text(1, MAX_CALLBACK_DATA)),
-    }
-}
-
-/// Reads `from` and `to`. `to` is exclusive.
-pub(crate) fn days(form: &mut ObjectReader<'_, '_>) -> (Option<Day>, Option<Day>) {
-    let from = form.optional("from", field::day);
-    let to = form.optional("to", field::day);
-    if let (Some(from), Some(to)) = (from, to)
-        && to <= from
-    {
-        form.error("to", problem::period_empty());
-    }
-    (from, to)
-}
-
-pub(crate) fn status(value: JsonValue<'_>) -> Result<Status, Problem> {
-    let word = field::any_text(value)?;
-    Status::parse(&word).ok_or_else(|| {
-        let words: Vec<&str> = Status::ALL.iter().map(|status| status.label()).collect();
-        problem::not_a_choice(words.join(", "))
-    })
+    let shown = PageItems {
+        items: page
+            .items
+            .iter()
+            .map(|record| show_message_summary(record, &names))
+            .collect(),
+        total: page.total,
+        capped: page.capped,
+        next: page.next,
+    };
+    Ok(page::of_items(&call.url(), &query.page, shown))
 }
 
 /// Lists messages by instance, status, batch and day. The store keeps totals for these filters, so
 /// the messages need not be counted.
-async fn list(
-    api: &ApiState,
-    caller: &Caller,
-    filter: MessageFilter,
-    mut instances: Vec<InstanceId>,
-    query: PageQuery,
-) -> Result<MessagePage, ApiError> {
+async fn list(call: &Call<ListMessages>, mut instances: Vec<InstanceId>) -> Answer<MessagePage> {
+    let (query, batch) = (&call.query.page, call.query.batch_id);
+    let (status, from, to) = (call.query.status, call.query.from, call.query.to);
     let mut is_bulk = false;
-    if let Some(id) = filter.batch {
-        let batch = find_batch(api, caller, id).await?;
+    if let Some(id) = batch {
+        let batch = find_batch(call, id).await?;
         is_bulk = batch.is_none();
         instances.retain(|instance| match &batch {
             Some(batch) => batch
@@ -163,13 +97,7 @@ async fn list(
             None => instance.shard() == id.issuing_shard(),
         });
     }
-    let MessageFilter {
-        status,
-        batch,
-        from,
-        to,
-        ..
-    } = filter;
+
     let filter = ListFilter {
         instances: instances.clone(),
         status,
@@ -182,7 +110,7 @@ async fn list(
         skip: query.skip(),
         ..ListRequest::new(filter.clone(), query.below(), query.per_page)
     };
-    let queries = api.engine.queries();
+    let queries = call.queries();
     let total = async {
         if is_bulk {
             let all = queries.list(ListRequest::new(filter, None, MAX_COUNTED));
@@ -210,12 +138,8 @@ async fn list(
 }
 
 /// Returns `None` if the id belongs to a bulk request. The store keeps totals for batches only.
-async fn find_batch(
-    api: &ApiState,
-    caller: &Caller,
-    id: BatchId,
-) -> Result<Option<BatchRecord>, ApiError> {
-    match api.engine.batches().record(caller.account, id).await {
+async fn find_batch(caller: &Caller, id: BatchId) -> Answer<Option<BatchRecord>> {
+    match caller.batches().record(caller.account, id).await {
         Err(BatchError::NotFound) => Ok(None),
         record => Ok(Some(record?)),
     }
@@ -224,13 +148,12 @@ async fn find_batch(
 /// Searches by recipient or `client_ref`. The store keeps no totals for them, so this counts the
 /// matches.
 async fn search(
-    api: &ApiState,
-    caller: &Caller,
-    filter: MessageFilter,
+    call: &Call<ListMessages>,
     instances: Vec<InstanceId>,
-    query: PageQuery,
-) -> Result<MessagePage, ApiError> {
-    let end = filter.to.unwrap_or(Day(api.now().day().0 + 1));
+    recipient: Option<Address>,
+) -> Answer<MessagePage> {
+    let (filter, query) = (&call.query, &call.query.page);
+    let end = filter.to.unwrap_or(Day(call.now().day().0 + 1));
     let begin = filter
         .from
         .unwrap_or(Day(end.0.saturating_sub(SEARCH_DAYS)));
@@ -243,16 +166,16 @@ async fn search(
     let list_filter = ListFilter {
         instances,
         status: filter.status,
-        batch: filter.batch,
+        batch: filter.batch_id,
         from: Some(begin.start()),
         to: Some(end.start()),
-        recipient: filter.recipient,
-        client_ref: filter.client_ref,
-        account: Some(caller.account),
+        recipient,
+        client_ref: filter.client_ref.as_deref().map(str::to_owned),
+        account: Some(call.account),
         ..ListFilter::default()
     };
     let all = ListRequest::new(list_filter, None, MAX_COUNTED + 1);
-    let mut matches = api.engine.queries().list(all).await?.messages;
+    let mut matches = call.queries().list(all).await?.messages;
     let capped = matches.len() > MAX_COUNTED;
     matches.truncate(MAX_COUNTED);
     let total = matches.len() as u64;
@@ -275,67 +198,42 @@ async fn search(
     })
 }
 
-async fn get_message(
-    State(api): State<ApiState>,
-    caller: Authorized<GetMessage>,
-    PathParam(id): PathParam,
-) -> HandlerResult<MessageDetail> {
-    let record = view::find(&api, &caller, &id).await?;
-    message_detail(&api, &record).await
-}
+async fn get_message(call: &Call<GetMessage>) -> Answer<MessageDetail> {
+    let record = view::find(call, call.id).await?;
 
-async fn message_detail(api: &ApiState, record: &MessageRecord) -> HandlerResult<MessageDetail> {
     let waiting = if record.state.status.is_settled() {
         None
     } else {
-        api.engine.instances().waiting_for(record).await
+        call.instances().waiting_for(&record).await
     };
-    let instance = api
-        .engine
+    let instance = call
         .directory()
         .instance_by_id(record.chunk.instance)
         .await?;
     let particulars = match &instance {
-        Some(instance) => api.engine.instances().particulars(instance, record).await?,
+        Some(instance) => call.instances().particulars(instance, &record).await?,
         None => Particulars::default(),
     };
     let (instance, waiting) = (instance.as_ref(), waiting.as_ref());
-    let mut detail = show_message_detail(api, record, instance, waiting, particulars);
+    let mut detail = show_message_detail(call, &record, instance, waiting, particulars);
     if let Some(instance) = instance {
         let file = record.message().payload.files().next();
-        let id = api
-            .engine
-            .media()
-            .first_file(instance.account, file)
-            .await?;
+        let id = call.media().first_file(instance.account, file).await?;
         detail.media_id = id.map(|id| id.get());
     }
-    envelope::data(detail).answer()
+    Ok(detail)
 }
 
-async fn get_message_status(
-    State(api): State<ApiState>,
-    caller: Authorized<GetMessageStatus>,
-    PathParam(id): PathParam,
-) -> HandlerResult<MessageStatus> {
-    let record = view::find(&api, &caller, &id).await?;
-    envelope::data(show_message_status(&record, api.engine.wa_id(record.id()))).answer()
+async fn get_message_status(call: &Call<GetMessageStatus>) -> Answer<MessageStatus> {
+    let record = view::find(call, call.id).await?;
+    Ok(show_message_status(&record, call.wa_id(record.id())))
 }
 
-async fn cancel_message(
-    State(api): State<ApiState>,
-    caller: Authorized<CancelMessage>,
-    PathParam(id): PathParam,
-    request: Request,
-) -> HandlerResult<MessageStatus> {
-    let request = WriteRequest::empty(&api, request).await?;
-    request
-        .run_once(&api, &caller, async {
-            let id = view::find(&api, &caller, &id).await?.id();
-            let record = api.engine.instances().cancel(caller.account, id).await?;
-            envelope::data(show_message_status(&record, api.engine.wa_id(record.id())))
-                .message("Message cancelled")
-                .answer()
-        })
-        .await
+async fn cancel_message(call: &Call<CancelMessage>) -> Answer<Reply<MessageStatus>> {
+    call.run_once(async {
+        let id = view::find(call, call.id).await?.id();
+        let record = call.instances().cancel(call.account, id).await?;
+        Ok(show_message_status(&record, call.wa_id(record.id())))
+    })
+    .await
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use axum::extract::{FromRef, State};
+use axum::extract::FromRef;
 use http::StatusCode;
 use tokio::sync::Mutex;
 use tokio_util::sync::CancellationToken;
@@ -13,11 +13,10 @@ use zajil_contract::operations::{
 use zajil_contract::route::{Nothing, Route};
 use zajil_model::problem;
 
-use crate::auth::{Anybody, Operator};
+use crate::auth::Visitor;
+use crate::call::{Call, Reply};
 use crate::cluster::status;
-use crate::envelope::Reply;
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
+use crate::error::{Answer, ApiError};
 use crate::middleware::{Middleware, RouteTable};
 use crate::response;
 use crate::router::Router;
@@ -38,6 +37,9 @@ mod restore;
 
 pub use log_level::LogFilter;
 pub use recorder::MetricsRecorder;
+
+/// A call of a route of the operations API. `call.state` is the [`OpsState`].
+type OpsCall<R> = Call<R, Visitor<OpsState>>;
 
 /// Cheap to clone: all clones share one state.
 #[derive(Clone)]
@@ -77,7 +79,7 @@ impl OpsState {
 
     /// Whether the node is draining, or an operator has requested a drain.
     fn is_draining(&self) -> bool {
-        self.api.engine.is_draining() || self.drain.is_cancelled()
+        self.api.is_draining() || self.drain.is_cancelled()
     }
 }
 
@@ -98,40 +100,41 @@ pub fn operations_router(state: OpsState) -> Middleware {
 
 pub(crate) fn commands() -> Router<OpsState> {
     let mut router = Router::new();
-    router.serve(alive::<Livez>);
-    router.serve(alive::<Healthz>);
-    router.serve(readyz);
-    router.serve(metrics::get_metrics);
-    router.serve(metrics::get_instance_metrics);
-    router.serve(metrics::get_batch_metrics);
-    router.serve(metrics::get_key_metrics);
-    router.serve(cluster);
-    router.serve(drain);
-    router.serve(accounts::list_accounts);
-    router.serve(accounts::create_account);
-    router.serve(accounts::change_account);
-    router.serve(accounts::suspend);
-    router.serve(accounts::list_users);
-    router.serve(accounts::create_user);
-    router.serve(restore::backup);
-    router.serve(restore::preview);
-    router.serve(restore::note_source);
-    router.serve(restore::carry_over);
-    router.serve(restore::waiting);
-    router.serve(restore::carry_over_outcomes);
-    router.serve(restore::confirm);
-    router.serve(restore::release);
-    router.serve(log_level::show);
-    router.serve(log_level::set);
+    router
+        .serve(alive::<Livez>)
+        .serve(alive::<Healthz>)
+        .serve(readyz)
+        .serve(metrics::get_metrics)
+        .serve(metrics::get_instance_metrics)
+        .serve(metrics::get_batch_metrics)
+        .serve(metrics::get_key_metrics)
+        .serve(cluster)
+        .serve(drain)
+        .serve(accounts::list_accounts)
+        .serve(accounts::create_account)
+        .serve(accounts::change_account)
+        .serve(accounts::suspend)
+        .serve(accounts::list_users)
+        .serve(accounts::create_user)
+        .serve(restore::backup)
+        .serve(restore::preview)
+        .serve(restore::note_source)
+        .serve(restore::carry_over)
+        .serve(restore::waiting)
+        .serve(restore::carry_over_outcomes)
+        .serve(restore::confirm)
+        .serve(restore::release)
+        .serve(log_level::show)
+        .serve(log_level::set);
     router
 }
 
-async fn alive<R: Route>(_: State<OpsState>, _: Anybody<R>) -> HandlerResult<Nothing> {
-    envelope::message_only("alive").answer()
+async fn alive<R: Route>(_: &OpsCall<R>) -> Answer<Nothing> {
+    Ok(())
 }
 
-async fn readyz(State(ops): State<OpsState>, _: Anybody<Readyz>) -> HandlerResult<Readiness> {
-    let readiness = readiness::of(&ops.api.engine, ops.is_draining());
+async fn readyz(call: &OpsCall<Readyz>) -> Answer<Reply<Readiness>> {
+    let readiness = readiness::of(&call.engine, call.state.is_draining());
     let status = if readiness.ready {
         StatusCode::OK
     } else {
@@ -147,17 +150,13 @@ async fn readyz(State(ops): State<OpsState>, _: Anybody<Readyz>) -> HandlerResul
     Ok(Reply::unchecked(response::json(status, &body)))
 }
 
-async fn cluster(
-    State(ops): State<OpsState>,
-    _: Anybody<GetClusterReport>,
-) -> HandlerResult<ClusterReport> {
-    envelope::data(status::report(&ops.api.engine, ops.is_draining())).answer()
+async fn cluster(call: &OpsCall<GetClusterReport>) -> Answer<ClusterReport> {
+    Ok(status::report(&call.engine, call.state.is_draining()))
 }
 
-async fn drain(State(ops): State<OpsState>, _: Operator<Drain>) -> HandlerResult<Nothing> {
+async fn drain(call: &OpsCall<Drain>) -> Answer<Nothing> {
     tracing::info!("an operator requested a drain");
-    ops.drain.cancel();
-    envelope::message_only("Draining")
-        .status(StatusCode::ACCEPTED)
-        .answer()
+    call.state.drain.cancel();
+
+    Ok(())
 }

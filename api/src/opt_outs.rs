@@ -1,42 +1,36 @@
 //! Routes that list, create and remove opt-outs of recipients.
 
-use axum::extract::{Request, State};
-use http::StatusCode;
 use zajil_actors::directory::PageRequest;
 use zajil_actors::opt_outs::{self, Lifted};
 use zajil_contract::opt_outs::{
-    CreateSuppression, DeleteSuppression, ListSuppressions, NewSuppression, Suppression,
+    CreateSuppression, DeleteSuppression, ListSuppressions, Suppression,
 };
-use zajil_contract::page::Paged;
+use zajil_contract::page::{PageQuery, Paged};
 use zajil_contract::route::Nothing;
 use zajil_contract::time::ApiTime;
 use zajil_contract::validate::field;
 use zajil_model::address::Address;
 use zajil_model::problem::{self, Problem};
 
-use crate::accounts::country::{self, default_country};
-use crate::auth::Authorized;
-use crate::body::MAX_BODY;
-use crate::envelope::{self, HandlerResult, status};
-use crate::error::ApiError;
-use crate::page::{self, PageQuery};
-use crate::request::{PathParam, RequestUrl, WriteRequest};
+use crate::accounts::country::default_country;
+use crate::call::{Call, Reply};
+use crate::error::{Answer, ApiError};
+use crate::page;
 use crate::router::Router;
-use crate::state::ApiState;
-use crate::validate;
 
 mod import;
 pub(crate) mod possible;
 
-pub(crate) fn serve(router: &mut Router<ApiState>) {
-    router.serve(list_suppressions);
-    router.serve(create_suppression);
-    router.serve(delete_suppression);
-    router.serve(import::import_suppressions);
-    router.serve(import::preview_suppression_import);
-    router.serve(possible::list_possible_opt_outs);
-    router.serve(possible::confirm_possible_opt_out);
-    router.serve(possible::dismiss_possible_opt_out);
+pub(crate) fn serve(router: &mut Router) {
+    router
+        .serve(list_suppressions)
+        .serve(create_suppression)
+        .serve(delete_suppression)
+        .serve(import::import_suppressions)
+        .serve(import::preview_suppression_import)
+        .serve(possible::list_possible_opt_outs)
+        .serve(possible::confirm_possible_opt_out)
+        .serve(possible::dismiss_possible_opt_out);
 }
 
 pub(crate) fn show_opt_out(entry: opt_outs::Suppression) -> Suppression {
@@ -50,36 +44,29 @@ pub(crate) fn show_opt_out(entry: opt_outs::Suppression) -> Suppression {
     }
 }
 
-async fn list_suppressions(
-    State(api): State<ApiState>,
-    caller: Authorized<ListSuppressions>,
-    url: RequestUrl,
-) -> HandlerResult<Paged<Suppression>> {
-    let (query, below, request) = read_page(&url)?;
-    let list = api.engine.opt_outs().list();
-    let page = list.page(caller.account, below.as_ref(), request).await?;
+async fn list_suppressions(call: &Call<ListSuppressions>) -> Answer<Paged<Suppression>> {
+    let (list, query) = (call.opt_outs().list(), &call.query.page);
+    let page = list
+        .page(call.account, query.last_key.as_ref(), page_request(query))
+        .await?;
     let entries = page.entries.into_iter().map(show_opt_out).collect();
-    page::answer_keyed(
-        &url,
+    let next = page.next.as_ref().map(cursor_key);
+    Ok(page::of_keyed(
+        &call.url(),
         query,
-        (entries, page.total),
-        page.next.as_ref().map(cursor_key),
-    )
+        entries,
+        page.total,
+        next,
+    ))
 }
 
-/// Also returns the address below which the page begins.
-fn read_page(url: &RequestUrl) -> Result<(PageQuery, Option<Address>, PageRequest), ApiError> {
-    let parse = |key: &str| {
-        Address::parse(key)
-            .or_else(|_| format!("+{key}").parse())
-            .ok()
-    };
-    let (query, below) = validate::query(url.uri(), |form| PageQuery::read_keyed(form, parse))?;
-    let mut request = query.request();
-    if below.is_some() {
+/// A page that begins below an address skips nothing.
+fn page_request(query: &PageQuery<Address>) -> PageRequest {
+    let mut request = page::request(query);
+    if query.last_key.is_some() {
         request.skip = 0;
     }
-    Ok((query, below, request))
+    request
 }
 
 /// Without the plus sign, which would arrive as a space if a client did not encode it.
@@ -87,45 +74,34 @@ fn cursor_key(last: &Address) -> String {
     last.to_string().replace('+', "")
 }
 
-async fn create_suppression(
-    State(api): State<ApiState>,
-    caller: Authorized<CreateSuppression>,
-    request: Request,
-) -> HandlerResult<Suppression> {
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let country = default_country(&api, &caller).await?;
-    let (body, mut report) = request.parse::<NewSuppression>()?;
+async fn create_suppression(call: &Call<CreateSuppression>) -> Answer<Reply<Suppression>> {
+    let country = default_country(call).await?;
+    let (body, mut report) = call.body_and_report()?;
     let recipient = field::read_chat(&body.phone_number.0, body.country.or(country));
     let recipient = recipient.and_then(storable);
     let recipient = report.check("phone_number", recipient);
-    let warnings = report.into_warnings()?;
+    call.validate(report)?;
     let recipient = recipient.ok_or(ApiError::INTERNAL)?;
-    request
-        .run_once(&api, &caller, async {
-            caller.intends(&api, None, recipient.masked()).await?;
-            let entry = opt_outs::Suppression {
-                recipient: recipient.clone(),
-                scope: body.scope.unwrap_or_default(),
-                reason: body.reason.map(|reason| reason.0),
-                source: caller.source().to_owned(),
-                created_at: api.now(),
-            };
-            let barrier = api
-                .engine
-                .opt_outs()
-                .suppress(caller.account, entry.clone())
-                .await?;
-            let status = status(&barrier, StatusCode::CREATED);
-            envelope::data(Suppression {
-                missing: barrier.missing,
-                ..show_opt_out(entry)
-            })
-            .status(status)
-            .message("Recipient suppressed")
-            .warnings(warnings)
-            .answer()
+    call.run_once(async {
+        call.intends(None, recipient.masked()).await?;
+        let entry = opt_outs::Suppression {
+            recipient: recipient.clone(),
+            scope: body.scope.unwrap_or_default(),
+            reason: body.reason.map(|reason| reason.0),
+            source: call.source().to_owned(),
+            created_at: call.now(),
+        };
+        let barrier = call
+            .opt_outs()
+            .suppress(call.account, entry.clone())
+            .await?;
+        call.confirmed_by(&barrier);
+        Ok(Suppression {
+            missing: barrier.missing,
+            ..show_opt_out(entry)
         })
-        .await
+    })
+    .await
 }
 
 fn storable(address: Address) -> Result<Address, Problem> {
@@ -136,32 +112,25 @@ fn storable(address: Address) -> Result<Address, Problem> {
     }
 }
 
-async fn delete_suppression(
-    State(api): State<ApiState>,
-    caller: Authorized<DeleteSuppression>,
-    PathParam(phone): PathParam,
-    url: RequestUrl,
-) -> HandlerResult<Nothing> {
-    let country = default_country(&api, &caller).await?;
-    let country = validate::query(url.uri(), |form| country::country(form, country))?;
-    let recipient = field::stored_address(&phone, country).and_then(storable);
+async fn delete_suppression(call: &Call<DeleteSuppression>) -> Answer<Nothing> {
+    let country = call.query.country.or(default_country(call).await?);
+    let recipient = field::stored_address(&call.id, country).and_then(storable);
     let recipient = recipient.map_err(|error| ApiError::field("phone_number", error))?;
-    caller.intends(&api, None, recipient.masked()).await?;
-    let lifted = api
-        .engine
+    call.intends(None, recipient.masked()).await?;
+    let lifted = call
         .opt_outs()
-        .unsuppress(caller.account, &recipient, caller.source());
+        .unsuppress(call.account, &recipient, call.source());
     match lifted.await? {
         Lifted::Yes => {}
         Lifted::NotFound => {
-            let found = possible::of_person(&api, &caller, &recipient).await?;
+            let found = possible::of_person(call, &recipient).await?;
             return Err(match found {
                 Some(_) => problem::only_possible_opt_out().into(),
                 None => ApiError::NOT_FOUND,
             });
         }
         Lifted::Partly => {
-            caller.changed(
+            call.changed(
                 recipient.masked(),
                 Some("their own opt-out stays".to_owned()),
             );
@@ -169,5 +138,5 @@ async fn delete_suppression(
         }
         Lifted::ByRecipientOnly => return Err(problem::own_opt_out().into()),
     }
-    envelope::message_only("Suppression removed").answer()
+    Ok(())
 }

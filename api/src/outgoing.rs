@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use http::StatusCode;
 use zajil_actors::accept::AcceptRequest;
 use zajil_actors::idempotency::Ticket;
 use zajil_actors::runtime::ids::ReservedIds;
@@ -20,9 +19,8 @@ use zajil_model::template::{BindError, RenderError, Template};
 use zajil_model::time::Timestamp;
 
 use crate::auth::Caller;
-use crate::envelope::HandlerResult;
-use crate::envelope::{Json, Reply};
-use crate::error::ApiError;
+use crate::call::{Context, Json, Reply};
+use crate::error::Answer;
 use crate::instances::lookup::find_optional;
 use crate::response;
 use crate::state::ApiState;
@@ -76,10 +74,10 @@ pub(crate) struct SendContext {
 }
 
 impl SendContext {
-    pub(crate) async fn of(api: &ApiState, caller: &Caller) -> Result<Self, ApiError> {
-        let defaults = api.engine.directory().defaults(caller.account).await?;
+    pub(crate) async fn of(caller: &Caller) -> Answer<Self> {
+        let defaults = caller.directory().defaults(caller.account).await?;
         Ok(Self {
-            now: api.now(),
+            now: caller.now(),
             country: defaults.country,
             ttl: DEFAULT_TTL_SECONDS,
             on_ambiguous: defaults.on_ambiguous,
@@ -90,13 +88,12 @@ impl SendContext {
 /// Finds an instance. Reports an error if the caller has no such instance, unless the field already
 /// has an error.
 pub(crate) async fn find_instance(
-    api: &ApiState,
     caller: &Caller,
     named: Option<&str>,
     report: &mut ValidationReport,
-) -> Result<Option<Arc<Instance>>, ApiError> {
+) -> Answer<Option<Arc<Instance>>> {
     let Some(named) = named else { return Ok(None) };
-    let instance = find_optional(api, caller, named).await?;
+    let instance = find_optional(caller, named).await?;
     if instance.is_none() && !report.has("instance") {
         report.add_error("instance", problem::instance_unknown());
     }
@@ -105,16 +102,15 @@ pub(crate) async fn find_instance(
 
 /// Finds the address of a recipient. Reports an error if the contact is unknown.
 pub(crate) async fn find_address(
-    api: &ApiState,
     caller: &Caller,
     target: Option<RecipientRef>,
     report: &mut ValidationReport,
-) -> Result<Option<Address>, ApiError> {
+) -> Answer<Option<Address>> {
     match target {
         None => Ok(None),
         Some(RecipientRef::Address(address)) => Ok(Some(address)),
         Some(RecipientRef::Contact(id)) => {
-            let contact = api.engine.directory().contact(caller.account, id).await?;
+            let contact = caller.directory().contact(caller.account, id).await?;
             if contact.is_none() {
                 report.add_error("contact_id", problem::contact_unknown());
             }
@@ -129,8 +125,8 @@ pub(crate) async fn require_consent(
     account: AccountId,
     recipient: &Address,
     purpose: Purpose,
-) -> Result<(), ApiError> {
-    let opt_outs = api.engine.opt_outs().list().suppressions(account).await?;
+) -> Answer<()> {
+    let opt_outs = api.opt_outs().list().suppressions(account).await?;
     if !opt_outs.suppresses(recipient, purpose) {
         Ok(())
     } else if opt_outs.has_opted_out(recipient, purpose) {
@@ -143,11 +139,10 @@ pub(crate) async fn require_consent(
 /// Returns the text of a message. Reports an error if its template is unknown or a value is
 /// missing.
 pub(crate) async fn find_content(
-    api: &ApiState,
     caller: &Caller,
     text: Option<TextSource>,
     report: &mut ValidationReport,
-) -> Result<Option<Box<str>>, ApiError> {
+) -> Answer<Option<Box<str>>> {
     let (id, variables) = match text {
         None => return Ok(None),
         Some(TextSource::Content(content, variables)) => {
@@ -155,7 +150,7 @@ pub(crate) async fn find_content(
         }
         Some(TextSource::Template(id, variables)) => (id, variables),
     };
-    let Some(template) = api.engine.directory().template(caller.account, id).await? else {
+    let Some(template) = caller.directory().template(caller.account, id).await? else {
         report.add_error("template_id", problem::unknown_stored_template());
         return Ok(None);
     };
@@ -245,14 +240,14 @@ pub(crate) struct SendPlan {
     pub(crate) bytes: usize,
 }
 
-/// Accepts messages. The response has the given status and means that they are stored durably.
+/// Accepts messages. A response means that they are stored durably.
 pub(crate) async fn accept<T>(
-    api: &ApiState,
+    call: &Context,
     ticket: Option<Ticket>,
     plan: SendPlan,
-    status: StatusCode,
+
     answer: impl Fn(&ReservedIds) -> Json<T>,
-) -> HandlerResult<T> {
+) -> Answer<Reply<T>> {
     let SendPlan {
         instance,
         lane,
@@ -268,7 +263,7 @@ pub(crate) async fn accept<T>(
         request,
         bytes,
     };
-    let acceptor = api.engine.acceptor();
+    let (acceptor, status) = (call.acceptor(), call.status());
     let answer = |reserved: &ReservedIds| answer(reserved).0;
     let body = match ticket {
         None => answer(&acceptor.send(accept_request, bulk).await?),

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::extract::State;
 use futures_util::future::try_join;
 use rustc_hash::FxHashMap;
 use zajil_actors::engine::{StatusCounts, Totals, TotalsFilter};
@@ -20,9 +19,9 @@ use zajil_model::instance::TransportKind;
 use zajil_model::lifecycle::Status;
 use zajil_model::time::Day;
 
-use crate::auth::{Authorized, Caller};
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
+use crate::auth::Caller;
+use crate::call::Call;
+use crate::error::Answer;
 use crate::instances::lookup::instances_of;
 use crate::router::Router;
 use crate::state::ApiState;
@@ -49,11 +48,12 @@ const LIFETIME: Duration = Duration::from_secs(2);
 /// An overview reads every instance. This keeps its share of a core small, however many there are.
 const LIFETIME_PER_INSTANCE: Duration = Duration::from_millis(1);
 
-pub(crate) fn serve(router: &mut Router<ApiState>) {
-    router.serve(get_overview);
-    router.serve(messages::list_sent_messages);
-    router.serve(batches::list_batch_progress);
-    router.serve(instances::list_instance_states);
+pub(crate) fn serve(router: &mut Router) {
+    router
+        .serve(get_overview)
+        .serve(messages::list_sent_messages)
+        .serve(batches::list_batch_progress)
+        .serve(instances::list_instance_states);
 }
 
 struct AccountTotals {
@@ -62,12 +62,9 @@ struct AccountTotals {
     drafts: FxHashMap<InstanceId, u64>,
 }
 
-async fn get_overview(
-    State(api): State<ApiState>,
-    caller: Authorized<GetOverview>,
-) -> HandlerResult<Overview> {
-    let (account, state) = (caller.account, api.clone());
-    let instances = api
+async fn get_overview(call: &Call<GetOverview>) -> Answer<Overview> {
+    let (account, caller) = (call.account, Arc::clone(&call.caller));
+    let instances = call
         .overviews
         .peek(&account)
         .map_or(0, |last| last.instances);
@@ -76,15 +73,15 @@ async fn get_overview(
         fresh: LIFETIME.max(by_size),
         usable: LIFETIME.max(by_size * 3),
     };
-    let read = || async move { Box::pin(read_overview(&state, &caller)).await.map(Arc::new) };
-    let overview = api.overviews.get_within(&account, lifetime, read);
-    envelope::data(Overview::clone(&*overview.await?)).answer()
+    let read = || async move { Box::pin(read_overview(&caller)).await.map(Arc::new) };
+    let overview = call.overviews.get_within(&account, lifetime, read);
+    Ok(Overview::clone(&*overview.await?))
 }
 
-pub(crate) async fn read_overview(api: &ApiState, caller: &Caller) -> Result<Overview, ApiError> {
-    let (engine, account) = (&api.engine, caller.account);
-    let states = instances::states(api, account, &instances_of(api, caller).await?).await?;
-    let totals = AccountTotals::read(api, account, &states).await?;
+pub(crate) async fn read_overview(caller: &Caller) -> Answer<Overview> {
+    let (engine, account) = (&caller.engine, caller.account);
+    let states = instances::states(caller, account, &instances_of(caller).await?).await?;
+    let totals = AccountTotals::read(caller, account, &states).await?;
     let timeline = engine.instances().timeline(account).await;
     let (mut newest, _) = engine.batches().page(account, None, None, SEARCHED).await?;
     let has_started_batch = newest
@@ -94,9 +91,9 @@ pub(crate) async fn read_overview(api: &ApiState, caller: &Caller) -> Result<Ove
     newest.retain(|batch| batch.life.started_at.and(batch.life.ended_at).is_some());
     newest.sort_by_key(|batch| Reverse(batch.life.ended_at));
     newest.truncate(ENDED);
-    let ended_batches = batches::counted(api, &newest).await?;
+    let ended_batches = batches::counted(caller, &newest).await?;
     let batches =
-        batches::counted(api, &engine.batches().under_way(account, LISTED).await?).await?;
+        batches::counted(caller, &engine.batches().under_way(account, LISTED).await?).await?;
     let name = |state: &InstanceState| InstanceName::from(&*state.instance);
     let is_simulated = |state: &InstanceState| state.instance.transport == TransportKind::SIMULATOR;
     let troubled = states.iter().filter_map(|state| {
@@ -126,7 +123,7 @@ pub(crate) async fn read_overview(api: &ApiState, caller: &Caller) -> Result<Ove
         batches,
         has_started_batch,
         ended_batches,
-        days: totals.days(api.now().day()),
+        days: totals.days(caller.now().day()),
         has_real_instance: !states.iter().all(is_simulated),
         simulator: states
             .iter()
@@ -136,11 +133,7 @@ pub(crate) async fn read_overview(api: &ApiState, caller: &Caller) -> Result<Ove
 }
 
 impl AccountTotals {
-    async fn read(
-        api: &ApiState,
-        account: AccountId,
-        states: &[InstanceState],
-    ) -> Result<Self, ApiError> {
+    async fn read(api: &ApiState, account: AccountId, states: &[InstanceState]) -> Answer<Self> {
         let ever = TotalsFilter {
             instances: states.iter().map(|state| state.instance.id).collect(),
             by_sending: true,
@@ -151,8 +144,8 @@ impl AccountTotals {
             by_sending: false,
             ..ever.clone()
         };
-        let drafts = api.engine.batches().draft_messages(account, &ever).await?;
-        let queries = api.engine.queries();
+        let drafts = api.batches().draft_messages(account, &ever).await?;
+        let queries = api.queries();
         let (ever, today) = try_join(queries.totals(ever), queries.totals(today)).await?;
         Ok(Self {
             ever,

@@ -4,31 +4,32 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use axum::extract::State;
 use zajil_actors::engine::{ListFilter, ListRequest, MessageRecord};
 use zajil_actors::inbound::{self, InboundRecord};
+use zajil_contract::json::JsonValue;
+use zajil_contract::page::{MessageCursor, PageCursor, PageSize, PairsCursor};
 use zajil_contract::people::{GetPerson, PersonDetail, PersonMessage, ReplyWindow};
 use zajil_contract::time::ApiTime;
 use zajil_contract::validate::field;
+use zajil_contract::validate::typed::FromValue;
 use zajil_contract::words::Direction;
 use zajil_model::access::Permission;
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, InstanceId, MessageId};
 use zajil_model::instance::Instance;
+use zajil_model::phone::Country;
 use zajil_model::problem;
+use zajil_model::problem::Problem;
 
-use crate::accounts::country::{self, default_country};
-use crate::auth::{Authorized, Caller, Identity};
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
+use crate::accounts::country::default_country;
+use crate::auth::{Caller, Identity};
+use crate::call::Call;
+use crate::error::{Answer, ApiError};
 use crate::instances::lookup::{InstanceNames, instances_of};
 use crate::opt_outs::{possible, show_opt_out};
 use crate::outgoing::channel_rules::channel_of;
-use crate::page::{self, PageCursor};
-use crate::request::{PathParam, RequestUrl};
 use crate::router::Router;
 use crate::state::ApiState;
-use crate::validate;
 
 mod by_sending;
 mod erase;
@@ -37,41 +38,24 @@ mod export;
 /// Number of a person's latest messages whose instances are checked for an open window.
 const LATEST_MESSAGES: usize = 50;
 
-pub(crate) fn serve(router: &mut Router<ApiState>) {
-    router.serve(get_person);
-    router.serve(erase::erase_person);
-    router.serve(export::export_person);
+pub(crate) fn serve(router: &mut Router) {
+    router
+        .serve(get_person)
+        .serve(erase::erase_person)
+        .serve(export::export_person);
 }
 
-async fn get_person(
-    State(api): State<ApiState>,
-    caller: Authorized<GetPerson>,
-    PathParam(address): PathParam,
-    url: RequestUrl,
-) -> HandlerResult<PersonDetail> {
-    let country = default_country(&api, &caller).await?;
-    let (country, limit, order) = validate::query(url.uri(), |form| {
-        let order = if form.optional("by_sending", field::boolean) == Some(true) {
-            Order::BySending(
-                form.optional("cursor", page::pairs_cursor)
-                    .and_then(|mut all| all.pop()),
-            )
-        } else {
-            Order::ById(form.optional("cursor", page::message_cursor))
-        };
-        (country::country(form, country), page::per_page(form), order)
-    })?;
-    let address = field::stored_address(&address, country);
+async fn get_person(call: &Call<GetPerson>) -> Answer<PersonDetail> {
+    let country = call.query.country.or(default_country(call).await?);
+    let limit = PageSize::or_default(call.query.per_page);
+    let order = Order::of(call).map_err(|error| ApiError::field("cursor", error))?;
+    let address = field::stored_address(&call.id, country);
     let address = address.map_err(|error| ApiError::field("address", error))?;
-    let (account, instances) = (caller.account, instances_of(&api, &caller).await?);
+    let (account, instances) = (call.account, instances_of(call).await?);
     let search = Search {
-        api: &api,
+        api: call,
         account,
-        addresses: api
-            .engine
-            .identity()
-            .addresses_of(account, &address)
-            .await?,
+        addresses: call.identity().addresses_of(account, &address).await?,
         ids: instances.iter().map(|instance| instance.id).collect(),
         names: InstanceNames::of(&instances),
     };
@@ -82,7 +66,7 @@ async fn get_person(
             (messages, next.map(|id| PageCursor::Below(id).text()))
         }
     };
-    let opt_outs = api.engine.opt_outs().list().entries(account, &address);
+    let opt_outs = call.opt_outs().list().entries(account, &address);
     let mut latest = search.received(None, LATEST_MESSAGES).await?;
     latest.sort_by_key(|record| Reverse(record.message.at));
     let mut seen = BTreeSet::new();
@@ -92,36 +76,33 @@ async fn get_person(
         .filter(|record| seen.insert(record.instance))
         .map(|record| search.names.name(record.instance))
         .collect();
-    envelope::data(PersonDetail {
-        name: name_of(&api, &caller, &search.addresses, latest.first()).await?,
+    Ok(PersonDetail {
+        name: name_of(call, &search.addresses, latest.first()).await?,
         written_to,
         addresses: search.addresses.iter().map(Address::to_string).collect(),
         opt_outs: opt_outs.await?.into_iter().map(show_opt_out).collect(),
-        possible_opt_out: possible::of_person(&api, &caller, &address).await?,
-        capped: api
-            .engine
+        possible_opt_out: possible::of_person(call, &address).await?,
+        capped: call
             .marketing_caps()
-            .are_reached(account, &search.addresses[..1], api.now())
+            .are_reached(account, &search.addresses[..1], call.now())
             .await?
             .contains(&true),
         windows: search.windows(&instances, &latest).await?,
         messages,
         next_cursor,
     })
-    .answer()
 }
 
 /// Returns the name of a person's contact, or else the one in their latest message.
 pub(crate) async fn name_of(
-    api: &ApiState,
     caller: &Caller,
     addresses: &[Address],
     latest: Option<&InboundRecord>,
-) -> Result<Option<String>, ApiError> {
+) -> Answer<Option<String>> {
     let contacts = match &caller.identity {
         Identity::Key(key, _) if !key.may(Permission::ManageContacts) => Vec::new(),
         _ => {
-            api.engine
+            caller
                 .directory()
                 .contacts_of(caller.account, addresses)
                 .await?
@@ -135,14 +116,8 @@ pub(crate) async fn name_of(
 }
 
 /// Reads the address of an export or erasure.
-async fn named_person(
-    api: &ApiState,
-    caller: &Caller,
-    address: &str,
-    url: &RequestUrl,
-) -> Result<Address, ApiError> {
-    let country = default_country(api, caller).await?;
-    let country = validate::query(url.uri(), |form| country::country(form, country))?;
+async fn named_person(caller: &Caller, address: &str, country: Option<Country>) -> Answer<Address> {
+    let country = country.or(default_country(caller).await?);
     match field::stored_address(address, country) {
         Ok(address) if address.is_group() => {
             Err(ApiError::field("address", problem::not_a_person()))
@@ -155,6 +130,23 @@ async fn named_person(
 enum Order {
     ById(Option<MessageId>),
     BySending(Option<[u64; 2]>),
+}
+
+impl Order {
+    /// The type of the cursor depends on the order, so the contract has the cursor as a text.
+    fn of(call: &Call<GetPerson>) -> Result<Self, Problem> {
+        let cursor = call
+            .query
+            .cursor
+            .as_deref()
+            .map(|text| JsonValue::Text(text.into()));
+        if call.query.by_sending == Some(true) {
+            let positions = cursor.map(PairsCursor::from_value).transpose()?;
+            return Ok(Self::BySending(positions.and_then(|mut all| all.0.pop())));
+        }
+        let below = cursor.map(MessageCursor::from_value).transpose()?;
+        Ok(Self::ById(below.map(|cursor| cursor.0)))
+    }
 }
 
 struct Search<'a> {
@@ -173,7 +165,7 @@ impl Search<'_> {
         &self,
         before: Option<MessageId>,
         limit: usize,
-    ) -> Result<(Vec<PersonMessage>, Option<MessageId>), ApiError> {
+    ) -> Answer<(Vec<PersonMessage>, Option<MessageId>)> {
         let received = self.received(before, limit + 1).await?.into_iter();
         let mut messages: Vec<_> = received.map(|record| self.inbound(record)).collect();
         for address in &self.addresses {
@@ -183,7 +175,7 @@ impl Search<'_> {
                 address.clone(),
             );
             let request = ListRequest::new(filter, before, limit + 1);
-            let sent = self.api.engine.queries().list(request).await?.messages;
+            let sent = self.api.queries().list(request).await?.messages;
             messages.extend(sent.iter().map(|record| self.outbound(record)));
         }
         messages.sort_unstable_by_key(|message| Reverse(message.id));
@@ -198,8 +190,8 @@ impl Search<'_> {
         &self,
         before: Option<MessageId>,
         limit: usize,
-    ) -> Result<Vec<InboundRecord>, ApiError> {
-        let (store, of) = (self.api.engine.rows(), (self.account, Some(&self.ids)));
+    ) -> Answer<Vec<InboundRecord>> {
+        let (store, of) = (self.api.rows(), (self.account, Some(&self.ids)));
         Ok(inbound::of_person(store, of, &self.addresses, before, limit).await?)
     }
 
@@ -207,8 +199,8 @@ impl Search<'_> {
         &self,
         instances: &[Arc<Instance>],
         latest: &[InboundRecord],
-    ) -> Result<Vec<ReplyWindow>, ApiError> {
-        let (store, now, mut windows) = (self.api.engine.rows(), self.api.now(), Vec::new());
+    ) -> Answer<Vec<ReplyWindow>> {
+        let (store, now, mut windows) = (self.api.rows(), self.api.now(), Vec::new());
         for instance in instances {
             if latest.iter().all(|record| record.instance != instance.id) {
                 continue;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use axum::extract::{Request, State};
 use futures_util::future::try_join_all;
 use zajil_actors::batch::BatchError;
 use zajil_actors::inbound::InboundRecord;
 use zajil_actors::replies::{self, Conversation, ReplyQuery, WaitingReplies};
+use zajil_contract::page::PageSize;
 use zajil_contract::replies::{
     CountReplies, DismissReply, ListReplies, RecentReplies, RecentReply, RepliedBatch, ReplyCounts,
 };
@@ -17,61 +17,48 @@ use zajil_contract::words::ReplyState;
 use zajil_model::address::Address;
 use zajil_model::id::{BatchId, MessageId};
 
-use crate::auth::{Authorized, Caller};
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
-use crate::page::per_page;
+use crate::auth::Caller;
+use crate::call::{Call, Reply};
+use crate::error::{Answer, ApiError};
+use crate::inbound;
 use crate::people::name_of;
-use crate::request::{PathParam, RequestUrl, WriteRequest};
 use crate::router::Router;
-use crate::state::ApiState;
-use crate::{inbound, validate};
 
 /// Number of batches that are offered as a filter: three a day.
 const NEWEST_BATCHES: usize = 21;
 
-pub(crate) fn serve(router: &mut Router<ApiState>) {
-    router.serve(list_replies);
-    router.serve(count_replies);
-    router.serve(dismiss_reply);
+pub(crate) fn serve(router: &mut Router) {
+    router
+        .serve(list_replies)
+        .serve(count_replies)
+        .serve(dismiss_reply);
 }
 
-async fn list_replies(
-    State(api): State<ApiState>,
-    caller: Authorized<ListReplies>,
-    url: RequestUrl,
-) -> HandlerResult<RecentReplies> {
-    let (mut query, address) = validate::query(url.uri(), |form| {
-        let query = ReplyQuery {
-            batch: form.optional("batch_id", field::id),
-            before: form.optional("before", field::id),
-            person: Vec::new(),
-            after: form.optional("cursor", field::any_text),
-            limit: per_page(form),
-        };
-        (query, form.optional("address", field::any_text))
-    })?;
-    if let Some(address) = address {
-        let address = field::stored_address(&address, None);
+async fn list_replies(call: &Call<ListReplies>) -> Answer<RecentReplies> {
+    let mut query = ReplyQuery {
+        batch: call.query.batch_id,
+        before: call.query.before,
+        person: Vec::new(),
+        after: call.query.cursor.clone(),
+        limit: PageSize::or_default(call.query.per_page),
+    };
+    if let Some(address) = &call.query.address {
+        let address = field::stored_address(address, None);
         let address = address.map_err(|error| ApiError::field("address", error))?;
-        query.person = api
-            .engine
-            .identity()
-            .addresses_of(caller.account, &address)
-            .await?;
+        query.person = call.identity().addresses_of(call.account, &address).await?;
     }
-    let page = api.engine.replies().page(caller.account, &query).await?;
+    let page = call.replies().page(call.account, &query).await?;
     let (mut ids, mut rows) = (BTreeSet::from_iter(query.batch), Vec::new());
     if query.person.is_empty() {
         ids.extend(page.waiting.by_batch.keys().rev().take(NEWEST_BATCHES));
     }
     for (conversation, record) in page.entries {
         ids.extend(conversation.batch);
-        rows.push(show_reply(&api, &caller, conversation, record));
+        rows.push(show_reply(call, conversation, record));
     }
     let mut batches = Vec::new();
     for id in ids.into_iter().rev() {
-        match api.engine.batches().record(caller.account, id).await {
+        match call.batches().record(call.account, id).await {
             Err(BatchError::NotFound) => {}
             record => batches.push(RepliedBatch {
                 id: id.get(),
@@ -80,40 +67,27 @@ async fn list_replies(
             }),
         }
     }
-    envelope::data(RecentReplies {
+    Ok(RecentReplies {
         data: try_join_all(rows).await?,
         next_cursor: page.next,
         counts: show_counts(&page.waiting),
         batches,
         earlier: page.waiting.earlier.map(MessageId::get),
     })
-    .answer()
 }
 
-async fn count_replies(
-    State(api): State<ApiState>,
-    caller: Authorized<CountReplies>,
-) -> HandlerResult<ReplyCounts> {
-    let waiting = api.engine.replies().waiting(caller.account).await?;
-    envelope::data(show_counts(&waiting)).answer()
+async fn count_replies(call: &Call<CountReplies>) -> Answer<ReplyCounts> {
+    let waiting = call.replies().waiting(call.account).await?;
+    Ok(show_counts(&waiting))
 }
 
-async fn dismiss_reply(
-    State(api): State<ApiState>,
-    caller: Authorized<DismissReply>,
-    PathParam(id): PathParam,
-    request: Request,
-) -> HandlerResult<Nothing> {
-    let request = WriteRequest::empty(&api, request).await?;
-    let dismiss = async {
-        let record = inbound::find(&api, &caller, &id).await?;
-        api.engine
-            .replies()
-            .dismiss(caller.account, &record)
-            .await?;
-        envelope::message_only("Reply dismissed").answer()
-    };
-    request.run_once(&api, &caller, dismiss).await
+async fn dismiss_reply(call: &Call<DismissReply>) -> Answer<Reply<Nothing>> {
+    call.run_once(async {
+        let record = inbound::find(call, call.id).await?;
+        call.replies().dismiss(call.account, &record).await?;
+        Ok(())
+    })
+    .await
 }
 
 const fn show_counts(waiting: &WaitingReplies) -> ReplyCounts {
@@ -125,14 +99,12 @@ const fn show_counts(waiting: &WaitingReplies) -> ReplyCounts {
 }
 
 async fn show_reply(
-    api: &ApiState,
     caller: &Caller,
     conversation: Conversation,
     record: InboundRecord,
-) -> Result<RecentReply, ApiError> {
+) -> Answer<RecentReply> {
     use replies::ReplyState::{Delivered, Dismissed, Gone, Sending, Sent, Unanswered};
-    let addresses = api
-        .engine
+    let addresses = caller
         .identity()
         .of_sender(caller.account, &record.message.sender)
         .await?;
@@ -142,12 +114,12 @@ async fn show_reply(
             .first()
             .map(Address::to_string)
             .unwrap_or_default(),
-        name: name_of(api, caller, &addresses, Some(&record)).await?,
+        name: name_of(caller, &addresses, Some(&record)).await?,
         message_type: record.message.kind,
         content: record.message.text,
         batch_id: conversation.batch.map(BatchId::get),
         state: match conversation.state {
-            Unanswered if conversation.is_open(api.now()) => ReplyState::Unanswered,
+            Unanswered if conversation.is_open(caller.now()) => ReplyState::Unanswered,
             Unanswered | Gone => ReplyState::Missed,
             Sending => ReplyState::Sending,
             Sent | Delivered => ReplyState::Answered,

@@ -1,35 +1,45 @@
 //! Pairs handlers with the routes of the contract.
 //!
-//! A handler names its route in its second parameter, such as `Authorized<GetBatch>`. It compiles
-//! only if it returns the data that the route declares.
+//! A handler names its route in its parameter, such as `&Call<GetBatch>`. It compiles only if it
+//! returns the data that the route declares.
 
 use std::pin::Pin;
 use std::sync::Arc;
 
 use axum::extract::Request;
 use axum::handler::Handler;
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, on};
 use zajil_contract::route::{Route, RouteInfo};
 
-use crate::envelope::HandlerResult;
-use crate::error::ApiError;
+use crate::auth::Admitted;
+use crate::call::{Call, IntoReply};
+use crate::error::{Answer, ApiError};
+use crate::state::ApiState;
 
 type Responding = Pin<Box<dyn Future<Output = Response> + Send>>;
 
 /// The routes of one listener, whose handlers get the state `S`.
-pub(crate) struct Router<S> {
+pub(crate) struct Router<S = ApiState> {
     handlers: Vec<(&'static RouteInfo, AnyHandler<S>)>,
 }
 
-/// An extractor that checks the access to a route.
-pub(crate) trait ForRoute {
-    type Route: Route;
+/// An async function of one argument. Unlike `AsyncFn`, this trait can say that the future is
+/// `Send`.
+pub(crate) trait RouteHandler<Argument>:
+    Fn(Argument) -> <Self as RouteHandler<Argument>>::Future
+{
+    type Result;
+    type Future: Future<Output = Self::Result> + Send;
 }
 
-/// A function with these parameters that serves `ROUTE`.
-pub(crate) trait RouteHandler<Parameters> {
-    const ROUTE: &'static RouteInfo;
+impl<F, Argument, Running> RouteHandler<Argument> for F
+where
+    F: Fn(Argument) -> Running,
+    Running: Future + Send,
+{
+    type Result = Running::Output;
+    type Future = Running;
 }
 
 /// Hides the type of a handler, so that the layers of axum are compiled once and not for each route.
@@ -43,12 +53,28 @@ impl<S: Clone + Send + Sync + 'static> Router<S> {
         }
     }
 
-    pub(crate) fn serve<H, Extractors, Parameters>(&mut self, handler: H)
+    pub(crate) fn serve<R, C, Data, H>(&mut self, handler: H) -> &mut Self
     where
-        H: Handler<Extractors, S, Future = Responding> + RouteHandler<Parameters>,
+        R: Route,
+        C: Admitted<S>,
+        Data: IntoReply<R::Data> + 'static,
+        H: for<'c> RouteHandler<&'c Call<R, C>, Result = Answer<Data>>,
+        H: Copy + Send + Sync + 'static,
     {
-        let call = move |request, state| handler.clone().call(request, state);
-        self.handlers.push((H::ROUTE, AnyHandler(Arc::new(call))));
+        let respond = move |request: Request, state: S| -> Responding {
+            Box::pin(async move {
+                let call = match Call::<R, C>::open(request, state).await {
+                    Ok(call) => call,
+                    Err(error) => return error.into_response(),
+                };
+                match handler(&call).await {
+                    Ok(data) => data.into_reply(&call).into_response(),
+                    Err(error) => error.into_response(),
+                }
+            })
+        };
+        self.handlers.push((R::INFO, AnyHandler(Arc::new(respond))));
+        self
     }
 
     pub(crate) fn routes(&self) -> Vec<&'static RouteInfo> {
@@ -77,21 +103,3 @@ impl<S: Clone + Send + Sync + 'static> Handler<(), S> for AnyHandler<S> {
         (self.0)(request, state)
     }
 }
-
-macro_rules! route_handler {
-    ($($further:ident)*) => {
-        impl<F, Outcome, State, Caller, $($further),*> RouteHandler<(State, Caller, $($further),*)> for F
-        where
-            F: Fn(State, Caller, $($further),*) -> Outcome,
-            Caller: ForRoute,
-            Outcome: Future<Output = HandlerResult<<Caller::Route as Route>::Data>>,
-        {
-            const ROUTE: &'static RouteInfo = Caller::Route::INFO;
-        }
-    };
-}
-
-route_handler!();
-route_handler!(A);
-route_handler!(A B);
-route_handler!(A B C);

@@ -10,7 +10,7 @@ use zajil_model::problem;
 
 use crate::error::ApiError;
 use crate::middleware::{Middleware, RouteTable};
-use crate::request::RequestUrl;
+use crate::request_url::RequestUrl;
 use crate::router::Router;
 use crate::state::ApiState;
 use crate::{

@@ -4,8 +4,6 @@
 use std::slice::from_ref;
 use std::sync::Arc;
 
-use http::StatusCode;
-use serde::Serialize;
 use zajil_actors::runtime::ids::ReservedIds;
 use zajil_contract::sends::SentShort;
 use zajil_contract::validate::ValidationReport;
@@ -13,12 +11,10 @@ use zajil_contract::words::Status;
 use zajil_model::address::Address;
 use zajil_model::instance::Instance;
 use zajil_model::message::{Lane, Payload, Purpose};
-use zajil_model::problem::{self, Problem};
+use zajil_model::problem;
 
-use crate::auth::Caller;
-use crate::envelope::HandlerResult;
-use crate::envelope::{self, Json};
-use crate::error::ApiError;
+use crate::call::{Context, IdempotencyCheck, Json, Reply};
+use crate::error::{Answer, ApiError};
 use crate::media::choice::FileChoice;
 use crate::media::chosen_file::attach;
 use crate::media::raw_files::attach_raw_files;
@@ -27,10 +23,7 @@ use crate::outgoing::{
     self, DeliveryOptions, RecipientRef, SendPlan, TextSource, find_address, find_content,
     find_instance, first_status,
 };
-use crate::request::{IdempotencyCheck, WriteRequest};
-use crate::response::USUAL_BODY;
 use crate::router::Router;
-use crate::state::ApiState;
 
 mod bulk;
 mod corrections;
@@ -45,20 +38,21 @@ mod template;
 mod text;
 mod typed;
 
-pub(crate) fn serve(router: &mut Router<ApiState>) {
-    router.serve(bulk::send_bulk);
-    router.serve(corrections::edit_message);
-    router.serve(corrections::delete_message);
-    router.serve(list::send_list);
-    router.serve(media::send_media);
-    router.serve(poll::send_poll);
-    router.serve(raw::send_raw);
-    router.serve(reaction::send_reaction);
-    router.serve(rich::send_buttons);
-    router.serve(rich::send_location);
-    router.serve(rich::send_contact);
-    router.serve(template::send_template);
-    router.serve(text::send_message);
+pub(crate) fn serve(router: &mut Router) {
+    router
+        .serve(bulk::send_bulk)
+        .serve(corrections::edit_message)
+        .serve(corrections::delete_message)
+        .serve(list::send_list)
+        .serve(media::send_media)
+        .serve(poll::send_poll)
+        .serve(raw::send_raw)
+        .serve(reaction::send_reaction)
+        .serve(rich::send_buttons)
+        .serve(rich::send_location)
+        .serve(rich::send_contact)
+        .serve(template::send_template)
+        .serve(text::send_message);
 }
 
 fn show_sent(sent: &PendingSend<'_>) -> SentShort {
@@ -80,7 +74,7 @@ pub(crate) struct SendDraft {
     pub(crate) lane: Lane,
     pub(crate) delivery: DeliveryOptions,
     pub(crate) client_ref: Option<Box<str>>,
-    /// A request in Meta's format gets a 200, and may name a message that still waits.
+    /// A request in Meta's format may name a message that still waits.
     pub(crate) is_graph: bool,
 }
 
@@ -99,97 +93,80 @@ pub(crate) struct PendingSend<'s> {
     pub(crate) reserved: &'s ReservedIds,
     pub(crate) recipient: &'s Address,
     instance: &'s Instance,
-    warnings: &'s [Problem],
-}
-
-impl PendingSend<'_> {
-    fn to_json<T: Serialize>(&self, message: &str, data: T) -> Json<T> {
-        let response = envelope::data(data).message(message);
-        response
-            .warnings(self.warnings.to_vec())
-            .into_json(USUAL_BODY)
-    }
 }
 
 pub(crate) async fn send<T>(
-    api: &ApiState,
-    caller: &Caller,
-    request: &WriteRequest,
+    call: &Context,
+
     draft: SendDraft,
     mut report: ValidationReport,
     answer: impl Fn(PendingSend<'_>) -> Json<T>,
-) -> HandlerResult<T> {
-    let ticket = match request.check_idempotency(api, caller).await? {
-        IdempotencyCheck::Replay(response) => return Ok(response),
+) -> Answer<Reply<T>> {
+    let ticket = match call.check_idempotency().await? {
+        IdempotencyCheck::Replay(response) => return Ok(Reply::unchecked(response)),
         IdempotencyCheck::New(ticket) => ticket,
     };
     let report_mut = &mut report;
-    let instance = find_instance(api, caller, Some(&draft.instance), report_mut).await?;
-    let recipient = find_address(api, caller, draft.target, report_mut).await?;
+    let instance = find_instance(call, Some(&draft.instance), report_mut).await?;
+    let recipient = find_address(call, draft.target, report_mut).await?;
     let payload = match draft.body {
         DraftBody::Refused(error) => return Err(error),
         DraftBody::Other(payload) => Some(payload),
-        DraftBody::Text(text) => find_content(api, caller, text, report_mut)
+        DraftBody::Text(text) => find_content(call, text, report_mut)
             .await?
             .map(|content| Payload::Text(content.into())),
     };
     let file = match draft.file {
-        Some(choice) => choice.find(api, caller, report_mut).await?,
+        Some(choice) => choice.find(call, report_mut).await?,
         None => None,
     };
-    let mut warnings = report.into_warnings()?;
+    call.validate(report)?;
     let (Some(instance), Some(recipient), Some(payload)) = (instance, recipient, payload) else {
-        // Not reached: if one of these values is missing, `into_warnings` has already returned an
-        // error.
+        // Not reached: if one of these values is missing, `validate` has already returned an error.
         return Err(ApiError::INTERNAL);
     };
     let purpose = draft.delivery.purpose.unwrap_or(Purpose::Service);
-    outgoing::require_consent(api, caller.account, &recipient, purpose).await?;
+    outgoing::require_consent(call, call.account, &recipient, purpose).await?;
     let send_at = draft.delivery.send_at;
     let (delivery, client_ref) = (draft.delivery, draft.client_ref);
     let mut message = outgoing::message(recipient.clone(), payload, delivery, client_ref);
-    let mut rules = ChannelRules::of(api, &instance)?;
+    let mut rules = ChannelRules::of(call, &instance)?;
     rules.defers_ids = draft.is_graph;
     // Check the reply window before the file. Otherwise, Zajil might download and store a file for
     // a message that it then refuses.
     let has_open_window = rules.has_open_window(&message).await?;
     if let Some(file) = file.filter(|_| has_open_window) {
-        let expires_at = Some(message.expires_at(api.now()));
+        let expires_at = Some(message.expires_at(call.now()));
         // Boxed, so that requests without a file do not reserve memory for a download.
-        let file = Box::pin(file.take(api, caller, from_ref(&instance), expires_at)).await?;
+        let file = Box::pin(file.take(call, from_ref(&instance), expires_at)).await?;
         let mut report = ValidationReport::default();
         report.add_model_errors(attach(&file, &mut message.payload));
         report.into_warnings()?;
     }
     if has_open_window && message.payload.raw().is_some() {
-        Box::pin(attach_raw_files(api, caller, &instance, &mut message)).await?;
+        Box::pin(attach_raw_files(call, &instance, &mut message)).await?;
     }
     rules.check(&mut message).await?;
     if !has_open_window {
         return Err(problem::no_open_window().into());
     }
-    warnings.extend(rules.warning(&message));
+    call.warn(rules.warning(&message));
     let sender = Arc::clone(&instance);
     let plan = SendPlan {
         instance,
         lane: draft.lane,
         messages: vec![message],
         bulk: false,
-        bytes: request.body.len(),
+        bytes: call.body_size(),
     };
-    let status = if draft.is_graph {
-        StatusCode::OK
-    } else {
-        StatusCode::CREATED
-    };
-    outgoing::accept(api, ticket, plan, status, |reserved| {
+
+    outgoing::accept(call, ticket, plan, |reserved| {
         answer(PendingSend {
             id: reserved.first.get(),
             status: first_status(send_at, reserved.created_at),
             reserved,
             recipient: &recipient,
             instance: &sender,
-            warnings: &warnings,
         })
     })
     .await

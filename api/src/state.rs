@@ -15,7 +15,7 @@ use zajil_model::problem;
 use zajil_model::time::Timestamp;
 
 use crate::config::ApiConfig;
-use crate::error::ApiError;
+use crate::error::{Answer, ApiError};
 use crate::limits::{AuthFailureLimiter, BodyBudget, RefusalDelayer, RequestLimit};
 use crate::metrics::HttpMetrics;
 use crate::metrics::keys::KeyMetrics;
@@ -75,7 +75,7 @@ impl ApiState {
     }
 
     /// Waits for a permit to read a workbook or a preview. Keep it until the file is read.
-    pub(crate) async fn acquire_read_permit(&self) -> Result<OwnedSemaphorePermit, ApiError> {
+    pub(crate) async fn acquire_read_permit(&self) -> Answer<OwnedSemaphorePermit> {
         let permit = Arc::clone(&self.whole_files).acquire_owned().await;
         permit.map_err(|_| ApiError::from(problem::node_stopping()))
     }
@@ -117,3 +117,12 @@ impl Deref for ApiState {
 /// Address at the other end of the connection. The server adds it to each request.
 #[derive(Debug, Clone, Copy)]
 pub struct Peer(pub IpAddr);
+
+/// Lets a handler write `call.batches()` for `call.batches()`.
+impl Deref for ApiStateInner {
+    type Target = Engine;
+
+    fn deref(&self) -> &Engine {
+        &self.engine
+    }
+}

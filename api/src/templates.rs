@@ -1,31 +1,22 @@
 //! Routes that create, list and show the templates of an account: message texts with variables.
 
-use axum::extract::{Request, State};
-use http::StatusCode;
 use zajil_actors::directory;
 use zajil_contract::page::Paged;
-use zajil_contract::templates::{
-    CreateTemplate, GetTemplate, ListTemplates, NewTemplate, Template,
-};
+use zajil_contract::templates::{CreateTemplate, GetTemplate, ListTemplates, Template};
 use zajil_contract::time::ApiTime;
-use zajil_model::id::TemplateId;
 use zajil_model::message::limits;
 use zajil_model::problem;
 
-use crate::auth::Authorized;
-use crate::body::MAX_BODY;
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
-use crate::page::{self, PageQuery};
-use crate::request::{PathParam, RequestUrl, WriteRequest};
+use crate::call::{Call, Reply};
+use crate::error::{Answer, ApiError};
+use crate::page;
 use crate::router::Router;
-use crate::state::ApiState;
-use crate::validate;
 
-pub(crate) fn serve(router: &mut Router<ApiState>) {
-    router.serve(create_template);
-    router.serve(list_templates);
-    router.serve(get_template);
+pub(crate) fn serve(router: &mut Router) {
+    router
+        .serve(create_template)
+        .serve(list_templates)
+        .serve(get_template);
 }
 
 fn show_template(template: &directory::StoredTemplate) -> Template {
@@ -40,13 +31,8 @@ fn show_template(template: &directory::StoredTemplate) -> Template {
     }
 }
 
-async fn create_template(
-    State(api): State<ApiState>,
-    caller: Authorized<CreateTemplate>,
-    request: Request,
-) -> HandlerResult<Template> {
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let (body, mut report) = request.parse::<NewTemplate>()?;
+async fn create_template(call: &Call<CreateTemplate>) -> Answer<Reply<Template>> {
+    let (body, mut report) = call.body_and_report()?;
     if body
         .message_type
         .as_deref()
@@ -56,44 +42,29 @@ async fn create_template(
     }
     let error = limits::check_template(&body.content).err();
     report.add_model_errors(error);
-    let warnings = report.into_warnings()?;
-    request
-        .run_once(&api, &caller, async {
-            let template = api
-                .engine
-                .directory()
-                .create_template(caller.account, &body.name.0, &body.content)
-                .await?;
-            caller.changed(template.id, Some(template.name.clone()));
-            envelope::data(show_template(&template))
-                .status(StatusCode::CREATED)
-                .message("Template created successfully")
-                .warnings(warnings)
-                .answer()
-        })
-        .await
+    call.validate(report)?;
+    call.run_once(async {
+        let template = call
+            .directory()
+            .create_template(call.account, &body.name, &body.content)
+            .await?;
+        call.changed(template.id, Some(template.name.clone()));
+        Ok(show_template(&template))
+    })
+    .await
 }
 
-async fn list_templates(
-    State(api): State<ApiState>,
-    caller: Authorized<ListTemplates>,
-    url: RequestUrl,
-) -> HandlerResult<Paged<Template>> {
-    let query = validate::query(url.uri(), PageQuery::read)?;
-    let page = api
-        .engine
-        .directory()
-        .templates(caller.account, query.request())
+async fn list_templates(call: &Call<ListTemplates>) -> Answer<Paged<Template>> {
+    let (directory, query) = (call.directory(), &call.query.page);
+    let page = directory
+        .templates(call.account, page::request(query))
         .await?;
-    page::answer_stored(&url, query, page, |template| Some(show_template(&template)))
+    Ok(page::of_stored(&call.url(), query, page, |template| {
+        Some(show_template(&template))
+    }))
 }
 
-async fn get_template(
-    State(api): State<ApiState>,
-    caller: Authorized<GetTemplate>,
-    PathParam(id): PathParam,
-) -> HandlerResult<Template> {
-    let id: TemplateId = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
-    let template = api.engine.directory().template(caller.account, id).await?;
-    envelope::data(show_template(&*template.ok_or(ApiError::NOT_FOUND)?)).answer()
+async fn get_template(call: &Call<GetTemplate>) -> Answer<Template> {
+    let template = call.directory().template(call.account, call.id).await?;
+    Ok(show_template(&*template.ok_or(ApiError::NOT_FOUND)?))
 }

@@ -1,106 +1,72 @@
 //! Routes that list, create, change and remove the users of an account.
 
-use axum::extract::{Request, State};
-use http::StatusCode;
 use zajil_actors::directory::{self, ApiKey, User, check_user};
 use zajil_contract::route::Nothing;
 use zajil_contract::time::ApiTime;
-use zajil_contract::users::{
-    AccountUser, CreateUser, DeleteUser, ListUsers, NewUser, UpdateUser, UserChange,
-};
-use zajil_contract::validate::typed::read_strictly;
+use zajil_contract::users::{AccountUser, CreateUser, DeleteUser, ListUsers, UpdateUser};
 use zajil_contract::words::AuditAction;
 use zajil_model::access::Role;
 use zajil_model::access::password::is_easy_to_guess;
 use zajil_model::id::UserId;
 use zajil_model::problem::{self, Problem};
 
-use crate::auth::{Authorized, Caller, Identity};
-use crate::body::MAX_BODY;
-use crate::envelope::Success;
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
-use crate::request::{PathParam, WriteRequest};
+use crate::auth::{Caller, Identity};
+use crate::call::Call;
+use crate::error::{Answer, field_errors};
 use crate::router::Router;
 use crate::state::ApiState;
-use crate::validate::field_errors;
 
 pub(crate) mod sessions;
 
-pub(crate) fn serve(router: &mut Router<ApiState>) {
-    router.serve(sessions::login);
-    router.serve(sessions::change_password);
-    router.serve(sessions::logout);
-    router.serve(sessions::signed_in);
-    router.serve(list_users);
-    router.serve(create_user);
-    router.serve(update_user);
-    router.serve(delete_user);
+pub(crate) fn serve(router: &mut Router) {
+    router
+        .serve(sessions::login)
+        .serve(sessions::change_password)
+        .serve(sessions::logout)
+        .serve(sessions::signed_in)
+        .serve(list_users)
+        .serve(create_user)
+        .serve(update_user)
+        .serve(delete_user);
 }
 
-async fn list_users(
-    State(api): State<ApiState>,
-    caller: Authorized<ListUsers>,
-) -> HandlerResult<Vec<AccountUser>> {
-    let users = api.engine.directory().users(caller.account).await?;
-    envelope::data(Vec::from_iter(users.into_iter().map(show_user))).answer()
+async fn list_users(call: &Call<ListUsers>) -> Answer<Vec<AccountUser>> {
+    let users = call.directory().users(call.account).await?;
+    Ok(Vec::from_iter(users.into_iter().map(show_user)))
 }
 
-async fn create_user(
-    State(api): State<ApiState>,
-    caller: Authorized<CreateUser>,
-    request: Request,
-) -> HandlerResult<AccountUser> {
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let (body, mut report) = request.read(read_strictly::<NewUser>)?;
-    report.add_model_errors(field_errors(check_user(
-        &body.email.0,
-        None,
-        &body.password.0,
-    )));
-    report.into_warnings()?;
+async fn create_user(call: &Call<CreateUser>) -> Answer<AccountUser> {
+    let (body, mut report) = call.body_and_report()?;
+    report.add_model_errors(field_errors(check_user(&body.email, None, &body.password)));
+    call.validate(report)?;
     let name = &body.name.as_ref().unwrap_or(&body.email).0;
     let role = body.role.unwrap_or(Role::Viewer);
-    create(&api, &caller, (&body.email.0, name), &body.password.0, role)
-        .await?
-        .answer()
+    call.warn(password_warnings(&body.password, &body.email));
+    create(call, (&body.email, name), &body.password, role).await
 }
 
 pub(crate) async fn create(
-    api: &ApiState,
     caller: &Caller,
     (email, name): (&str, &str),
     password: &str,
     role: Role,
-) -> Result<Success<AccountUser>, ApiError> {
-    let user = api
-        .engine
+) -> Answer<AccountUser> {
+    let user = caller
         .directory()
         .create_user(caller.account, email, name, password, role)
         .await?;
     caller.changed(&user.email, Some(format!("role {}", role.label())));
-    Ok(envelope::data(show_user(user))
-        .status(StatusCode::CREATED)
-        .warnings(password_warnings(password, email))
-        .message("User created successfully"))
+    Ok(show_user(user))
 }
 
-async fn update_user(
-    State(api): State<ApiState>,
-    caller: Authorized<UpdateUser>,
-    PathParam(id): PathParam,
-    request: Request,
-) -> HandlerResult<AccountUser> {
-    let id: UserId = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let (body, report) = request.read(read_strictly::<UserChange>)?;
-    report.into_warnings()?;
+async fn update_user(call: &Call<UpdateUser>) -> Answer<AccountUser> {
+    let body = call.body()?;
     let loses_rights =
         body.disabled == Some(true) || body.role.is_some_and(|role| role != Role::Admin);
     if loses_rights || body.password.is_some() {
-        refuse_self(&caller, id)?;
+        refuse_self(call, call.id)?;
     }
-    let operator = match (&caller.identity, body.operator) {
+    let operator = match (&call.identity, body.operator) {
         (Identity::Operator, mark) => mark,
         (_, Some(_)) => return Err(problem::operators_only().into()),
         // Otherwise, an admin could sign in as an operator.
@@ -108,67 +74,57 @@ async fn update_user(
     };
     let change = directory::UserChange {
         operator,
-        name: body.name.as_ref().map(|name| name.0.as_str()),
+        name: body.name.as_deref(),
         role: body.role,
         disabled: body.disabled,
-        password: body.password.as_ref().map(|password| password.0.as_str()),
+        password: body.password.as_deref(),
     };
-    let user = api
-        .engine
+    let user = call
         .directory()
-        .change_user(caller.account, id, change)
+        .change_user(call.account, call.id, change)
         .await?;
-    caller.unchanged();
+    call.unchanged();
     let updates = [
         body.operator.map(|is| format!("operator {is}")),
         change.name.map(|name| format!("name {name}")),
         change.role.map(|role| format!("role {}", role.label())),
     ];
     for detail in updates.into_iter().flatten() {
-        caller.changed_as(AuditAction::UserUpdated, &user.email, Some(detail));
+        call.changed_as(AuditAction::UserUpdated, &user.email, Some(detail));
     }
     match change.disabled {
-        Some(true) => caller.changed_as(AuditAction::UserDisabled, &user.email, None),
-        Some(false) => caller.changed_as(AuditAction::UserEnabled, &user.email, None),
+        Some(true) => call.changed_as(AuditAction::UserDisabled, &user.email, None),
+        Some(false) => call.changed_as(AuditAction::UserEnabled, &user.email, None),
         None => {}
     }
     if change.password.is_some() {
-        caller.changed_as(AuditAction::UserPasswordReset, &user.email, None);
+        call.changed_as(AuditAction::UserPasswordReset, &user.email, None);
     }
-    let mut warnings = Vec::new();
+
     if let Some(password) = change.password {
-        warnings = password_warnings(password, &user.email);
+        call.warn(password_warnings(password, &user.email));
     }
     if loses_rights {
-        warnings.extend(valid_keys(&api, &user).await?);
+        call.warn(valid_keys(call, &user).await?);
     }
-    envelope::data(show_user(user))
-        .message("User updated successfully")
-        .warnings(warnings)
-        .answer()
+    Ok(show_user(user))
 }
 
-async fn delete_user(
-    State(api): State<ApiState>,
-    caller: Authorized<DeleteUser>,
-    PathParam(id): PathParam,
-) -> HandlerResult<Nothing> {
-    let id: UserId = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
-    refuse_self(&caller, id)?;
-    let user = api
-        .engine
+async fn delete_user(call: &Call<DeleteUser>) -> Answer<Nothing> {
+    refuse_self(call, call.id)?;
+    let user = call
         .directory()
-        .remove_user(caller.account, id)
+        .remove_user(call.account, call.id)
         .await
-        .map_err(|error| caller.doubting(error))?;
-    caller.changed(&user.email, None);
-    envelope::message_only("User removed")
-        .warnings(valid_keys(&api, &user).await?)
-        .answer()
+        .map_err(|error| call.doubting(error))?;
+    call.changed(&user.email, None);
+    call.warn(valid_keys(call, &user).await?);
+    Ok(())
 }
 
-/// So an account keeps an admin, and a session is not enough to replace its own password.
-fn refuse_self(caller: &Caller, id: UserId) -> Result<(), ApiError> {
+/// Refuses to take away the caller's own access. This way, an account always keeps an admin, and a
+/// stolen session is not enough to replace the password of its user.
+fn refuse_self(caller: &Caller, id: UserId) -> Answer<()> {
     match &caller.identity {
         Identity::User(own, _) if own.user.id == id => Err(problem::own_access().into()),
         _ => Ok(()),
@@ -176,8 +132,8 @@ fn refuse_self(caller: &Caller, id: UserId) -> Result<(), ApiError> {
 }
 
 /// Returns a warning for each key whose secret the user has seen.
-async fn valid_keys(api: &ApiState, user: &User) -> Result<Vec<Problem>, ApiError> {
-    let keys = api.engine.directory().keys(user.account).await?.into_iter();
+async fn valid_keys(api: &ApiState, user: &User) -> Answer<Vec<Problem>> {
+    let keys = api.directory().keys(user.account).await?.into_iter();
     let (account, user) = (user.account, Some(user.id));
     let seen = keys.filter(|key| key.user == user || key.rotated_by.contains(&user));
     let valid = seen.filter(|key| key.revoked_at.is_none());
@@ -186,8 +142,8 @@ async fn valid_keys(api: &ApiState, user: &User) -> Result<Vec<Problem>, ApiErro
 }
 
 /// Programs of earlier versions may set such passwords, so only the console refuses them.
-fn password_warnings(password: &str, email: &str) -> Vec<Problem> {
-    Vec::from_iter(is_easy_to_guess(password, email).then_some(problem::password_weak()))
+pub(crate) fn password_warnings(password: &str, email: &str) -> Option<Problem> {
+    is_easy_to_guess(password, email).then_some(problem::password_weak())
 }
 
 pub(crate) fn show_user(user: User) -> AccountUser {

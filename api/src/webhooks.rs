@@ -1,22 +1,16 @@
 //! Routes for webhooks: the URLs to which Zajil posts the events of an account.
 
-use axum::extract::State;
 use zajil_actors::webhooks::EndpointView;
 use zajil_contract::events::GapData;
 use zajil_contract::page::Paged;
 use zajil_contract::route::Nothing;
 use zajil_contract::time::{ApiTime, optional_time};
 use zajil_contract::webhooks::{DeleteWebhook, GetWebhook, HIDDEN, ListWebhooks, ShownEndpoint};
-use zajil_model::id::EndpointId;
 
-use crate::auth::Authorized;
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
-use crate::page::{self, PageQuery};
-use crate::request::{PathParam, RequestUrl};
+use crate::call::Call;
+use crate::error::Answer;
+use crate::page;
 use crate::router::Router;
-use crate::state::ApiState;
-use crate::validate;
 use deliveries::show_delivery_attempt;
 
 mod create;
@@ -27,16 +21,17 @@ mod secret;
 mod test_event;
 mod update;
 
-pub(crate) fn serve(router: &mut Router<ApiState>) {
-    router.serve(list_webhooks);
-    router.serve(get_webhook);
-    router.serve(delete_webhook);
-    router.serve(create::create_webhook);
-    router.serve(deliveries::list_webhook_deliveries);
-    router.serve(resend::resend_webhook_events);
-    router.serve(secret::rotate_webhook_secret);
-    router.serve(test_event::test_webhook);
-    router.serve(update::update_webhook);
+pub(crate) fn serve(router: &mut Router) {
+    router
+        .serve(list_webhooks)
+        .serve(get_webhook)
+        .serve(delete_webhook)
+        .serve(create::create_webhook)
+        .serve(deliveries::list_webhook_deliveries)
+        .serve(resend::resend_webhook_events)
+        .serve(secret::rotate_webhook_secret)
+        .serve(test_event::test_webhook)
+        .serve(update::update_webhook);
 }
 
 /// Leaves the secret out. [`secret::reveal`] adds it.
@@ -73,37 +68,23 @@ fn show_webhook(view: &EndpointView) -> ShownEndpoint {
     }
 }
 
-fn endpoint_id(text: &str) -> Result<EndpointId, ApiError> {
-    text.parse().map_err(|_| ApiError::NOT_FOUND)
-}
-
-async fn list_webhooks(
-    State(api): State<ApiState>,
-    caller: Authorized<ListWebhooks>,
-    url: RequestUrl,
-) -> HandlerResult<Paged<ShownEndpoint>> {
-    let query = validate::query(url.uri(), PageQuery::read)?;
-    let views = api.engine.webhooks().list(caller.account).await?;
+async fn list_webhooks(call: &Call<ListWebhooks>) -> Answer<Paged<ShownEndpoint>> {
+    let views = call.webhooks().list(call.account).await?;
     let newest_first = views.iter().rev().map(show_webhook);
-    page::answer_part(&url, query, newest_first, false)
+    Ok(page::of_list(
+        &call.url(),
+        &call.query.page,
+        newest_first,
+        false,
+    ))
 }
 
-async fn get_webhook(
-    State(api): State<ApiState>,
-    caller: Authorized<GetWebhook>,
-    PathParam(id): PathParam,
-) -> HandlerResult<ShownEndpoint> {
-    let id = endpoint_id(&id)?;
-    let view = api.engine.webhooks().get(caller.account, id).await?;
-    envelope::data(show_webhook(&view)).answer()
+async fn get_webhook(call: &Call<GetWebhook>) -> Answer<ShownEndpoint> {
+    let view = call.webhooks().get(call.account, call.id).await?;
+    Ok(show_webhook(&view))
 }
 
-async fn delete_webhook(
-    State(api): State<ApiState>,
-    caller: Authorized<DeleteWebhook>,
-    PathParam(id): PathParam,
-) -> HandlerResult<Nothing> {
-    let id = endpoint_id(&id)?;
-    api.engine.webhooks().delete(caller.account, id).await?;
-    envelope::message_only("Webhook deleted successfully").answer()
+async fn delete_webhook(call: &Call<DeleteWebhook>) -> Answer<Nothing> {
+    call.webhooks().delete(call.account, call.id).await?;
+    Ok(())
 }

@@ -13,7 +13,8 @@ use crate::instances::{Rate, RateFields};
 use crate::operations::StopWords;
 use crate::route::Access::User;
 use crate::route::routes;
-use crate::validate::typed::{Setting, request_body};
+use crate::validate::request_body;
+use crate::validate::typed::{Setting, read_strictly};
 use crate::validate::values::Text;
 use crate::words;
 
@@ -38,7 +39,9 @@ routes! {
         access: User(Admin),
         audit: AccountUpdated,
         body: AccountSettingsChange,
+        read_with: read_strictly,
         returns: AccountSettings,
+        message: "Account updated successfully",
         reference: "Account" [200 = "The settings."],
     }
 }
@@ -81,7 +84,6 @@ impl AccountSettings {
 
 request_body! {
     /// Settings to change. `null` removes one. Existing batches keep their rules.
-    #[derive(ToSchema)]
     #[schema(example = json!({
         "prices": {
             "currency": "USD",
@@ -90,40 +92,29 @@ request_body! {
     }))]
     pub struct AccountSettingsChange {
         /// Local times at which rows are sent.
-        #[schema(value_type = Option<SendingHours>)]
         sending_hours: Setting<SendingHoursFields>,
         /// Highest rate of each batch.
-        #[schema(value_type = Option<Rate>)]
         rate: Setting<RateFields>,
         /// Your own rules for pausing a batch.
-        #[schema(value_type = Option<AutoPauseRules>)]
         auto_pause: Setting<AutoPauseRules>,
         /// Language of amounts and dates in workbooks whose formats name none.
-        #[schema(value_type = Option<String>, example = "pt-BR")]
         list_language: Option<Option<Language>>,
         /// Replaces all prices. Estimates of existing batches follow.
-        #[schema(value_type = Option<Prices>)]
         prices: Setting<PricesFields>,
         /// Changes one price and keeps the others, also if they change at the same time.
-        #[schema(value_type = Option<PriceChange>)]
         one_price: Setting<PriceChange>,
         /// Limit of marketing messages for each person. It applies at once, also to running batches,
         /// and counts the messages from then on.
-        #[schema(value_type = Option<MarketingCap>)]
         marketing_cap: Setting<MarketingCap>,
         /// Country (ISO 3166) of phone numbers without a country code.
-        #[schema(value_type = Option<String>, example = "SA")]
         country: Option<Option<Country>>,
         /// Replaces your own stop words: up to 100 replies that opt a person out.
-        #[schema(value_type = Option<Vec<String>>)]
         stop_words: Option<Option<StopWords>>,
         /// What words such as "cancel" stop: `all` messages, or `marketing`.
-        #[schema(value_type = Option<String>, format = "OptOutScope")]
         ambiguous_words_stop: Option<OptOutScope>,
         /// Whether people with a possible opt-out get no marketing until it is decided.
         possible_opt_outs_stop_marketing: Option<bool>,
         /// Text that a person gets once, after a reply that opts them out.
-        #[schema(value_type = Option<String>)]
         opt_out_confirmation: Option<Option<Text<0, { confirmation::MAX_TEXT }>>>,
     }
 }

@@ -2,6 +2,7 @@
 
 mod audience;
 mod auto_pause;
+mod downloads;
 pub mod drafts;
 mod hours;
 mod new_batch;
@@ -15,6 +16,7 @@ mod troubles;
 
 pub use audience::*;
 pub use auto_pause::*;
+pub use downloads::*;
 pub use hours::*;
 pub use new_batch::*;
 pub use preview::*;

@@ -42,6 +42,17 @@ pub struct Done {
     pub causes: Vec<Cause>,
 }
 
+impl Done {
+    pub fn with_message(message: &str) -> Self {
+        Self {
+            success: true,
+            message: message.to_owned(),
+            warnings: Vec::new(),
+            causes: Vec::new(),
+        }
+    }
+}
+
 /// An error response.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Failure {

@@ -16,11 +16,15 @@ use crate::route::Access::KeyOrUser;
 use crate::route::{Grant, routes};
 use crate::stats::Counts;
 use crate::time::ApiTime;
+use crate::validate::values::Whole;
 use crate::words::{self, BatchState};
 
 mod feed;
 
 pub use feed::*;
+
+/// Maximum number of changes in a response.
+const MAX_CHANGES: i64 = 1_000;
 
 routes! {
     /// Lists what happened since a cursor.
@@ -31,7 +35,8 @@ routes! {
         access: KeyOrUser(Grant::READ.for_all_instances(), Viewer),
         query: [
             after: String = "The next_cursor of the previous response",
-            limit: u64 = "Maximum number of changes: 100 by default, at most 1000",
+            limit: Whole<u64, 1, MAX_CHANGES> = "Maximum number of changes: 100 by default, at \
+                most 1000",
             types: String = "Comma-separated types of changes: message.status (default), \
                 message.received, instance.status, instance.warned, batch.status, \
                 recipient.opted_out, recipient.possibly_opted_out, template.changed",

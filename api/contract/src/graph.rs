@@ -4,6 +4,10 @@
 use crate::route::Access::Graph;
 use crate::route::{File, Grant, routes};
 
+mod post;
+
+pub use post::*;
+
 routes! {
     /// Describes a number or a file.
     GraphRead {
@@ -63,6 +67,7 @@ routes! {
         class: AcceptsMessages,
         no_audit: Message,
         path: [id: String = "The number"],
+        body: GraphPost<'a>,
         returns: File,
     }
 }

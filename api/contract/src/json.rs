@@ -1,8 +1,7 @@
 //! JSON values that borrow from the body of a request.
 //!
 //! A typed parser stops at the first error, but clients get all errors at once. [`parse`] therefore
-//! returns a tree of values, which [`crate::validate`] checks field by field. If a body has no
-//! errors, [`members`] reads it directly into the fields of its type.
+//! returns a tree of values, which [`crate::validate`] checks field by field.
 
 use std::borrow::Cow;
 use std::cell::Cell;
@@ -93,7 +92,7 @@ pub(crate) fn parse(body: &[u8]) -> Result<JsonValue<'_>, String> {
     read(body).map_err(|error| error.to_string())
 }
 
-pub(crate) fn read<'b, T: Deserialize<'b>>(body: &'b [u8]) -> serde_json::Result<T> {
+fn read<'b, T: Deserialize<'b>>(body: &'b [u8]) -> serde_json::Result<T> {
     // Some Windows programs write a byte order mark before the text.
     let body = body.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(body);
     // One check of the whole body is faster than a check of each name and text.
@@ -108,36 +107,6 @@ impl<'de> Deserialize<'de> for JsonValue<'de> {
     fn deserialize<D: Deserializer<'de>>(reader: D) -> Result<Self, D::Error> {
         let budget = Cell::new(MAX_VALUES);
         ValueSeed(&budget).deserialize(reader)
-    }
-}
-
-/// Reads the members of an object, in the order of `names`. Fails if the object has a member with
-/// another name, or two with the same name.
-pub(crate) fn members<'de, D: Deserializer<'de>, const N: usize>(
-    reader: D,
-    names: [&str; N],
-) -> Result<[Option<JsonValue<'de>>; N], D::Error> {
-    reader.deserialize_map(KnownMembers(names))
-}
-
-struct KnownMembers<'n, const N: usize>([&'n str; N]);
-
-impl<'de, const N: usize> Visitor<'de> for KnownMembers<'_, N> {
-    type Value = [Option<JsonValue<'de>>; N];
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("an object")
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<Self::Value, A::Error> {
-        let mut values: Self::Value = std::array::from_fn(|_| None);
-        while let Some(name) = members.next_key_seed(MemberName)? {
-            match self.0.iter().position(|member| *member == name) {
-                Some(at) if values[at].is_none() => values[at] = Some(members.next_value()?),
-                _ => return Err(de::Error::custom("unknown or duplicate member")),
-            }
-        }
-        Ok(values)
     }
 }
 

@@ -7,9 +7,13 @@ use utoipa::ToSchema;
 
 use crate::causes::Cause;
 use crate::contacts::ImportedContacts;
+use crate::validate::values::{Text, Whole, choice};
 
 /// Values of `hidden_rows`, and whether they include such rows.
-pub const HIDDEN_ROWS: &[(&str, bool)] = &[("skip", false), ("include", true)];
+pub const HIDDEN_ROWS: &[(&str, IncludesHiddenRows)] = &[
+    ("skip", IncludesHiddenRows(false)),
+    ("include", IncludesHiddenRows(true)),
+];
 
 /// Progress of a batch after an upload. The numbers include earlier uploads.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
@@ -93,3 +97,15 @@ pub struct Imported {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<String>,
 }
+
+/// The name of a column or a worksheet.
+pub type ListName = Text<1, 255>;
+
+/// The number of a row, from 0.
+pub type RowNumber = Whole<u64, 0, { i64::MAX }>;
+
+/// The parameter `hidden_rows`: whether the hidden and filtered rows of a workbook are read.
+#[derive(Clone, Copy, Debug)]
+pub struct IncludesHiddenRows(pub bool);
+
+choice!(IncludesHiddenRows, "HiddenRows", HIDDEN_ROWS);

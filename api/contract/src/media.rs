@@ -6,21 +6,23 @@ use zajil_egress::Target;
 use zajil_model::access::Role::{Sender, Viewer};
 use zajil_model::id::MediaId;
 use zajil_model::message::MediaKind;
+use zajil_model::message::limits::MAX_FILE_NAME;
 use zajil_model::problem::Problem;
 
 use crate::json::JsonValue;
 use crate::route::Access::KeyOrUser;
 use crate::route::{Content, File, Grant, Nothing, routes};
 use crate::time::ApiTime;
-use crate::validate::field;
-use crate::validate::typed::{FromValue, request_body};
+use crate::validate::typed::FromValue;
+use crate::validate::values::{Text, choice};
+use crate::validate::{field, request_body};
 
 routes! {
     /// Describes a file.
     GetMedia {
         get_media: GET "/media/{id}",
         access: KeyOrUser(Grant::SEND_OR_READ, Viewer),
-        path: [id: u64 = "The id of the file"],
+        path: [id: MediaId],
         returns: Media,
         reference: "Media" [200 = "The file."],
     }
@@ -32,8 +34,9 @@ routes! {
         delete_media: DELETE "/media/{id}",
         access: KeyOrUser(Grant::SEND, Sender),
         audit: MediaDeleted,
-        path: [id: u64 = "The id of the file"],
+        path: [id: MediaId],
         returns: Nothing,
+        message: "File deleted successfully",
         reference: "Media" [200 = "The file is deleted."],
     }
 
@@ -41,7 +44,7 @@ routes! {
     GetMediaContent {
         get_media_content: GET "/media/{id}/content",
         access: KeyOrUser(Grant::READ, Viewer),
-        path: [id: u64 = "The id of the file"],
+        path: [id: MediaId],
         returns: File,
         reference: "Media" [
             200 as (Content::file("*/*")) = "The content, with its own `Content-Type`.",
@@ -59,14 +62,15 @@ routes! {
         repeatable: true,
         no_audit: Routine,
         query: [
-            filename: String = "Name that recipients of a document see. Default: the name in the \
-                form",
+            filename: Text<1, MAX_FILE_NAME> = "Name that recipients of a document see. Default: \
+                the name in the form",
         ],
         upload: [
             Content::file("application/octet-stream").example("Today: soup and bread"),
             Content::form::<MediaForm>(),
         ] = "The file, of at most 100 MB. Its type is detected from the content.",
         returns: Media,
+        message: "File uploaded successfully",
         reference: "Media" [201 = "The file is stored."],
     }
 }
@@ -102,17 +106,14 @@ pub struct Media {
 request_body! {
     /// A file for all messages of the request. Their text becomes its caption, or the file fills
     /// the header of their template.
-    #[derive(utoipa::ToSchema)]
     pub struct MediaChoice {
         /// How WhatsApp shows the file: `image`, `video`, `audio`, `document` or `sticker`.
         /// Default: by the type of the file.
-        #[schema(value_type = Option<String>, format = "MediaKind", example = "image")]
+        #[schema(example = "image")]
         r#type: Option<MediaKind>,
         /// Id of a stored file. Set either `media_id` or `link`.
-        #[schema(value_type = Option<u64>)]
         media_id: Option<MediaId>,
         /// URL of a file. Zajil downloads it before it responds.
-        #[schema(value_type = Option<String>, example = "https://shop.example/menu.pdf")]
         link: Option<Target>,
         /// Name that recipients of a document see. Default: the name of the file.
         #[schema(max_length = 255)]
@@ -120,19 +121,11 @@ request_body! {
     }
 }
 
-impl FromValue for MediaKind {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
-        field::choice(KINDS)(value)
-    }
-}
-
-impl FromValue for MediaId {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
-        field::id(value)
-    }
-}
+choice!(MediaKind, "MediaKind", KINDS);
 
 impl FromValue for Target {
+    const EXAMPLE: Option<&str> = Some("https://shop.example/menu.pdf");
+
     fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::url("https://shop.example/menu.pdf")(value)
     }

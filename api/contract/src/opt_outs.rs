@@ -3,20 +3,18 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use zajil_model::access::Role::{Admin, Sender, Viewer};
+use zajil_model::address::Address;
 use zajil_model::phone::Country;
-use zajil_model::problem::Problem;
 use zajil_model::suppression::OptOutScope;
 
-use crate::json::JsonValue;
-use crate::lists::Imported;
+use crate::lists::{Imported, IncludesHiddenRows, ListName};
 use crate::page::Paged;
 use crate::route::Access::{KeyOrUser, User};
 use crate::route::{Content, Grant, Nothing, about, routes};
 use crate::time::ApiTime;
-use crate::validate::field;
-use crate::validate::typed::{FromValue, request_body};
-use crate::validate::values::{Text, WrittenAddress};
-use crate::words::{self, HiddenRows, OptOutSource};
+use crate::validate::request_body;
+use crate::validate::values::{Text, WrittenAddress, choice};
+use crate::words::{self, OptOutSource};
 
 pub mod possible;
 
@@ -29,11 +27,7 @@ routes! {
     ListSuppressions {
         list_suppressions: GET "/suppressions",
         access: KeyOrUser(Grant::CONTACTS, Viewer),
-        query: [
-            page: u64 = (about::PAGE),
-            per_page: u64 = (about::PER_PAGE),
-            cursor: String = (about::CURSOR),
-        ],
+        paged_by: Address,
         returns: Paged<Suppression>,
         reference: "Suppressions" [200 = "A page of opt-outs."],
     }
@@ -48,6 +42,7 @@ routes! {
         audit: SuppressionCreated,
         body: NewSuppression,
         returns: Suppression,
+        message: "Recipient suppressed",
         reference: "Suppressions" [
             201 = "The opt-out is active.",
             202 = "The opt-out is stored. The instances and nodes in `missing` have not \
@@ -64,8 +59,9 @@ routes! {
         access: KeyOrUser(Grant::CONTACTS, Admin),
         audit: SuppressionDeleted,
         path: [phone: String = (about::ADDRESS) (example "+966507654321")],
-        query: [country: String = (about::COUNTRY)],
+        query: [country: Country = (about::COUNTRY)],
         returns: Nothing,
+        message: "Suppression removed",
         reference: "Suppressions" [200 = "The opt-out is removed."],
     }
 
@@ -81,12 +77,12 @@ routes! {
         repeatable: true,
         audit: SuppressionCreated,
         query: [
-            scope: words::OptOutScope = "What the recipients opt out of. Default: all",
-            reason: String = "Reason for the opt-outs, for your records",
-            recipient_column: String = (about::LIST_COLUMN),
-            worksheet: String = (about::WORKSHEET),
-            country: String = (about::COUNTRY),
-            hidden_rows: HiddenRows = "What happens to hidden and filtered rows of \
+            scope: OptOutScope = "What the recipients opt out of. Default: all",
+            reason: Text<0, MAX_REASON> = "Reason for the opt-outs, for your records",
+            recipient_column: ListName = (about::LIST_COLUMN),
+            worksheet: ListName = (about::WORKSHEET),
+            country: Country = (about::COUNTRY),
+            hidden_rows: IncludesHiddenRows = "What happens to hidden and filtered rows of \
                 a workbook. Default: include",
         ],
         upload: [
@@ -95,6 +91,7 @@ routes! {
             Content::file(about::WORKBOOK),
         ] = about::LIST,
         returns: Imported,
+        message: "Recipients suppressed",
         reference: "Suppressions" [
             201 = "The opt-outs are active.",
             202 = "The opt-outs are stored. The instances and nodes in `missing` have not \
@@ -110,12 +107,13 @@ routes! {
         repeatable: true,
         no_audit: ChangesNothing,
         query: [
-            scope: words::OptOutScope = "What the recipients opt out of. Default: all",
-            recipient_column: String = (about::LIST_COLUMN),
-            worksheet: String = (about::WORKSHEET),
-            country: String = (about::COUNTRY),
-            hidden_rows: HiddenRows = "What happens to hidden and filtered rows of \
+            scope: OptOutScope = "What the recipients opt out of. Default: all",
+            recipient_column: ListName = (about::LIST_COLUMN),
+            worksheet: ListName = (about::WORKSHEET),
+            country: Country = (about::COUNTRY),
+            hidden_rows: IncludesHiddenRows = "What happens to hidden and filtered rows of \
                 a workbook. Default: include",
+            reason: Text<0, MAX_REASON> = "Reason for the opt-outs. A preview does not store it",
         ],
         upload: [
             Content::file("application/x-ndjson").example(r#"{"recipient": "+966507654321"}"#),
@@ -150,27 +148,20 @@ pub struct Suppression {
 
 request_body! {
     /// A recipient who opts out.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "phone_number": "+966507654321", "reason": "Asked by phone" }))]
     pub struct NewSuppression {
         /// Country (ISO 3166) of a `phone_number` without a country code. Default: the account's
         /// country.
-        #[schema(value_type = Option<String>, example = "SA")]
         country: Option<Country>,
         /// Phone number, or the user id of a recipient who hides it.
-        #[schema(value_type = String, example = "+966507654321")]
+        #[schema(example = "+966507654321")]
         phone_number: WrittenAddress,
         /// Reason for the opt-out, for your records.
-        #[schema(value_type = Option<String>)]
         reason: Option<Text<0, MAX_REASON>>,
         /// What the recipient opts out of: `all` messages (default) or `marketing` only.
-        #[schema(value_type = Option<String>, format = "OptOutScope", example = "all")]
+        #[schema(example = "all")]
         scope: Option<OptOutScope>,
     }
 }
 
-impl FromValue for OptOutScope {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
-        field::choice(words::OptOutScope::CHOICES)(value)
-    }
-}
+choice!(OptOutScope, "OptOutScope", words::OptOutScope::CHOICES);

@@ -3,6 +3,12 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+mod query;
+
+pub use query::{
+    IdCursor, MessageCursor, PageCursor, PageKey, PageQuery, PageSize, PairsCursor, Position,
+};
+
 /// Maximum number of entries on a page.
 pub const MAX_PER_PAGE: i64 = 200;
 

@@ -8,10 +8,10 @@ use zajil_transport::proof::Probe;
 
 use crate::json::JsonValue;
 use crate::route::Access::User;
-use crate::route::{about, routes};
-use crate::validate::field;
-use crate::validate::typed::{FromValue, request_body};
-use crate::validate::values::WrittenAddress;
+use crate::route::routes;
+use crate::validate::typed::FromValue;
+use crate::validate::values::{IdOrName, WrittenAddress};
+use crate::validate::{field, request_body};
 
 routes! {
     /// Records the shapes of a channel's answers.
@@ -22,7 +22,7 @@ routes! {
         record_answers: POST "/instances/{instance}/proof/answers",
         access: User(Admin),
         no_audit: Node,
-        path: [instance: String = (about::INSTANCE) (example "my-instance")],
+        path: [instance: IdOrName (example "my-instance")],
         body: RecordingRequest,
         returns: Vec<RecordedAnswer>,
         reference: "Instances" [200 = "The new answers."],
@@ -35,7 +35,7 @@ routes! {
         run_probe: POST "/instances/{instance}/proof/probes",
         access: User(Admin),
         no_audit: Message,
-        path: [instance: String = (about::INSTANCE) (example "my-instance")],
+        path: [instance: IdOrName (example "my-instance")],
         body: ProbeRequest,
         returns: ProbeResult,
         reference: "Instances" [200 = "The request was made."],
@@ -44,11 +44,9 @@ routes! {
 
 request_body! {
     /// The run of `zajil instance prove` for which answers are recorded.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "recipient": "+966501234567" }))]
     pub struct RecordingRequest {
         /// Your own phone number, with its country code. A trace has none.
-        #[schema(value_type = Option<String>)]
         recipient: Option<WrittenAddress>,
         /// Whether the template of the proof goes through the Marketing Messages API. Default: no.
         marketing_api: Option<bool>,
@@ -57,15 +55,12 @@ request_body! {
 
 request_body! {
     /// A request that tests an assumption.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "recipient": "+966501234567", "probe": "template_pages" }))]
     pub struct ProbeRequest {
         /// Your own phone number, with its country code.
-        #[schema(value_type = String)]
         recipient: WrittenAddress,
         /// `callback_url`, `template_pages`, or a message that Meta should refuse:
         /// `unknown_template`, `wrong_parameters`, `unknown_file`.
-        #[schema(value_type = String)]
         probe: Probe,
     }
 }

@@ -3,7 +3,9 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use zajil_model::access::Role::{Sender, Viewer};
+use zajil_model::id::{BatchId, MessageId};
 
+use crate::page::PageSize;
 use crate::route::Access::User;
 use crate::route::{Nothing, about, routes};
 use crate::time::ApiTime;
@@ -19,10 +21,10 @@ routes! {
         list_replies: GET "/replies",
         access: User(Viewer),
         query: [
-            batch_id: u64 = "Only people whose last reply to a batch was to this one",
+            batch_id: BatchId = "Only people whose last reply to a batch was to this one",
             address: String = "Only the person with this international number or user id",
-            before: u64 = "The `earlier` of another list. Default: the latest messages",
-            per_page: u64 = (about::PER_PAGE),
+            before: MessageId = "The `earlier` of another list. Default: the latest messages",
+            per_page: PageSize = (about::PER_PAGE),
             cursor: String = (about::CURSOR),
         ],
         returns: RecentReplies,
@@ -45,8 +47,9 @@ routes! {
         dismiss_reply: POST "/messages/inbound/{id}/dismiss",
         access: User(Sender),
         no_audit: Message,
-        path: [id: u64 = (about::MESSAGE)],
+        path: [id: MessageId],
         returns: Nothing,
+        message: "Reply dismissed",
         reference: "Messages" [200 = "The person waits no longer, until they write again."],
     }
 }

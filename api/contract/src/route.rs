@@ -7,6 +7,7 @@ use http::Method;
 use serde::de::DeserializeOwned;
 use zajil_model::access::{Permission, Role};
 
+use crate::validate::ReadBody;
 use crate::words::AuditAction;
 
 pub(crate) mod about;
@@ -14,11 +15,14 @@ mod call;
 mod declare;
 mod description;
 mod fields;
+mod parameters;
 
 pub use call::{Call, encoded};
 pub(crate) use declare::routes;
 pub use description::{Content, Description, Parameter, Schemas, Success};
 pub use fields::Fields;
+pub(crate) use parameters::apply_rule;
+pub use parameters::{FromPath, FromQuery, PathId};
 
 /// Start of the paths of the Integration API.
 pub const INTEGRATION: &str = "/integration/v1";
@@ -31,10 +35,24 @@ pub const GRAPH: &str = "/graph";
 
 /// A type that stands for one route.
 pub trait Route: Send + Sync + 'static {
+    /// The parameter of the path, a pair if it has two, or `()`.
+    type Id: FromPath;
+
+    /// A struct with a field for each parameter of the query, or `()`.
+    type Query: FromQuery;
+
     /// The field `data` of a successful response.
     type Data;
 
     const INFO: &'static RouteInfo;
+}
+
+/// A route that takes a JSON body.
+pub trait BodyRoute: Route {
+    /// The lifetime is that of the bytes, from which a body may borrow.
+    type Body<'a>;
+
+    fn read_body(bytes: &[u8]) -> ReadBody<Self::Body<'_>>;
 }
 
 /// A route whose response a client reads as JSON.
@@ -59,8 +77,26 @@ pub struct RouteInfo {
     pub access: Access,
     pub class: RouteClass,
     pub audit: Audit,
+    pub body: BodyKind,
+    /// The status of a success, unless the handler has a reason for another.
+    pub status: u16,
+    /// The `message` of a success, unless the handler has a reason for another.
+    pub message: Option<&'static str>,
     /// `None` for the operations API, which has no OpenAPI document.
     pub description: Option<Description>,
+}
+
+/// How the body of a request is received.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum BodyKind {
+    /// The route has no body, or its handler reads an upload while it arrives.
+    Unread,
+    /// JSON. The Integration API also takes the same fields as a form.
+    Json,
+    /// Like `Json`, with the larger size limit of a bulk.
+    BulkJson,
+    /// JSON with any `Content-Type`. An empty body stands for an empty object.
+    OptionalJson,
 }
 
 /// The action of a route in the audit log, or why it has none.

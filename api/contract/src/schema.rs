@@ -1,6 +1,6 @@
 //! Schemas for the types whose derived schema would be wrong.
 
-use utoipa::openapi::schema::{ObjectBuilder, SchemaFormat, Type};
+use utoipa::openapi::schema::{ObjectBuilder, SchemaFormat, SchemaType, Type};
 use utoipa::openapi::{RefOr, Schema};
 
 /// Gives a type the schema of a string with a `format`: that of a time, or the name of an enum.
@@ -40,4 +40,11 @@ pub(crate) fn text(format: &str) -> RefOr<Schema> {
     let format = SchemaFormat::Custom(format.to_owned());
     let schema = ObjectBuilder::new().schema_type(Type::String);
     schema.format(Some(format)).into()
+}
+
+/// Returns the schema that allows any JSON value.
+pub(crate) fn any_value() -> RefOr<Schema> {
+    ObjectBuilder::new()
+        .schema_type(SchemaType::AnyValue)
+        .into()
 }

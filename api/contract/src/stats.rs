@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use zajil_model::access::Role::Viewer;
+use zajil_model::time::Day;
 
 use crate::instances::InstanceName;
 use crate::route::Access::KeyOrUser;
 use crate::route::{Grant, about, routes};
-use crate::time::ApiDay;
 use crate::words::Status;
 
 routes! {
@@ -19,9 +19,10 @@ routes! {
         access: KeyOrUser(Grant::READ, Viewer),
         query: [
             instance: String = (about::ONE_INSTANCE),
-            from: ApiDay = "Created on this UTC day or later",
-            to: ApiDay = "Created before this UTC day",
+            from: Day = "Created on this UTC day or later",
+            to: Day = "Created before this UTC day",
         ],
+        query_rule: |query, form| form.check_period(query.from, query.to),
         returns: Stats,
         reference: "General" [200 = "The exact numbers."],
     }

@@ -3,12 +3,13 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use zajil_model::access::Role::{Sender, Viewer};
+use zajil_model::id::TemplateId;
 
-use crate::page::Paged;
+use crate::page::{Paged, Position};
 use crate::route::Access::KeyOrUser;
-use crate::route::{Grant, about, routes};
+use crate::route::{Grant, routes};
 use crate::time::ApiTime;
-use crate::validate::typed::request_body;
+use crate::validate::request_body;
 use crate::validate::values::Text;
 
 routes! {
@@ -19,6 +20,7 @@ routes! {
         audit: TemplateCreated,
         body: NewTemplate,
         returns: Template,
+        message: "Template created successfully",
         reference: "Templates" [201 = "The new template."],
     }
 
@@ -26,11 +28,7 @@ routes! {
     ListTemplates {
         list_templates: GET "/templates",
         access: KeyOrUser(Grant::TEMPLATES, Viewer),
-        query: [
-            page: u64 = (about::PAGE),
-            per_page: u64 = (about::PER_PAGE),
-            cursor: String = (about::CURSOR),
-        ],
+        paged_by: Position,
         returns: Paged<Template>,
         reference: "Templates" [200 = "A page of templates."],
     }
@@ -39,7 +37,7 @@ routes! {
     GetTemplate {
         get_template: GET "/templates/{id}",
         access: KeyOrUser(Grant::TEMPLATES, Viewer),
-        path: [id: u64 = "The id of the template"],
+        path: [id: TemplateId],
         returns: Template,
         reference: "Templates" [200 = "The template."],
     }
@@ -66,13 +64,11 @@ pub struct Template {
 
 request_body! {
     /// A message text with variables.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "name": "greeting", "content": "Hello {{name}}" }))]
     pub struct NewTemplate {
         /// `text`.
         message_type: Option<String>,
         /// Name of the template. Unique in the account.
-        #[schema(value_type = String)]
         name: Text<1, MAX_NAME>,
         /// Text of the message. `{{name}}` inserts the value of the variable `name`.
         #[schema(example = "Hello {{name}}")]

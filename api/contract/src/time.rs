@@ -65,12 +65,6 @@ impl From<ApiTime> for jiff::Timestamp {
 
 text_schema!(ApiTime, "date-time");
 
-/// A UTC day in a query, such as `2025-12-23`.
-#[derive(Debug)]
-pub enum ApiDay {}
-
-text_schema!(ApiDay, "date");
-
 pub fn optional_time(time: Option<Timestamp>) -> Option<ApiTime> {
     time.map(ApiTime)
 }

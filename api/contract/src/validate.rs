@@ -9,17 +9,22 @@ use std::cell::RefCell;
 
 use zajil_lists::is_time_of_sending;
 use zajil_model::problem::{self, Problem};
+use zajil_model::time::Day;
 
 use crate::json::{self, JsonValue, Member};
 
 pub mod field;
+pub(crate) mod field_schema;
 mod report;
+mod request_body;
 pub mod short_list;
 pub mod typed;
 pub mod unread;
 pub mod values;
 
+pub use field_schema::FieldSchema;
 pub use report::{FieldErrors, FieldPath, ValidationReport, sentences_by_field};
+pub(crate) use request_body::request_body;
 
 /// Fields of other WhatsApp APIs that change what is sent. They are refused because a message
 /// without their effect would be wrong.
@@ -39,6 +44,9 @@ pub enum InvalidRequest {
     /// Each problem has its field.
     Fields(Vec<Problem>),
 }
+
+/// A body and the report of its invalid and ignored fields, unless it is not even JSON.
+pub type ReadBody<T> = Result<(T, ValidationReport), InvalidRequest>;
 
 /// Fields of an object that were not read yet.
 #[derive(Debug)]
@@ -200,6 +208,30 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
         }
     }
 
+    /// Drops the remaining parameters of a query, for the routes that have always ignored unknown
+    /// ones. If one of the `known` parameters remains, it was given twice, which is an error.
+    pub(crate) fn ignore_unknown(&mut self, known: &[&str]) {
+        for (name, _) in std::mem::take(&mut self.members) {
+            if known.contains(&&*name) {
+                self.error(&name, problem::given_twice());
+            }
+        }
+    }
+
+    /// Reports that a field which was read is missing, unless it has an error for its value.
+    pub(crate) fn require(&self, name: &str) {
+        self.report
+            .borrow_mut()
+            .check::<()>(name, Err(problem::required()));
+    }
+
+    /// Reports an error unless the day `to` comes after the day `from`.
+    pub(crate) fn check_period(&self, from: Option<Day>, to: Option<Day>) {
+        if from.zip(to).is_some_and(|(from, to)| to <= from) {
+            self.error("to", problem::period_empty());
+        }
+    }
+
     /// Reports the remaining fields as ignored.
     pub fn finish(self) {
         for (name, _) in self.members.iter().filter(|(_, value)| !value.is_blank()) {
@@ -224,7 +256,7 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
 pub fn body<'a, T>(
     bytes: &'a [u8],
     read: impl FnOnce(&mut ObjectReader<'_, 'a>) -> T,
-) -> Result<(T, ValidationReport), InvalidRequest> {
+) -> ReadBody<T> {
     let value =
         json::parse(bytes).map_err(|reason| InvalidRequest::Json(problem::not_json(reason)))?;
     let report = RefCell::new(ValidationReport::default());
@@ -232,6 +264,16 @@ pub fn body<'a, T>(
     let result = read(&mut form);
     form.finish();
     Ok((result, report.into_inner()))
+}
+
+/// Reads a body with `serde`, which stops at the first error. This is for the commands of operators
+/// that carry data in its stored form.
+pub(crate) fn deserialize_body<T: serde::de::DeserializeOwned>(bytes: &[u8]) -> ReadBody<T> {
+    let body = serde_json::from_slice(bytes).map_err(problem::body_not_valid);
+    Ok((
+        body.map_err(InvalidRequest::Json)?,
+        ValidationReport::default(),
+    ))
 }
 
 /// Reads the parameters of a query with `read`. Unknown ones are errors, and empty ones absent.

@@ -5,17 +5,13 @@ use zajil_contract::operations::{AccountChange, CountryChange, StopWords};
 use zajil_contract::validate::values::{Text, Whole};
 use zajil_model::id::AccountId;
 
-use crate::error::ApiError;
+use crate::error::Answer;
 use crate::state::ApiState;
 
-pub(crate) async fn change(
-    api: &ApiState,
-    id: AccountId,
-    body: &AccountChange,
-) -> Result<Account, ApiError> {
+pub(crate) async fn change(api: &ApiState, id: AccountId, body: &AccountChange) -> Answer<Account> {
     let change = |account: &mut Account| apply(body, account);
-    let account = api.engine.directory().change_account(id, change).await?;
-    api.engine.opt_outs().on_account_changed(&account);
+    let account = api.directory().change_account(id, change).await?;
+    api.opt_outs().on_account_changed(&account);
     Ok(account)
 }
 
@@ -44,7 +40,7 @@ fn apply(body: &AccountChange, account: &mut Account) {
         account.opt_out_confirmation = (!text.trim().is_empty()).then(|| text.clone());
     }
     if let Some(Whole(cap)) = body.max_rate_limit {
-        account.max_rate_limit = (cap > 0).then_some(cap.unsigned_abs());
+        account.max_rate_limit = (cap > 0).then_some(cap);
     }
     if let Some(CountryChange(country)) = body.country {
         account.country = country;

@@ -1,126 +1,108 @@
-//! Extractors that check whether a caller may use a route, as its declaration says, and begin its
-//! entry in the audit log.
+//! Checks whether a caller may use a route, as its declaration says, and begins the entry in the
+//! audit log.
 
-use std::marker::PhantomData;
 use std::net::IpAddr;
+use std::ops::Deref;
 use std::sync::Arc;
 
-use axum::extract::{FromRef, FromRequestParts};
+use axum::extract::FromRef;
 use http::request::Parts;
-use zajil_contract::route::{Access, Grant, Route};
+use zajil_contract::route::{Access, Grant, RouteInfo};
 use zajil_model::id::AccountId;
 use zajil_model::problem;
 
 use super::trail::{Trail, subject_of_path};
 use super::{Caller, Identity, bearer};
-use crate::error::ApiError;
-use crate::router::ForRoute;
+use crate::error::{Answer, ApiError};
 use crate::state::ApiState;
 
-/// The caller of the route `R`, who has its permissions. The middleware has checked the role.
-#[derive(Debug)]
-pub(crate) struct Authorized<R>(Arc<Caller>, PhantomData<R>);
-
-/// A request with the operator's token to the route `R` of the operations API.
-#[derive(Debug)]
-pub(crate) struct Operator<R>(IpAddr, Trail, PhantomData<R>);
-
-/// A request to the route `R`, which needs no credentials.
-#[derive(Debug)]
-pub(crate) struct Anybody<R>(Trail, PhantomData<R>);
-
-impl<R: Route> Operator<R> {
-    /// Begins the audit entry of an account. Call it before the change.
-    pub(crate) async fn acting_for(
-        &self,
-        api: &ApiState,
-        account: AccountId,
-    ) -> Result<Arc<Caller>, ApiError> {
-        let caller = Arc::new(Caller::new(account, Identity::Operator, self.0));
-        self.1
-            .begin(api, R::INFO, caller, account.to_string())
-            .await
-    }
+/// Somebody whose request may reach a handler of the listener with the state `S`.
+pub(crate) trait Admitted<S>: Deref<Target = ApiState> + Send + Sync + 'static {
+    fn admit(
+        state: S,
+        route: &'static RouteInfo,
+        head: &mut Parts,
+    ) -> impl Future<Output = Answer<Arc<Self>>> + Send;
 }
 
-impl<R: Route> Anybody<R> {
+/// Somebody who acts for no account yet: a person who signs in, a health check, or the operator in
+/// the operations API. `S` is the state of the listener.
+pub(crate) struct Visitor<S = ApiState> {
+    pub(crate) state: S,
+    pub(crate) address: IpAddr,
+    api: ApiState,
+    route: &'static RouteInfo,
+    trail: Trail,
+}
+
+impl<S> Visitor<S> {
+    /// Begins the audit entry of an account that the operator changes. Call it before the change.
+    pub(crate) async fn acting_for(&self, account: AccountId) -> Answer<Arc<Caller>> {
+        let caller = Caller::new(self, account, Identity::Operator, self.address);
+        let subject = account.to_string();
+        self.trail
+            .begin(self.route, Arc::new(caller), subject)
+            .await
+    }
+
     /// Begins the audit entry of a login. Call it before the token is shown.
-    pub(crate) async fn signed_in(
-        &self,
-        api: &ApiState,
-        caller: Caller,
-    ) -> Result<Arc<Caller>, ApiError> {
-        self.0
-            .begin(api, R::INFO, Arc::new(caller), String::new())
+    pub(crate) async fn signed_in(&self, caller: Caller) -> Answer<Arc<Caller>> {
+        self.trail
+            .begin(self.route, Arc::new(caller), String::new())
             .await
     }
 }
 
-impl<R> std::ops::Deref for Authorized<R> {
-    type Target = Caller;
+impl<S> Deref for Visitor<S> {
+    type Target = ApiState;
 
-    fn deref(&self) -> &Caller {
-        &self.0
+    fn deref(&self) -> &ApiState {
+        &self.api
     }
 }
 
-impl<R: Route> FromRequestParts<ApiState> for Authorized<R> {
-    type Rejection = ApiError;
-
-    async fn from_request_parts(parts: &mut Parts, api: &ApiState) -> Result<Self, ApiError> {
-        let mut caller = authorize(parts, R::INFO.access.grant())?;
-        super::room::require(api, R::INFO)?;
-        if let Some(trail) = parts.extensions.remove::<Trail>() {
-            // Boxed, so that the futures of sends stay small.
-            let subject = Box::pin(subject_of_path(api, caller.account, parts)).await?;
-            caller = Box::pin(trail.begin(api, R::INFO, caller, subject)).await?;
-        }
-        Ok(Self(caller, PhantomData))
+/// The middleware has authenticated the caller, and has checked the role of a user.
+impl Admitted<ApiState> for Caller {
+    async fn admit(
+        api: ApiState,
+        route: &'static RouteInfo,
+        head: &mut Parts,
+    ) -> Answer<Arc<Self>> {
+        let caller = authorize(head, route.access.grant())?;
+        super::room::require(&api, route)?;
+        let Some(trail) = head.extensions.remove::<Trail>() else {
+            return Ok(caller);
+        };
+        // Boxed, so that the futures of sends stay small.
+        let subject = Box::pin(subject_of_path(&api, caller.account, head)).await?;
+        Box::pin(trail.begin(route, caller, subject)).await
     }
 }
 
-impl<R: Route, S: Sync> FromRequestParts<S> for Operator<R>
+impl<S: Send + Sync + 'static> Admitted<S> for Visitor<S>
 where
     ApiState: FromRef<S>,
 {
-    type Rejection = ApiError;
-
-    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, ApiError> {
-        Ok(Self(
-            operator_address(parts, &ApiState::from_ref(state))?,
-            parts.extensions.remove().unwrap_or_default(),
-            PhantomData,
-        ))
+    async fn admit(state: S, route: &'static RouteInfo, head: &mut Parts) -> Answer<Arc<Self>> {
+        let api = ApiState::from_ref(&state);
+        let address = api.address(&head.extensions, &head.headers);
+        // Only these routes are open. On any other, a handler for visitors needs the operator.
+        if !matches!(route.access, Access::Login | Access::Probe) && !is_operator(&api, head) {
+            return Err(api.auth_failures.record(address, ApiError::NO_SESSION));
+        }
+        Ok(Arc::new(Self {
+            state,
+            address,
+            api,
+            route,
+            trail: head.extensions.remove().unwrap_or_default(),
+        }))
     }
 }
 
-impl<R: Route, S: Sync> FromRequestParts<S> for Anybody<R> {
-    type Rejection = ApiError;
-
-    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, ApiError> {
-        const { assert!(matches!(R::INFO.access, Access::Login | Access::Probe)) };
-        Ok(Self(
-            parts.extensions.remove().unwrap_or_default(),
-            PhantomData,
-        ))
-    }
-}
-
-impl<R: Route> ForRoute for Authorized<R> {
-    type Route = R;
-}
-
-impl<R: Route> ForRoute for Operator<R> {
-    type Route = R;
-}
-
-impl<R: Route> ForRoute for Anybody<R> {
-    type Route = R;
-}
-
-/// Only API keys have permissions.
-fn authorize(parts: &Parts, grant: Option<Grant>) -> Result<Arc<Caller>, ApiError> {
-    let caller = parts.extensions.get::<Arc<Caller>>();
+/// Returns the caller, unless it is an API key without the permissions of `grant`.
+fn authorize(head: &Parts, grant: Option<Grant>) -> Answer<Arc<Caller>> {
+    let caller = head.extensions.get::<Arc<Caller>>();
     let caller = caller.ok_or(problem::invalid_key())?;
     if let Identity::Key(key, _) = &caller.identity {
         let grant = grant.ok_or(ApiError::NO_SESSION)?;
@@ -140,10 +122,7 @@ fn authorize(parts: &Parts, grant: Option<Grant>) -> Result<Arc<Caller>, ApiErro
     Ok(Arc::clone(caller))
 }
 
-fn operator_address(parts: &Parts, api: &ApiState) -> Result<IpAddr, ApiError> {
-    let address = api.address(&parts.extensions, &parts.headers);
-    match (bearer(&parts.headers), &api.config.operator) {
-        (Some(token), Some(operator)) if operator.matches(token) => Ok(address),
-        _ => Err(api.auth_failures.record(address, ApiError::NO_SESSION)),
-    }
+fn is_operator(api: &ApiState, head: &Parts) -> bool {
+    let tokens = bearer(&head.headers).zip(api.config.operator.as_ref());
+    tokens.is_some_and(|(token, operator)| operator.matches(token))
 }

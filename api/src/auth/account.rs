@@ -3,7 +3,7 @@
 use zajil_actors::directory::Account;
 use zajil_model::problem;
 
-use crate::error::ApiError;
+use crate::error::{Answer, ApiError};
 use crate::state::ApiState;
 
 /// Maximum number of accounts that an error message lists.
@@ -15,8 +15,8 @@ pub(crate) async fn find_account(
     api: &ApiState,
     named: Option<&str>,
     field: &'static str,
-) -> Result<Account, ApiError> {
-    let accounts = api.engine.directory().accounts().await?;
+) -> Answer<Account> {
+    let accounts = api.directory().accounts().await?;
     let by_id = named.and_then(|named| named.parse().ok());
     let names = accounts.iter().map(|account| account.name.as_str());
     let names: Vec<&str> = names.take(SHOWN_ACCOUNTS).collect();

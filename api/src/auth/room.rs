@@ -5,7 +5,7 @@
 use zajil_contract::route::{Route, RouteInfo};
 use zajil_contract::{batches, contacts, graph, media, opt_outs, templates, webhooks};
 
-use crate::error::ApiError;
+use crate::error::Answer;
 use crate::state::ApiState;
 
 /// Routes that write much, or that programs call for each entry of a list.
@@ -31,9 +31,9 @@ static ADDING: &[&RouteInfo] = &[
     webhooks::ResendWebhookEvents::INFO,
 ];
 
-pub(crate) fn require(api: &ApiState, route: &RouteInfo) -> Result<(), ApiError> {
+pub(crate) fn require(api: &ApiState, route: &RouteInfo) -> Answer<()> {
     if ADDING.iter().any(|adding| std::ptr::eq(*adding, route)) {
-        api.engine.rows().room().require_ample()?;
+        api.rows().room().require_ample()?;
     }
     Ok(())
 }

@@ -19,7 +19,7 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 
 use super::{Caller, Identity};
-use crate::error::{ApiError, after_change};
+use crate::error::{Answer, ApiError, after_change};
 use crate::state::ApiState;
 
 /// The callers of a request that have an entry: one for each account that it changes.
@@ -46,11 +46,10 @@ struct Change {
 impl Trail {
     pub(super) async fn begin(
         &self,
-        api: &ApiState,
         route: &RouteInfo,
         caller: Arc<Caller>,
         subject: String,
-    ) -> Result<Arc<Caller>, ApiError> {
+    ) -> Answer<Arc<Caller>> {
         if let Audit::Action(action) = &route.audit {
             *caller.entry.lock() = Some(Box::new(Entry {
                 intent: Change::new(action.clone(), &subject, None),
@@ -61,7 +60,7 @@ impl Trail {
             self.0.lock().push(Arc::clone(&caller));
             // A download leaves only after its entry is concluded.
             if route.method != Method::GET {
-                caller.intends(api, None, subject).await?;
+                caller.intends(None, subject).await?;
             }
         }
         Ok(caller)
@@ -82,7 +81,7 @@ impl Trail {
             let intended = Vec::from_iter(error.is_none().then_some(entry.intent));
             let changes = entry.stored.unwrap_or(intended).into_iter();
             let lines = Vec::from_iter(changes.map(|change| caller.line(now, change)));
-            let log = api.engine.audit_log();
+            let log = api.audit_log();
             if let Err(error) = log.conclude(caller.account, begun, &lines).await {
                 tracing::error!(%error, "cannot write an audit line");
             }
@@ -96,20 +95,15 @@ impl Trail {
 
 impl Caller {
     /// Stores a subject that is not in the path, or another action, before the change is made.
-    pub(crate) async fn intends(
-        &self,
-        api: &ApiState,
-        action: Option<AuditAction>,
-        subject: String,
-    ) -> Result<(), ApiError> {
+    pub(crate) async fn intends(&self, action: Option<AuditAction>, subject: String) -> Answer<()> {
         let Some((earlier, line)) = self.edit(|entry| {
             entry.intent.action = action.unwrap_or_else(|| entry.intent.action.clone());
             entry.intent.subject = subject;
-            (entry.begun, self.line(api.now(), entry.intent.clone()))
+            (entry.begun, self.line(self.now(), entry.intent.clone()))
         }) else {
             return Ok(());
         };
-        let begun = api.engine.audit_log().begin(self.account, earlier, line);
+        let begun = self.engine.audit_log().begin(self.account, earlier, line);
         let begun = begun.await.map_err(|error| match Problem::from(error) {
             refusal if refusal.error_code() == problem::ErrorCode::OutcomeUnknown => {
                 problem::audit_log_unwritable()
@@ -187,12 +181,12 @@ pub(super) async fn subject_of_path(
     api: &ApiState,
     account: AccountId,
     parts: &mut Parts,
-) -> Result<String, ApiError> {
+) -> Answer<String> {
     let path = RawPathParams::from_request_parts(parts, api).await.ok();
     let id = match path.as_ref().and_then(|path| path.iter().next()) {
         Some(("id", id)) => id.parse::<i64>().ok().map(|id| id.to_string()),
         Some(("instance", named)) => {
-            let instance = api.engine.directory().instance(account, named).await?;
+            let instance = api.directory().instance(account, named).await?;
             instance.map(|instance| instance.id.to_string())
         }
         _ => None,

@@ -1,15 +1,11 @@
 //! Routes that copy groups of contacts and rows of earlier batches into a batch, or preview that.
 
-use axum::extract::{Request, State};
 use futures_util::future::join;
 use zajil_actors::batch::{
     AudienceReader, BatchError, BatchRecord, Duplicates, NewBatch, Upload, UploadRow,
 };
-use zajil_contract::batches::{
-    self as contract, AddBatchAudience, Preview, PreviewBatchAudience, read_audience_preview,
-};
+use zajil_contract::batches::{self as contract, AddBatchAudience, Preview, PreviewBatchAudience};
 use zajil_contract::lists::UploadResult;
-use zajil_contract::validate::typed::read_strictly;
 use zajil_contract::words::ListFormat;
 use zajil_model::batch::audience::Audience;
 use zajil_model::problem::{self, Problem};
@@ -20,70 +16,48 @@ use super::list_columns::ListColumns;
 use super::preview::{Extent, PreviewedList, Trial};
 use super::sources::SourceLookup;
 use super::upload::{show_upload_result, upload_message};
-use crate::auth::{Authorized, Caller};
-use crate::body::MAX_BODY;
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
+use crate::auth::Caller;
+use crate::call::{Call, Context, Reply};
+use crate::error::{Answer, ApiError};
 use crate::lists::rows::RowReader;
-use crate::request::{PathParam, WriteRequest};
 use crate::state::ApiState;
 
 pub(super) async fn add_batch_audience(
-    State(api): State<ApiState>,
-    caller: Authorized<AddBatchAudience>,
-    PathParam(id): PathParam,
-    request: Request,
-) -> HandlerResult<UploadResult> {
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let record = find_record(&api, &caller, &id).await?;
-    let (body, report) = request.read(|form| {
-        if form.take("exclude").is_some() {
-            form.error("exclude", problem::exclude_belongs_to_batch());
-        }
-        read_strictly(form)
-    })?;
-    report.into_warnings()?;
-    request
-        .run_once(&api, &caller, Box::pin(copy(&api, &caller, &record, body)))
-        .await
+    call: &Call<AddBatchAudience>,
+) -> Answer<Reply<UploadResult>> {
+    let record = find_record(call, call.id).await?;
+    let body = call.body()?;
+    call.run_once(Box::pin(copy(call, &record, body))).await
 }
 
-pub(super) async fn preview_batch_audience(
-    State(api): State<ApiState>,
-    caller: Authorized<PreviewBatchAudience>,
-    request: Request,
-) -> HandlerResult<Preview> {
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let (body, report) = read_audience_preview(&request.body, api.now())?;
-    let new = complete_batch(body.batch.unwrap_or_default(), &api, &caller, report, None);
+pub(super) async fn preview_batch_audience(call: &Call<PreviewBatchAudience>) -> Answer<Preview> {
+    let (body, report) = call.body_and_report()?;
+    let new = complete_batch(call, body.batch.unwrap_or_default(), report, None);
     let (new, warnings) = Box::pin(new).await?;
     let audience = body.audience.unwrap_or_default();
-    let trial = try_audience(&api, &caller, new, warnings, audience, Extent::All);
-    Box::pin(trial).await?.answer(&api).await
+    let trial = try_audience(call, new, warnings, audience, Extent::All);
+    Box::pin(Box::pin(trial).await?.show(call)).await
 }
 
 pub(super) async fn try_audience(
-    api: &ApiState,
     caller: &Caller,
     new: NewBatch,
     mut warnings: Vec<Problem>,
     named: contract::Audience,
     extent: Extent,
-) -> Result<Trial, ApiError> {
+) -> Answer<Trial> {
     let lookup = SourceLookup {
-        api,
         caller,
         path: "audience.",
         warnings: &mut warnings,
     };
     let audience = lookup.find(named).await?;
-    let _permit = api.acquire_read_permit().await?;
-    let mut preview = api
-        .engine
+    let _permit = caller.acquire_read_permit().await?;
+    let mut preview = caller
         .batches()
-        .preview(caller.account, new, api.engine.marketing_caps())
+        .preview(caller.account, new, caller.marketing_caps())
         .await?;
-    let mut rows = AudienceRows::open(api, preview.record(), &audience)?;
+    let mut rows = AudienceRows::open(caller, preview.record(), &audience)?;
     let (mut columns, mut is_partial) = (ListColumns::default(), false);
     while let Some(block) = rows.next_block().await? {
         is_partial = extent.is_reached(&preview);
@@ -119,21 +93,19 @@ pub(super) async fn try_audience(
 }
 
 async fn copy(
-    api: &ApiState,
-    caller: &Caller,
+    call: &Context,
     record: &BatchRecord,
     body: contract::Audience,
-) -> HandlerResult<UploadResult> {
+) -> Answer<UploadResult> {
     let mut warnings = Vec::new();
     let lookup = SourceLookup {
-        api,
-        caller,
+        caller: call,
         path: "",
         warnings: &mut warnings,
     };
     let audience = lookup.find(body).await?;
-    let mut rows = AudienceRows::open(api, record, &audience)?;
-    let mut upload = continue_upload(api, record).await?;
+    let mut rows = AudienceRows::open(call, record, &audience)?;
+    let mut upload = continue_upload(call, record).await?;
     let before = upload.progress().progress.rows_received;
     let mut next = rows.next_block().await?;
     if next.is_none() && audience.batches.is_empty() {
@@ -142,12 +114,12 @@ async fn copy(
             problem::group_without_contacts(),
         ));
     }
-    let batches = api.engine.batches();
+    let batches = call.batches();
     let taken = upload.progress().progress.accepted;
     batches
         .begin_copy(record, &audience)
         .await
-        .map_err(|error| caller.doubting(error))?;
+        .map_err(|error| call.doubting(error))?;
     while let Some(block) = next {
         let (read, stored) = join(rows.next_block(), upload.append_rows(block)).await;
         let is_refused = matches!(stored, Err(BatchError::Field { .. }));
@@ -156,27 +128,25 @@ async fn copy(
         if is_refused && is_as_before {
             batches.end_copy(record, &audience).await?;
         }
-        stored.map_err(|error| caller.doubting(rows.explained(error)))?;
-        super::upload::report_rows(caller, record.id, before, &upload);
+        stored.map_err(|error| call.doubting(rows.explained(error)))?;
+        super::upload::report_rows(call, record.id, before, &upload);
         next = read?;
     }
     batches.end_copy(record, &audience).await?;
     warnings.extend(rows.warnings());
     let uploaded = upload.progress();
-    let message = upload_message(&uploaded);
-    envelope::data(UploadResult {
+    call.set_message(upload_message(&uploaded));
+    call.warn(warnings);
+    Ok(UploadResult {
         left_out: rows.cells.consent.left_out,
         consent_columns: rows.cells.consent.columns,
         ..show_upload_result(uploaded, 0, rows.cells.empty_values)
     })
-    .message(message)
-    .warnings(warnings)
-    .answer()
 }
 
 /// Begins an upload behind the rows that the batch has.
-async fn continue_upload(api: &ApiState, record: &BatchRecord) -> Result<Upload, ApiError> {
-    let begin = |from| api.engine.batches().upload(record.account, record.id, from);
+async fn continue_upload(api: &ApiState, record: &BatchRecord) -> Answer<Upload> {
+    let begin = |from| api.batches().upload(record.account, record.id, from);
     let first = begin(0).await?.progress().progress.rows_received;
     if first > 0 && record.duplicates == Duplicates::Keep {
         return Err(problem::duplicates_with_rows().into());
@@ -195,11 +165,7 @@ struct AudienceRows<'a> {
 }
 
 impl<'a> AudienceRows<'a> {
-    fn open(
-        api: &'a ApiState,
-        record: &BatchRecord,
-        audience: &'a Audience,
-    ) -> Result<Self, ApiError> {
+    fn open(api: &'a ApiState, record: &BatchRecord, audience: &'a Audience) -> Answer<Self> {
         if audience.batches.iter().any(|rows| rows.batch == record.id) {
             return Err(ApiError::field("batches", problem::audience_is_own_batch()));
         }
@@ -207,7 +173,7 @@ impl<'a> AudienceRows<'a> {
             return Err(problem::duplicates_in_sources().into());
         }
         Ok(Self {
-            reader: api.engine.batches().read_audience(record.account, audience),
+            reader: api.batches().read_audience(record.account, audience),
             cells: RowReader::for_batch(None, &record.text),
         })
     }

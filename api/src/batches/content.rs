@@ -1,35 +1,28 @@
 //! Route that shows the text or template of a batch, and what to know before its start.
 
-use axum::extract::State;
 use zajil_contract::batches::{BatchContent, GetBatchContent};
 use zajil_model::batch::BatchState;
 
 use super::find_record;
 use super::warnings::at_start;
-use crate::auth::Authorized;
-use crate::envelope::{self, HandlerResult};
-use crate::request::PathParam;
-use crate::state::ApiState;
+use crate::call::Call;
+use crate::error::Answer;
 
-pub(super) async fn get_batch_content(
-    State(api): State<ApiState>,
-    caller: Authorized<GetBatchContent>,
-    PathParam(id): PathParam,
-) -> HandlerResult<BatchContent> {
-    let record = find_record(&api, &caller, &id).await?;
-    let mut warnings = Vec::new();
+pub(super) async fn get_batch_content(call: &Call<GetBatchContent>) -> Answer<BatchContent> {
+    let record = find_record(call, call.id).await?;
+
     if record.life.state == BatchState::Draft {
-        let view = api.engine.batches().get(caller.account, record.id).await?;
-        warnings = Box::pin(at_start(&api, &view)).await;
+        let view = call.batches().get(call.account, record.id).await?;
+        call.warn(Box::pin(at_start(call, &view)).await);
     }
     let chosen = record.text.channel_template.as_ref();
     let template = chosen.map(|chosen| &chosen.template);
     let file = record.text.media.as_ref().map(|media| &*media.file);
-    let media_id = api.engine.media().first_file(caller.account, file).await?;
+    let media_id = call.media().first_file(call.account, file).await?;
     let parameters = chosen
         .into_iter()
         .flat_map(|chosen| chosen.parameters.clone());
-    envelope::data(BatchContent {
+    Ok(BatchContent {
         language: template.map(|template| template.language.clone()),
         parameters: parameters.collect(),
         media_id: media_id.map(|id| id.get()),
@@ -37,6 +30,4 @@ pub(super) async fn get_batch_content(
         template: template.map(|template| template.name.clone()),
         components: template.and_then(|template| serde_json::from_str(&template.components).ok()),
     })
-    .warnings(warnings)
-    .answer()
 }

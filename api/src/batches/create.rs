@@ -3,10 +3,8 @@
 
 use std::sync::Arc;
 
-use axum::extract::{Request, State};
-use http::StatusCode;
 use zajil_actors::batch::{self, BatchText};
-use zajil_contract::batches::{BatchDetail, CreateBatch, NewBatch, RuleFields, read_new_batch};
+use zajil_contract::batches::{BatchDetail, CreateBatch, NewBatch, RuleFields, check_new_batch};
 use zajil_contract::validate::ValidationReport;
 use zajil_contract::validate::values::IdOrName;
 use zajil_model::batch::audience::Audience;
@@ -19,41 +17,28 @@ use zajil_model::time::Timestamp;
 
 use super::sources::SourceLookup;
 use super::view::show_batch_detail;
-use crate::auth::{Authorized, Caller};
-use crate::body::MAX_BODY;
+use crate::auth::Caller;
+use crate::call::{Call, Reply};
 use crate::channel_templates::shared;
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
+use crate::error::{Answer, ApiError};
 use crate::instances::lookup::find_optional;
 use crate::media::choice::file_choice;
-use crate::request::WriteRequest;
-use crate::state::ApiState;
 
-pub(super) async fn create_batch(
-    State(api): State<ApiState>,
-    caller: Authorized<CreateBatch>,
-    request: Request,
-) -> HandlerResult<BatchDetail> {
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let (body, report) = read_new_batch(&request.body, api.now())?;
-    request
-        .run_once(&api, &caller, async {
-            let last_attempt = Some(api.now() + MAX_BATCH_AGE);
-            let (new, warnings) = complete_batch(body, &api, &caller, report, last_attempt).await?;
-            let view = api
-                .engine
-                .batches()
-                .create(caller.account, new)
-                .await
-                .map_err(|error| caller.doubting(error))?;
-            caller.changed(view.record.id, None);
-            envelope::data(show_batch_detail(&api, &view, Vec::new()).await)
-                .status(StatusCode::CREATED)
-                .message("Batch created successfully")
-                .warnings(warnings)
-                .answer()
-        })
-        .await
+pub(super) async fn create_batch(call: &Call<CreateBatch>) -> Answer<Reply<BatchDetail>> {
+    let (body, report) = call.body_and_report()?;
+    call.run_once(async {
+        let last_attempt = Some(call.now() + MAX_BATCH_AGE);
+        let (new, warnings) = complete_batch(call, body, report, last_attempt).await?;
+        let view = call
+            .batches()
+            .create(call.account, new)
+            .await
+            .map_err(|error| call.doubting(error))?;
+        call.changed(view.record.id, None);
+        call.warn(warnings);
+        Ok(show_batch_detail(call, &view, Vec::new()).await)
+    })
+    .await
 }
 
 /// Looks up the instances, the text and the file that the request names. Returns the batch and
@@ -62,41 +47,37 @@ pub(super) async fn create_batch(
 /// The file stays stored until `last_attempt`. A preview passes `None`, because it sends
 /// nothing.
 pub(super) async fn complete_batch(
-    body: NewBatch,
-    api: &ApiState,
     caller: &Caller,
+    mut body: NewBatch,
     mut report: ValidationReport,
     last_attempt: Option<Timestamp>,
-) -> Result<(batch::NewBatch, Vec<Problem>), ApiError> {
+) -> Answer<(batch::NewBatch, Vec<Problem>)> {
+    check_new_batch(&mut body, &mut report, caller.now());
     let several = body.instances.unwrap_or_default().0;
     let named: Vec<IdOrName> = body.instance.into_iter().chain(several).collect();
-    let senders = find_senders(api, caller, &named, &mut report).await?;
+    let senders = find_senders(caller, &named, &mut report).await?;
     let (text, file) = if let Some(chosen) = body.channel_template {
-        shared::find(api, &senders, chosen, body.media, &mut report).await?
+        shared::find(caller, &senders, chosen, body.media, &mut report).await?
     } else {
         let text = match body.content {
             Some(content) => Some(BatchText {
                 content,
                 ..BatchText::default()
             }),
-            None => find_template(api, caller, body.template_id, &mut report).await?,
+            None => find_template(caller, body.template_id, &mut report).await?,
         };
         (text, body.media.map(|media| file_choice(media, "media.")))
     };
     let file = match file {
-        Some(choice) => choice.find(api, caller, &mut report).await?,
+        Some(choice) => choice.find(caller, &mut report).await?,
         None => None,
     };
-    let settings = api
-        .engine
-        .directory()
-        .campaign_settings(caller.account)
-        .await?;
+    let settings = caller.directory().campaign_settings(caller.account).await?;
     let base = match body.account_rules {
         Some(false) => BatchRules::default(),
         _ => settings.rules,
     };
-    let defaults = api.engine.directory().defaults(caller.account).await?;
+    let defaults = caller.directory().defaults(caller.account).await?;
     let country = body.country.or(defaults.country);
     let rules = RuleFields {
         country,
@@ -117,14 +98,13 @@ pub(super) async fn complete_batch(
     let mut warnings = report.into_warnings()?;
     if body
         .start_at
-        .is_some_and(|at| at + START_TOLERANCE < api.now())
+        .is_some_and(|at| at + START_TOLERANCE < caller.now())
     {
         warnings.push(problem::starts_at_once());
     }
     let mut exclude = Audience::default();
     if let Some(named) = body.exclude.0.flatten() {
         let lookup = SourceLookup {
-            api,
             caller,
             path: "exclude.",
             warnings: &mut warnings,
@@ -134,7 +114,7 @@ pub(super) async fn complete_batch(
     let text = text.or_else(|| file.as_ref().map(|_| BatchText::default()));
     let mut text = text.ok_or(ApiError::INTERNAL)?;
     if let Some(file) = file {
-        let file = Box::pin(file.take(api, caller, &senders, last_attempt)).await?;
+        let file = Box::pin(file.take(caller, &senders, last_attempt)).await?;
         if !file.kind.has_caption() && !text.content.is_empty() {
             let kind = file.kind.label();
             return Err(ApiError::field("content", problem::caption_not_shown(kind)));
@@ -165,14 +145,13 @@ pub(super) async fn complete_batch(
 }
 
 pub(super) async fn find_senders(
-    api: &ApiState,
     caller: &Caller,
     named: &[IdOrName],
     report: &mut ValidationReport,
-) -> Result<Vec<Arc<Instance>>, ApiError> {
+) -> Answer<Vec<Arc<Instance>>> {
     let mut senders: Vec<Arc<Instance>> = Vec::with_capacity(named.len());
     for (index, IdOrName(name)) in named.iter().enumerate() {
-        match find_optional(api, caller, name).await? {
+        match find_optional(caller, name).await? {
             None => {
                 report.add_error(
                     format_args!("instances.{index}"),
@@ -187,7 +166,7 @@ pub(super) async fn find_senders(
     }
     if senders
         .iter()
-        .filter(|sender| api.engine.channels().is_device(sender))
+        .filter(|sender| caller.channels().is_device(sender))
         .count()
         > 1
     {
@@ -197,13 +176,12 @@ pub(super) async fn find_senders(
 }
 
 async fn find_template(
-    api: &ApiState,
     caller: &Caller,
     id: Option<TemplateId>,
     report: &mut ValidationReport,
-) -> Result<Option<BatchText>, ApiError> {
+) -> Answer<Option<BatchText>> {
     let Some(id) = id else { return Ok(None) };
-    let template = api.engine.directory().template(caller.account, id).await?;
+    let template = caller.directory().template(caller.account, id).await?;
     match template
         .as_ref()
         .map(|template| Template::strict(&template.content))

@@ -1,13 +1,9 @@
 //! Writer for CSV downloads, in plain form or in a form that Excel shows correctly.
 
-use axum::extract::Query;
 use bytes::Bytes;
-use http::Uri;
-use serde::Deserialize;
+use zajil_contract::batches::ForExcel;
 use zajil_lists::ExcelCsv;
-use zajil_model::problem;
 
-use crate::error::ApiError;
 use crate::response::StreamError;
 
 /// Text of a CSV download, which is written and sent in steps.
@@ -18,21 +14,12 @@ pub(crate) enum CsvText {
     Excel(ExcelCsv),
 }
 
-/// Query of a CSV download. Other parameters are ignored, as in version 0.1.
-#[derive(Deserialize)]
-struct FormatQuery {
-    format: Option<String>,
-}
-
 impl CsvText {
     /// Begins a text in the format that the query names.
-    pub(super) fn from_query(uri: &Uri) -> Result<Self, ApiError> {
-        let query =
-            Query::<FormatQuery>::try_from_uri(uri).map_err(|_| problem::query_malformed())?;
-        match query.0.format.as_deref() {
-            None => Ok(Self::Plain(plain())),
-            Some("excel") => Ok(Self::Excel(ExcelCsv::new())),
-            Some(_) => Err(ApiError::field("format", problem::format_not_excel())),
+    pub(super) fn new(format: Option<ForExcel>) -> Self {
+        match format {
+            None => Self::Plain(plain()),
+            Some(ForExcel) => Self::Excel(ExcelCsv::new()),
         }
     }
 

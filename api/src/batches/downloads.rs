@@ -3,7 +3,6 @@
 //! Messages are read and sent in steps, so that a large batch needs no more memory than a small
 //! one.
 
-use axum::extract::State;
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use zajil_actors::batch::BatchRecord;
@@ -15,17 +14,12 @@ use zajil_model::lifecycle::Status;
 
 use super::csv_text::broken;
 use super::find_record;
-use crate::auth::Authorized;
-use crate::envelope::HandlerResult;
-use crate::envelope::Reply;
+use crate::call::{Call, Reply};
+use crate::error::Answer;
 use crate::instances::lookup::InstanceNames;
-use crate::messages;
 use crate::messages::view::show_message_summary;
-use crate::page::message_cursor;
-use crate::request::{PathParam, RequestUrl};
 use crate::response::{StreamError, streamed};
 use crate::state::ApiState;
-use crate::validate;
 
 /// Number of messages that are read at a time.
 pub(super) const STEP: usize = 500;
@@ -59,7 +53,7 @@ impl MessageStream {
 
     /// Returns none only at the end.
     pub(super) async fn next_step(&mut self) -> Result<Vec<MessageRecord>, StreamError> {
-        let (batches, mut records) = (self.api.engine.batches(), Vec::new());
+        let (batches, mut records) = (self.api.batches(), Vec::new());
         // A page is empty if all its recipients are erased.
         while records.is_empty() && !self.has_ended {
             let page = batches.messages(self.account, self.batch, self.status, self.before, STEP);
@@ -72,21 +66,13 @@ impl MessageStream {
 }
 
 pub(super) async fn list_batch_messages(
-    State(api): State<ApiState>,
-    caller: Authorized<ListBatchMessages>,
-    PathParam(id): PathParam,
-    url: RequestUrl,
-) -> HandlerResult<Vec<MessageSummary>> {
-    let (status, cursor) = validate::query(url.uri(), |form| {
-        (
-            form.optional("status", messages::status),
-            form.optional("cursor", message_cursor),
-        )
-    })?;
-    let batch = find_record(&api, &caller, &id).await?;
-    caller.changed(batch.id, Some("messages".to_owned()));
+    call: &Call<ListBatchMessages>,
+) -> Answer<Reply<Vec<MessageSummary>>> {
+    let (status, cursor) = (call.query.status, call.query.cursor.map(|cursor| cursor.0));
+    let batch = find_record(call, call.id).await?;
+    call.changed(batch.id, Some("messages".to_owned()));
     let begin = (
-        MessageStream::new(&api, &batch, status, cursor),
+        MessageStream::new(call, &batch, status, cursor),
         sender_names(&batch),
         "",
     );

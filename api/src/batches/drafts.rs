@@ -1,116 +1,82 @@
 //! Routes that keep the drafts of the console.
 
-use axum::extract::{Request, State};
-use http::StatusCode;
-use zajil_actors::drafts::DraftRecord;
+use zajil_actors::drafts::{DraftId, DraftRecord};
 use zajil_contract::batches::drafts::{
-    CreateDraft, DeleteDraft, Draft, DraftChange, DraftList, GetDraft, ListDrafts, NewDraft,
-    UpdateDraft,
+    CreateDraft, DeleteDraft, Draft, DraftList, GetDraft, ListDrafts, UpdateDraft,
 };
 use zajil_contract::route::Nothing;
 use zajil_contract::time::ApiTime;
-use zajil_contract::validate::typed::read_strictly;
 
-use crate::auth::{Authorized, Caller};
-use crate::body::MAX_BODY;
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
-use crate::request::{PathParam, WriteRequest};
+use crate::auth::Caller;
+use crate::call::{Call, Reply};
+use crate::error::Answer;
 use crate::router::Router;
-use crate::state::ApiState;
 
 mod list;
 mod trial;
 
-pub(super) fn serve(router: &mut Router<ApiState>) {
-    router.serve(list_drafts);
-    router.serve(create_draft);
-    router.serve(get_draft);
-    router.serve(update_draft);
-    router.serve(delete_draft);
-    router.serve(list::upload_draft_list);
-    router.serve(list::get_draft_columns);
-    router.serve(list::add_draft_rows);
-    router.serve(trial::preview_draft);
-    router.serve(trial::test_draft);
+pub(super) fn serve(router: &mut Router) {
+    router
+        .serve(list_drafts)
+        .serve(create_draft)
+        .serve(get_draft)
+        .serve(update_draft)
+        .serve(delete_draft)
+        .serve(list::upload_draft_list)
+        .serve(list::get_draft_columns)
+        .serve(list::add_draft_rows)
+        .serve(trial::preview_draft)
+        .serve(trial::test_draft);
 }
 
-async fn list_drafts(
-    State(api): State<ApiState>,
-    caller: Authorized<ListDrafts>,
-) -> HandlerResult<Vec<Draft>> {
-    let drafts = api.engine.drafts().open(caller.account).await?;
-    envelope::data(Vec::from_iter(drafts.into_iter().map(show_draft))).answer()
+async fn list_drafts(call: &Call<ListDrafts>) -> Answer<Vec<Draft>> {
+    let drafts = call.drafts().open(call.account).await?;
+    Ok(Vec::from_iter(drafts.into_iter().map(show_draft)))
 }
 
-async fn create_draft(
-    State(api): State<ApiState>,
-    caller: Authorized<CreateDraft>,
-    request: Request,
-) -> HandlerResult<Draft> {
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let (body, report) = request.read(read_strictly::<NewDraft>)?;
-    report.into_warnings()?;
-    let create = async {
+async fn create_draft(call: &Call<CreateDraft>) -> Answer<Reply<Draft>> {
+    let body = call.body()?;
+    call.run_once(Box::pin(async {
         let original = match body.list_of {
-            Some(id) => Some(find(&api, &caller, &id.to_string()).await?),
+            Some(id) => Some(find(call, super::numbered_id(id)?).await?),
             None => None,
         };
         let forms = body.forms.unwrap_or_default().0.into_iter().collect();
         let is_restored = original.as_ref().is_some_and(|draft| draft.is_restored);
-        let drafts = api.engine.drafts();
-        let mut draft = drafts.create(caller.account, forms, is_restored).await?;
-        caller.changed(draft.id, None);
+        let drafts = call.drafts();
+        let mut draft = drafts.create(call.account, forms, is_restored).await?;
+        call.changed(draft.id, None);
         if let Some(original) = original.and_then(|draft| draft.usable_list()) {
-            draft = list::copy(&api, &caller, original, draft.id).await?;
+            draft = list::copy(call, original, draft.id).await?;
         }
-        envelope::data(show_draft(draft))
-            .status(StatusCode::CREATED)
-            .answer()
-    };
-    request.run_once(&api, &caller, Box::pin(create)).await
+        Ok(show_draft(draft))
+    }))
+    .await
 }
 
-async fn get_draft(
-    State(api): State<ApiState>,
-    caller: Authorized<GetDraft>,
-    PathParam(id): PathParam,
-) -> HandlerResult<Draft> {
-    envelope::data(show_draft(find(&api, &caller, &id).await?)).answer()
+async fn get_draft(call: &Call<GetDraft>) -> Answer<Draft> {
+    Ok(show_draft(find(call, call.id).await?))
 }
 
-async fn update_draft(
-    State(api): State<ApiState>,
-    caller: Authorized<UpdateDraft>,
-    PathParam(id): PathParam,
-    request: Request,
-) -> HandlerResult<Draft> {
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let id = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
-    let (body, report) = request.read(read_strictly::<DraftChange>)?;
-    report.into_warnings()?;
+async fn update_draft(call: &Call<UpdateDraft>) -> Answer<Draft> {
+    let body = call.body()?;
     let batch = match body.batch_id {
-        Some(batch) => Some(super::find(&api, &caller, &batch.to_string()).await?),
+        Some(batch) => Some(super::find_numbered(call, batch).await?.id),
         None => None,
     };
-    let (drafts, forms) = (api.engine.drafts(), body.forms.unwrap_or_default().0);
-    let draft = drafts.save(caller.account, id, &forms, batch).await?;
-    envelope::data(show_draft(draft)).answer()
+    let (drafts, forms) = (call.drafts(), body.forms.unwrap_or_default().0);
+    let draft = drafts.save(call.account, call.id, &forms, batch).await?;
+    Ok(show_draft(draft))
 }
 
-async fn delete_draft(
-    State(api): State<ApiState>,
-    caller: Authorized<DeleteDraft>,
-    PathParam(id): PathParam,
-) -> HandlerResult<Nothing> {
-    let draft = find(&api, &caller, &id).await?;
-    api.engine.drafts().delete(caller.account, &draft).await?;
-    envelope::message_only("Draft deleted successfully").answer()
+async fn delete_draft(call: &Call<DeleteDraft>) -> Answer<Nothing> {
+    let draft = find(call, call.id).await?;
+    call.drafts().delete(call.account, &draft).await?;
+    Ok(())
 }
 
-async fn find(api: &ApiState, caller: &Caller, id: &str) -> Result<DraftRecord, ApiError> {
-    let id = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
-    Ok(api.engine.drafts().get(caller.account, id).await?)
+async fn find(caller: &Caller, id: DraftId) -> Answer<DraftRecord> {
+    Ok(caller.drafts().get(caller.account, id).await?)
 }
 
 fn show_draft(draft: DraftRecord) -> Draft {

@@ -2,12 +2,12 @@
 
 use std::ops::{ControlFlow, Deref};
 
-use axum::extract::{Request, State};
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 use zajil_actors::batch::{BatchPreview, NewBatch, Progress};
-use zajil_contract::batches::{Cost, Preview, PreviewBatch, PreviewCounts, read_new_batch};
+use zajil_contract::batches::{Cost, CreateBatch, Preview, PreviewBatch, PreviewCounts};
 use zajil_contract::channel_templates::StopButton;
+use zajil_contract::route::BodyRoute;
 use zajil_contract::time::ApiTime;
 use zajil_contract::words::ListFormat;
 use zajil_lists::{Language, ListOptions, Row, Summary, read_list};
@@ -22,15 +22,14 @@ use super::create::complete_batch;
 use super::results::estimate_cost;
 use super::view::show_time_zone_rows;
 use super::warnings::{beyond_estimates, closed_windows, of_forecast, united_states};
-use crate::auth::{Authorized, Caller};
+use crate::auth::Caller;
+use crate::call::{Call, Context};
 use crate::channel_templates::stop_buttons;
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
+use crate::error::{Answer, ApiError};
 use crate::lists::block::RowBlock;
 use crate::lists::consent::ConsentCheck;
 use crate::lists::rows::{ListOrigin, RowReader, refused_list};
 use crate::lists::show_refused_row;
-use crate::state::ApiState;
 use form::PreviewForm;
 use sample::show_sample;
 
@@ -146,14 +145,10 @@ fn show_preview(
     }
 }
 
-pub(super) async fn preview_batch(
-    State(api): State<ApiState>,
-    caller: Authorized<PreviewBatch>,
-    request: Request,
-) -> HandlerResult<Preview> {
-    let form = PreviewForm::read(&api, request).await?;
-    let (body, report) = read_new_batch(&form.batch, api.now())?;
-    let (new, warnings) = complete_batch(body, &api, &caller, report, None).await?;
+pub(super) async fn preview_batch(call: &Call<PreviewBatch>) -> Answer<Preview> {
+    let form = PreviewForm::read(call, call.upload()).await?;
+    let (body, report) = CreateBatch::read_body(&form.batch)?;
+    let (new, warnings) = complete_batch(call, body, report, None).await?;
     let options = ListOptions {
         worksheet: form.worksheet.clone(),
         includes_hidden_rows: form.includes_hidden_rows,
@@ -164,23 +159,22 @@ pub(super) async fn preview_batch(
         extent: Extent::All,
         origin: None,
     };
-    let trial = try_list(&api, &caller, new, warnings, form, reading);
-    Box::pin(trial).await?.answer(&api).await
+    let trial = try_list(call, new, warnings, form, reading);
+    Box::pin(Box::pin(trial).await?.show(call)).await
 }
 
 pub(super) async fn try_list(
-    api: &ApiState,
     caller: &Caller,
     new: NewBatch,
     mut warnings: Vec<Problem>,
     file: impl Deref<Target = [u8]> + Send + 'static,
     mut reading: Reading,
-) -> Result<Trial, ApiError> {
+) -> Answer<Trial> {
     let options = &mut reading.options;
     options.recipient_column.clone_from(&new.recipient_column);
     options.language = Language::stored(new.text.list_language.as_deref());
-    let permit = api.acquire_read_permit().await?;
-    let (batches, caps) = (api.engine.batches(), api.engine.marketing_caps());
+    let permit = caller.acquire_read_permit().await?;
+    let (batches, caps) = (caller.batches(), caller.marketing_caps());
     let preview = batches.preview(caller.account, new, caps).await?;
     let mut trial = try_out(permit, preview, file, reading).await?;
     warnings.append(&mut trial.warnings);
@@ -188,37 +182,37 @@ pub(super) async fn try_list(
 }
 
 impl Trial {
-    pub(super) async fn answer(self, api: &ApiState) -> HandlerResult<Preview> {
-        let (preview, warnings) = Box::pin(self.show(api)).await?;
-        envelope::data(preview).warnings(warnings).answer()
-    }
-
-    /// Also returns all warnings.
-    pub(super) async fn show(self, api: &ApiState) -> Result<(Preview, Vec<Problem>), ApiError> {
+    /// Returns the preview, and adds its warnings to the response.
+    pub(super) async fn show(self, call: &Context) -> Answer<Preview> {
         let (preview, mut warnings) = (self.preview, self.warnings);
         let (people, rows) = (&preview.people, preview.progress.accepted);
-        warnings.extend(closed_windows(api, preview.record(), people, rows).await);
-        let zones = preview.zones(api.now());
-        warnings.extend(clocks::of_rows(preview.record(), &zones, people, api.now()));
+        warnings.extend(closed_windows(call, preview.record(), people, rows).await);
+        let zones = preview.zones(call.now());
+        warnings.extend(clocks::of_rows(
+            preview.record(),
+            &zones,
+            people,
+            call.now(),
+        ));
         warnings.extend((preview.capped > 0).then(|| problem::rows_capped(preview.capped, rows)));
-        let forecast = Box::pin(preview.forecast(api.now())).await?;
-        warnings.extend(of_forecast(preview.record(), forecast, api.now()));
+        let forecast = Box::pin(preview.forecast(call.now())).await?;
+        warnings.extend(of_forecast(preview.record(), forecast, call.now()));
         let eta = forecast.map(|forecast| forecast.ends_at);
-        warnings.extend(Box::pin(beyond_estimates(api, preview.record(), eta, 0)).await);
+        warnings.extend(Box::pin(beyond_estimates(call, preview.record(), eta, 0)).await);
         let charges = charges(&preview);
         warnings.extend(united_states(&charges));
-        let cost = estimate_cost(api, preview.record().account, charges).await;
-        let buttons = stop_buttons::of_batch(api, preview.record(), &mut warnings).await?;
-        let shown = show_preview(
+        let cost = estimate_cost(call, preview.record().account, charges).await;
+        let buttons = stop_buttons::of_batch(call, preview.record(), &mut warnings).await?;
+        call.warn(warnings);
+        Ok(show_preview(
             self.list,
             self.consent,
             preview,
             cost,
             buttons,
             forecast,
-            api.now(),
-        );
-        Ok((shown, warnings))
+            call.now(),
+        ))
     }
 }
 
@@ -240,7 +234,7 @@ async fn try_out(
     mut preview: BatchPreview,
     file: impl Deref<Target = [u8]> + Send + 'static,
     reading: Reading,
-) -> Result<Trial, ApiError> {
+) -> Answer<Trial> {
     let client = CancellationToken::new();
     let disconnected = client.clone();
     let _present = client.drop_guard();

@@ -1,7 +1,6 @@
 //! Route that downloads the refused rows of a batch, as CSV that can be corrected and uploaded
 //! again.
 
-use axum::extract::{Request, State};
 use futures_util::stream;
 use zajil_actors::batch::RefusedRow;
 use zajil_contract::batches::GetBatchRefusals;
@@ -13,10 +12,8 @@ use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem::Problem;
 
 use super::csv_text::CsvText;
-use crate::auth::Authorized;
-use crate::envelope::HandlerResult;
-use crate::envelope::Reply;
-use crate::request::{PathParam, RequestUrl};
+use crate::call::{Call, Reply};
+use crate::error::Answer;
 use crate::response::{StreamError, streamed};
 use crate::state::ApiState;
 
@@ -49,7 +46,7 @@ struct RefusedRows {
 impl RefusedRows {
     /// Returns the next rows, or none at the end.
     async fn next(&mut self) -> Result<Vec<RefusedRow>, StreamError> {
-        let batches = self.api.engine.batches();
+        let batches = self.api.batches();
         let rows = batches
             .refused(self.account, self.batch, self.after, STEP)
             .await
@@ -89,22 +86,16 @@ impl RefusedRows {
     }
 }
 
-pub(super) async fn get_batch_refusals(
-    State(api): State<ApiState>,
-    caller: Authorized<GetBatchRefusals>,
-    PathParam(id): PathParam,
-    url: RequestUrl,
-    mut request: Request,
-) -> HandlerResult<File> {
-    let csv = CsvText::from_query(url.uri())?;
-    let batch = super::find(&api, &caller, &id).await?;
-    caller.changed(batch, Some("refused.csv".to_owned()));
+pub(super) async fn get_batch_refusals(call: &Call<GetBatchRefusals>) -> Answer<Reply<File>> {
+    let csv = CsvText::new(call.query.format);
+    let batch = super::find_record(call, call.id).await?.id;
+    call.changed(batch, Some("refused.csv".to_owned()));
     let rows = RefusedRows {
-        api,
-        account: caller.account,
+        api: call.api.clone(),
+        account: call.account,
         batch,
         after: None,
-        translator: request.extensions_mut().remove(),
+        translator: call.head.extensions.get().cloned(),
     };
     let begin = (rows, csv, None::<Columns>);
     let stream = stream::try_unfold(begin, |(mut rows, mut csv, columns)| async move {

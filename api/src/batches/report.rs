@@ -1,13 +1,10 @@
 //! Route that downloads the report of a batch as CSV, in steps.
 
-use axum::extract::{Query, State};
 use bytes::Bytes;
 use futures_util::stream;
-use http::Uri;
 use zajil_actors::batch::{BatchRecord, CellReader, ListOrder};
 use zajil_actors::engine::MessageRecord;
 use zajil_contract::batches::GetBatchReport;
-use zajil_contract::json::JsonValue;
 use zajil_contract::route::File;
 use zajil_model::column::are_same;
 use zajil_model::lifecycle::Status;
@@ -18,28 +15,17 @@ use super::csv_text::{CsvText, broken};
 use super::downloads::{MessageStream, STEP};
 use super::find_record;
 use super::list_columns::ListColumns;
-use crate::auth::Authorized;
-use crate::envelope::{HandlerResult, Reply};
-use crate::error::ApiError;
-use crate::messages;
-use crate::request::{PathParam, RequestUrl};
+use crate::call::{Call, Reply};
+use crate::error::Answer;
 use crate::response::{StreamError, streamed};
-use crate::state::ApiState;
 use outcomes::{OutcomeColumns, REPORT_HEADER};
 
 mod outcomes;
 
-pub(super) async fn get_batch_report(
-    State(api): State<ApiState>,
-    caller: Authorized<GetBatchReport>,
-    PathParam(id): PathParam,
-    url: RequestUrl,
-) -> HandlerResult<File> {
-    let csv = CsvText::from_query(url.uri())?;
-    let query = ReportQuery::read(url.uri())?;
-    let batch = find_record(&api, &caller, &id).await?;
-    let report = Report::open(&api, &batch, query, csv).await?;
-    caller.changed(batch.id, Some("report.csv".to_owned()));
+pub(super) async fn get_batch_report(call: &Call<GetBatchReport>) -> Answer<Reply<File>> {
+    let batch = find_record(call, call.id).await?;
+    let report = Report::open(call, &batch).await?;
+    call.changed(batch.id, Some("report.csv".to_owned()));
     let stream = stream::try_unfold(report, |mut report| async move {
         let text = report.step().await?;
         Ok((!text.is_empty()).then_some((text, report)))
@@ -50,14 +36,6 @@ pub(super) async fn get_batch_report(
         Some(&file_name),
         stream,
     )))
-}
-
-#[derive(Clone, Copy)]
-struct ReportQuery {
-    status: Option<Status>,
-    has_list_order: bool,
-    has_list_columns: bool,
-    zone: Option<Zone>,
 }
 
 struct Report {
@@ -74,49 +52,12 @@ enum Messages {
     AsListed(ListOrder, Option<Status>),
 }
 
-impl ReportQuery {
-    /// Unlike other queries, that of a report may have unknown parameters.
-    fn read(uri: &Uri) -> Result<Self, ApiError> {
-        let Query(pairs) = Query::<Vec<(String, String)>>::try_from_uri(uri)
-            .map_err(|_| problem::query_malformed())?;
-        let word = |name: &str| {
-            let mut given = pairs.iter().filter(|(given, _)| given == name);
-            match (given.next(), given.next()) {
-                (first, None) => Ok(first
-                    .map(|(_, word)| word.as_str())
-                    .filter(|word| !word.is_empty())),
-                _ => Err(ApiError::field(name, problem::given_twice())),
-            }
-        };
-        let is_list = |name: &str| match word(name)? {
-            None => Ok(false),
-            Some("list") => Ok(true),
-            Some(_) => Err(ApiError::field(name, problem::not_list_order())),
-        };
-        let status = word("status")?.map(|word| messages::status(JsonValue::Text(word.into())));
-        let zone = |name| {
-            Zone::named(name).ok_or_else(|| ApiError::field("time_zone", problem::unknown_zone()))
-        };
-        Ok(Self {
-            status: status
-                .transpose()
-                .map_err(|error| ApiError::field("status", error))?,
-            has_list_order: is_list("order")? || is_list("columns")?,
-            has_list_columns: is_list("columns")?,
-            zone: word("time_zone")?.map(zone).transpose()?,
-        })
-    }
-}
-
 impl Report {
-    async fn open(
-        api: &ApiState,
-        batch: &BatchRecord,
-        query: ReportQuery,
-        csv: CsvText,
-    ) -> Result<Self, ApiError> {
-        let (batches, mut cells) = (api.engine.batches(), None);
-        if query.has_list_columns {
+    async fn open(call: &Call<GetBatchReport>, batch: &BatchRecord) -> Answer<Self> {
+        let (query, csv) = (&call.query, CsvText::new(call.query.format));
+        let has_list_order = query.order.or(query.columns).is_some();
+        let (batches, mut cells) = (call.batches(), None);
+        if query.columns.is_some() {
             if let Some(first) = batches.in_list_order(batch).next().await?
                 && batches
                     .cells(batch)
@@ -129,15 +70,15 @@ impl Report {
             }
             cells = Some(batches.cells(batch).await?);
         }
-        let messages = if query.has_list_order {
+        let messages = if has_list_order {
             Messages::AsListed(batches.in_list_order(batch), query.status)
         } else {
-            Messages::NewestFirst(MessageStream::new(api, batch, query.status, None))
+            Messages::NewestFirst(MessageStream::new(call, batch, query.status, None))
         };
         // Programs read the times of `format=excel` alone, so these stay as they are.
         let zone = query
-            .zone
-            .or((csv.is_excel() && query.has_list_order).then(Zone::utc));
+            .time_zone
+            .or((csv.is_excel() && has_list_order).then(Zone::utc));
         Ok(Self {
             messages,
             outcomes: OutcomeColumns::new(batch, zone),

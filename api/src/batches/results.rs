@@ -23,7 +23,6 @@ pub(crate) async fn estimate_cost(
     mut charges: Vec<(Charge, u64)>,
 ) -> Cost {
     let prices = api
-        .engine
         .directory()
         .campaign_settings(account)
         .await

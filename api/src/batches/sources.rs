@@ -6,14 +6,12 @@ use zajil_model::access::Permission;
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome};
 use zajil_model::problem::{self, Problem};
 
-use super::find_record;
+use super::find_numbered;
 use super::results::ButtonLabels;
 use crate::auth::{Caller, Identity};
-use crate::error::ApiError;
-use crate::state::ApiState;
+use crate::error::{Answer, ApiError};
 
 pub(super) struct SourceLookup<'a> {
-    pub(super) api: &'a ApiState,
     pub(super) caller: &'a Caller,
     /// What stands before the names of the fields in errors, such as `exclude.`.
     pub(super) path: &'static str,
@@ -21,7 +19,7 @@ pub(super) struct SourceLookup<'a> {
 }
 
 impl SourceLookup<'_> {
-    pub(super) async fn find(mut self, body: contract::Audience) -> Result<Audience, ApiError> {
+    pub(super) async fn find(mut self, body: contract::Audience) -> Answer<Audience> {
         let mut audience = Audience::default();
         if let Some(group) = body.group_id {
             self.check_group(group, "group_id").await?;
@@ -49,12 +47,12 @@ impl SourceLookup<'_> {
     }
 
     /// A group that has a name may be empty. Any other empty one is probably a wrong id.
-    async fn check_group(&mut self, id: i64, field: &str) -> Result<(), ApiError> {
+    async fn check_group(&mut self, id: i64, field: &str) -> Answer<()> {
         let needed = Permission::ManageContacts;
         if matches!(&self.caller.identity, Identity::Key(key, _) if !key.may(needed)) {
             return Err(problem::missing_permission(needed.label()).into());
         }
-        let (directory, account) = (self.api.engine.directory(), self.caller.account);
+        let (directory, account) = (self.caller.directory(), self.caller.account);
         let mut members = directory.group_members(account, id).await?;
         if members.next_page(1).await?.is_empty() {
             let named = directory.contact_groups(account).await?;
@@ -71,9 +69,9 @@ impl SourceLookup<'_> {
         rows: contract::EarlierRows,
         index: usize,
         named: &[u64],
-    ) -> Result<EarlierRows, ApiError> {
+    ) -> Answer<EarlierRows> {
         let wrong = |field, error| self.wrong(&format!("batches.{index}.{field}"), error);
-        let record = match find_record(self.api, self.caller, &rows.batch_id.to_string()).await {
+        let record = match find_numbered(self.caller, rows.batch_id).await {
             Err(error) if error.is_not_found() => {
                 return Err(wrong("batch_id", problem::unknown_batch()));
             }
@@ -103,16 +101,12 @@ impl SourceLookup<'_> {
         })
     }
 
-    async fn warn_of_other_outcomes(
-        &mut self,
-        record: &BatchRecord,
-        named: &[u64],
-    ) -> Result<(), ApiError> {
+    async fn warn_of_other_outcomes(&mut self, record: &BatchRecord, named: &[u64]) -> Answer<()> {
         let id = record.id;
         if !record.life.state.is_ended() {
             self.warnings.push(problem::source_running(id));
         }
-        for retry in self.api.engine.batches().retries_of(record).await? {
+        for retry in self.caller.batches().retries_of(record).await? {
             if named.contains(&retry.get()) {
                 continue;
             }

@@ -1,34 +1,16 @@
 //! Route that changes the name, the times and the rules of a batch.
 
-use axum::extract::{Request, State};
-use http::StatusCode;
 use zajil_actors::batch::{BatchSettings, BatchUpdate};
-use zajil_contract::batches::{self, BatchChange, BatchDetail, RuleFields, UpdateBatch};
-use zajil_contract::validate::typed::FromObject;
-use zajil_model::problem;
+use zajil_contract::batches::{BatchDetail, RuleFields, UpdateBatch};
 
 use super::view::show_batch_detail;
 use super::{clocks, find_record, warnings};
-use crate::auth::Authorized;
-use crate::body::MAX_BODY;
-use crate::envelope::{self, HandlerResult, status};
-use crate::request::{PathParam, WriteRequest};
-use crate::state::ApiState;
+use crate::call::Call;
+use crate::error::Answer;
 
-pub(super) async fn update_batch(
-    State(api): State<ApiState>,
-    caller: Authorized<UpdateBatch>,
-    PathParam(id): PathParam,
-    request: Request,
-) -> HandlerResult<BatchDetail> {
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let record = find_record(&api, &caller, &id).await?;
-    let (body, mut report) = request.read(|form| {
-        let body = BatchChange::read(form);
-        form.refuse_similar(batches::meant_by);
-        form.refuse_others(&problem::batch_field_fixed());
-        body
-    })?;
+pub(super) async fn update_batch(call: &Call<UpdateBatch>) -> Answer<BatchDetail> {
+    let record = find_record(call, call.id).await?;
+    let (body, mut report) = call.body_and_report()?;
     let rules = RuleFields {
         country: record.country,
         sending_hours: body.sending_hours,
@@ -45,19 +27,14 @@ pub(super) async fn update_batch(
         deadline: body.deadline.unwrap_or(old.deadline),
         rules: rules.applied_to(old.rules, &mut report),
     };
-    report.into_warnings()?;
-    let BatchUpdate { view, barrier } = api
-        .engine
+    call.validate(report)?;
+    let BatchUpdate { view, barrier } = call
         .batches()
         .change(&record, settings)
         .await
-        .map_err(|error| caller.doubting(error))?;
-    let mut warnings = warnings::late(&view, api.now());
-    warnings.extend(clocks::of_batch(&api, &view).await);
-    let code = status(&barrier, StatusCode::OK);
-    envelope::data(show_batch_detail(&api, &view, barrier.missing).await)
-        .status(code)
-        .message("Batch updated successfully")
-        .warnings(warnings)
-        .answer()
+        .map_err(|error| call.doubting(error))?;
+    call.warn(warnings::late(&view, call.now()));
+    call.warn(clocks::of_batch(call, &view).await);
+    call.confirmed_by(&barrier);
+    Ok(show_batch_detail(call, &view, barrier.missing).await)
 }

@@ -74,7 +74,7 @@ pub(super) async fn show_batch_detail(
         let name = sender.map(|sender| sender.name.clone()).unwrap_or_default();
         InstanceName { id: id.get(), name }
     };
-    let advice = |failure| view.record.advice(api.engine.channels(), failure);
+    let advice = |failure| view.record.advice(api.channels(), failure);
     let wait = |part: &PartWait| show_batch_wait(name_of(part.instance), part, advice);
     let failed = |rows| show_failed_rows(rows, advice);
     let is_draft = view.record.life.state == BatchState::Draft;
@@ -117,7 +117,7 @@ pub(super) async fn show_batch_detail(
 
 /// Empty after a failed read: the request may have had its effect.
 pub(super) async fn deleted_instances(api: &ApiState, record: &BatchRecord) -> Vec<String> {
-    let deleted = api.engine.batches().deleted_senders(record).await;
+    let deleted = api.batches().deleted_senders(record).await;
     deleted
         .into_iter()
         .flatten()

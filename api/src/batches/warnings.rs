@@ -91,12 +91,11 @@ pub(super) async fn beyond_estimates(
 
 async fn bulk_depth(api: &ApiState, record: &BatchRecord, id: InstanceId) -> Option<u64> {
     let instance = api
-        .engine
         .directory()
         .instance_of(record.account, id)
         .await
         .ok()??;
-    let [.., bulk] = api.engine.instances().instance_view(&instance).await.depth;
+    let [.., bulk] = api.instances().instance_view(&instance).await.depth;
     Some(bulk)
 }
 
@@ -106,7 +105,6 @@ async fn higher_price(api: &ApiState, record: &BatchRecord) -> Option<Problem> {
         record.senders.first()?,
     );
     let stored = api
-        .engine
         .directory()
         .channel_templates(sender.instance, Some(&*chosen.name));
     let now = stored
@@ -155,7 +153,7 @@ pub(super) async fn last_people(
     api: &ApiState,
     record: &BatchRecord,
 ) -> Option<Vec<(InstanceId, Address)>> {
-    let batches = api.engine.batches();
+    let batches = api.batches();
     let page = batches.messages(record.account, record.id, None, None, SAMPLED_PEOPLE);
     let messages = page.await.ok()?.messages.into_iter();
     let people = messages.map(|record| (record.chunk.instance, record.message().recipient.clone()));
@@ -173,8 +171,7 @@ pub(super) async fn closed_windows(
     let reads = people.iter().filter_map(|(instance, person)| {
         let length = window(api, record, *instance)?;
         Some(
-            api.engine
-                .people()
+            api.people()
                 .has_written(record.account, *instance, person, length),
         )
     });
@@ -198,7 +195,7 @@ fn window(api: &ApiState, record: &BatchRecord, instance: InstanceId) -> Option<
         .senders
         .iter()
         .find(|sender| sender.instance == instance)?;
-    let channel = api.engine.channels().get(sender.transport)?;
+    let channel = api.channels().get(sender.transport)?;
     let window = channel
         .capabilities(&TransportSettings::default())
         .reply_window;

@@ -7,7 +7,7 @@ use zajil_model::channel_template::{ChannelTemplate, TemplateSlots};
 use zajil_model::instance::Instance;
 use zajil_model::problem::{self, Problem};
 
-use crate::error::ApiError;
+use crate::error::Answer;
 use crate::outgoing::channel_rules::channel_of;
 use crate::state::ApiState;
 
@@ -19,15 +19,14 @@ pub(crate) async fn find(
     (name, language): (&str, Option<&str>),
     path_prefix: &str,
     report: &mut ValidationReport,
-) -> Result<Option<(ChannelTemplate, TemplateSlots)>, ApiError> {
+) -> Answer<Option<(ChannelTemplate, TemplateSlots)>> {
     let mut templates = api
-        .engine
         .channel_templates()
         .find(instance, name, language)
         .await?;
     match templates.len() {
         0 => {
-            let others = api.engine.channel_templates().find(instance, name, None);
+            let others = api.channel_templates().find(instance, name, None);
             let others = Box::pin(others).await?;
             if others.is_empty() {
                 report.add_error(

@@ -14,7 +14,7 @@ use zajil_model::problem;
 use zajil_model::template::Template;
 
 use super::lookup::find as find_one;
-use crate::error::ApiError;
+use crate::error::Answer;
 use crate::media::choice::FileChoice;
 use crate::media::header::HeaderFields;
 use crate::state::ApiState;
@@ -31,11 +31,11 @@ pub(crate) async fn find(
     chosen: BatchTemplate,
     media: Option<MediaChoice>,
     report: &mut ValidationReport,
-) -> Result<(Option<BatchText>, Option<FileChoice>), ApiError> {
+) -> Answer<(Option<BatchText>, Option<FileChoice>)> {
     let name = (chosen.name.as_str(), chosen.language.as_deref());
     if instances.len() > 1 {
         // Numbers that lack the template share one read if they ask together. Errors recur below.
-        let (templates, mut reads) = (api.engine.channel_templates(), Vec::new());
+        let (templates, mut reads) = (api.channel_templates(), Vec::new());
         for instance in instances {
             reads.push(templates.find(instance, name.0, name.1));
         }

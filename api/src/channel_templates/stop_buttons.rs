@@ -2,26 +2,22 @@
 
 use std::slice::from_ref;
 
-use axum::extract::{Request, State};
 use zajil_actors::batch::BatchRecord;
 use zajil_contract::channel_templates::{
-    DeclareStopButton, DeclaredStopButton, ListStopButtons, NamedStopButton, NewStopButton,
-    RemoveStopButton, StopButton, StopButtonChoice,
+    DeclareStopButton, DeclaredStopButton, ListStopButtons, RemoveStopButton, StopButton,
+    StopButtonChoice,
 };
 use zajil_contract::route::Nothing;
-use zajil_contract::validate::typed::read_strictly;
 use zajil_contract::words::AuditAction;
 use zajil_model::channel_template::{ChannelTemplate, TemplateCategory, TemplateDraft};
 use zajil_model::opt_out::button::{ButtonRules, DeclaredButton, is_same_label};
 use zajil_model::problem::{self, Problem};
 use zajil_model::suppression::OptOutScope;
 
-use crate::auth::{Authorized, Caller};
-use crate::body::MAX_BODY;
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
+use crate::auth::Caller;
+use crate::call::{Call, Reply};
+use crate::error::{Answer, ApiError};
 use crate::instances::lookup::find_in_field;
-use crate::request::WriteRequest;
 use crate::state::ApiState;
 
 /// A quick reply that a request declares.
@@ -37,11 +33,11 @@ pub(crate) async fn of_batch(
     api: &ApiState,
     batch: &BatchRecord,
     warnings: &mut Vec<Problem>,
-) -> Result<Option<Vec<StopButton>>, ApiError> {
+) -> Answer<Option<Vec<StopButton>>> {
     let Some(chosen) = &batch.text.channel_template else {
         return Ok(None);
     };
-    let rules = api.engine.directory().button_rules(batch.account).await?;
+    let rules = api.directory().button_rules(batch.account).await?;
     let buttons = show_stop_buttons(&rules, &chosen.template);
     if buttons.is_empty() && chosen.template.category == TemplateCategory::Marketing {
         warnings.push(problem::stop_button_missing());
@@ -62,26 +58,20 @@ pub(super) fn show_stop_buttons(
 }
 
 pub(super) async fn list_stop_buttons(
-    State(api): State<ApiState>,
-    caller: Authorized<ListStopButtons>,
-) -> HandlerResult<Vec<DeclaredStopButton>> {
-    let rules = api.engine.directory().button_rules(caller.account).await?;
-    envelope::data(Vec::from_iter(
+    call: &Call<ListStopButtons>,
+) -> Answer<Vec<DeclaredStopButton>> {
+    let rules = call.directory().button_rules(call.account).await?;
+    Ok(Vec::from_iter(
         rules.declared.into_iter().map(show_declared),
     ))
-    .answer()
 }
 
 pub(super) async fn declare_stop_button(
-    State(api): State<ApiState>,
-    caller: Authorized<DeclareStopButton>,
-    request: Request,
-) -> HandlerResult<DeclaredStopButton> {
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let (body, report) = request.read(read_strictly::<NewStopButton>)?;
-    report.into_warnings()?;
-    let instance = find_in_field(&api, &caller, &body.instance.0).await?;
-    let (templates, name) = (api.engine.channel_templates(), &body.name.0);
+    call: &Call<DeclareStopButton>,
+) -> Answer<DeclaredStopButton> {
+    let body = call.body()?;
+    let instance = find_in_field(call, &body.instance.0).await?;
+    let (templates, name) = (call.channel_templates(), &body.name.0);
     let mut languages = templates.find(&instance, name, None).await?;
     if !languages
         .iter()
@@ -94,39 +84,32 @@ pub(super) async fn declare_stop_button(
         scope: body.scope,
     };
     let button = find_button(&languages, &choice, "label")?;
-    let button = declare(&api, &caller, &button).await?;
-    envelope::data(show_declared(button)).answer()
+    let button = declare(call, &button).await?;
+    Ok(show_declared(button))
 }
 
-pub(super) async fn remove_stop_button(
-    State(api): State<ApiState>,
-    caller: Authorized<RemoveStopButton>,
-    request: Request,
-) -> HandlerResult<Nothing> {
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let (body, report) = request.parse::<NamedStopButton>()?;
-    let (warnings, name, label) = (report.into_warnings()?, body.name.0, body.label.0);
-    let work = Box::pin(async {
-        let directory = api.engine.directory();
+pub(super) async fn remove_stop_button(call: &Call<RemoveStopButton>) -> Answer<Reply<Nothing>> {
+    let body = call.body()?;
+    let (name, label) = (body.name.0, body.label.0);
+    call.run_once(Box::pin(async {
+        let directory = call.directory();
         if !directory
-            .remove_stop_button(caller.account, &name, &label)
+            .remove_stop_button(call.account, &name, &label)
             .await?
         {
             return Err(ApiError::field("label", problem::stop_button_unknown()));
         }
-        caller.changed(name, Some(label));
-        envelope::message_only("Stop button removed")
-            .warnings(warnings)
-            .answer()
-    });
-    request.run_once(&api, &caller, work).await
+        call.changed(name, Some(label));
+        Ok(())
+    }))
+    .await
 }
 
 /// Checks the stop buttons that are submitted with a template.
 pub(super) fn of_draft(
     draft: &TemplateDraft,
     choices: Option<Vec<StopButtonChoice>>,
-) -> Result<Vec<ChosenButton>, ApiError> {
+) -> Answer<Vec<ChosenButton>> {
     let template = draft.submitted();
     let find = |(index, choice)| {
         let field = format!("stop_buttons.{index}.label");
@@ -140,12 +123,8 @@ pub(super) fn of_draft(
         .collect()
 }
 
-pub(super) async fn declare(
-    api: &ApiState,
-    caller: &Caller,
-    chosen: &ChosenButton,
-) -> Result<DeclaredButton, ApiError> {
-    let directory = api.engine.directory();
+pub(super) async fn declare(caller: &Caller, chosen: &ChosenButton) -> Answer<DeclaredButton> {
+    let directory = caller.directory();
     let rules = directory.button_rules(caller.account).await?;
     let earlier = rules.declared_scope(&chosen.template, &chosen.label);
     let button = DeclaredButton {
@@ -166,7 +145,7 @@ fn find_button(
     languages: &[ChannelTemplate],
     choice: &StopButtonChoice,
     field: &str,
-) -> Result<ChosenButton, ApiError> {
+) -> Answer<ChosenButton> {
     let Some(template) = languages.first() else {
         return Err(ApiError::field("name", problem::template_unknown()));
     };

@@ -3,12 +3,9 @@
 use std::slice::from_ref;
 use std::sync::Arc;
 
-use axum::extract::{Request, State};
-use http::StatusCode;
 use zajil_actors::channel_management::ExampleFile;
 use zajil_contract::channel_templates::{
-    ChannelTemplateEdit, CreateChannelTemplate, EditChannelTemplate, ListedChannelTemplate,
-    NewChannelTemplate,
+    CreateChannelTemplate, EditChannelTemplate, ListedChannelTemplate,
 };
 use zajil_contract::media::MediaChoice;
 use zajil_contract::sends::Parameters;
@@ -19,34 +16,28 @@ use zajil_model::problem;
 
 use super::change::{apply, current};
 use super::stop_buttons;
-use crate::auth::{Authorized, Caller};
-use crate::body::MAX_BODY;
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
+use crate::auth::Caller;
+use crate::call::{Call, Reply};
+use crate::error::{Answer, ApiError};
 use crate::instances::lookup::find_in_field;
 use crate::media::choice::file_choice;
-use crate::request::WriteRequest;
-use crate::state::ApiState;
 
 pub(super) async fn create_channel_template(
-    State(api): State<ApiState>,
-    caller: Authorized<CreateChannelTemplate>,
-    request: Request,
-) -> HandlerResult<ListedChannelTemplate> {
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let (body, mut report) = request.parse::<NewChannelTemplate>()?;
+    call: &Call<CreateChannelTemplate>,
+) -> Answer<Reply<ListedChannelTemplate>> {
+    let (body, mut report) = call.body_and_report()?;
     let category = report.check("category", body.category.ok_or(problem::required()));
     let options = body.options();
-    let (mut warnings, category) = (report.into_warnings()?, category.ok_or(ApiError::INTERNAL)?);
-    let work = Box::pin(async {
-        let instance = find_in_field(&api, &caller, &body.instance.0).await?;
+    call.validate(report)?;
+    let category = category.ok_or(ApiError::INTERNAL)?;
+    call.run_once(Box::pin(async {
+        let instance = find_in_field(call, &body.instance).await?;
         let components = body.components.as_ref().map_or("[]", |parts| &*parts.0);
         let mut draft = TemplateDraft::new(&body.name, &body.language, category, components);
         draft.options = options;
-        let files = prepare(&api, &caller, &instance, &mut draft, body.examples).await?;
+        let files = prepare(call, &instance, &mut draft, body.examples).await?;
         let buttons = stop_buttons::of_draft(&draft, body.stop_buttons.0)?;
-        let others = api
-            .engine
+        let others = call
             .channel_templates()
             .current(&instance, &draft.name)
             .await?;
@@ -54,8 +45,7 @@ pub(super) async fn create_channel_template(
             return Err(ApiError::field("name", problem::template_name_taken()));
         }
         let created = apply(
-            &api,
-            &caller,
+            call,
             &instance,
             TemplateCommand::Create(draft),
             files,
@@ -63,26 +53,19 @@ pub(super) async fn create_channel_template(
         )
         .await?;
         let created = created.ok_or(ApiError::NOT_FOUND)?;
-        warnings.extend(created.warning());
-        envelope::data(created)
-            .status(StatusCode::CREATED)
-            .warnings(warnings)
-            .answer()
-    });
-    request.run_once(&api, &caller, work).await
+        call.warn(created.warning());
+        Ok(created)
+    }))
+    .await
 }
 
 pub(super) async fn edit_channel_template(
-    State(api): State<ApiState>,
-    caller: Authorized<EditChannelTemplate>,
-    request: Request,
-) -> HandlerResult<ListedChannelTemplate> {
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let (body, report) = request.parse::<ChannelTemplateEdit>()?;
-    let mut warnings = report.into_warnings()?;
-    let work = Box::pin(async {
-        let instance = find_in_field(&api, &caller, &body.instance.0).await?;
-        let old = current(&api, &instance, &body.name.0, body.language.as_deref()).await?;
+    call: &Call<EditChannelTemplate>,
+) -> Answer<Reply<ListedChannelTemplate>> {
+    let body = call.body()?;
+    call.run_once(Box::pin(async {
+        let instance = find_in_field(call, &body.instance).await?;
+        let old = current(call, &instance, &body.name, body.language.as_deref()).await?;
         let category = body.category.unwrap_or(old.category);
         let mut draft = TemplateDraft::new(&old.name, &old.language, category, &body.components.0);
         if let Some(seconds) = body.message_send_ttl_seconds {
@@ -90,11 +73,10 @@ pub(super) async fn edit_channel_template(
                 .options
                 .insert("message_send_ttl_seconds".to_owned(), seconds.into());
         }
-        let files = prepare(&api, &caller, &instance, &mut draft, body.examples).await?;
+        let files = prepare(call, &instance, &mut draft, body.examples).await?;
         let buttons = stop_buttons::of_draft(&draft, body.stop_buttons.0)?;
         let edited = apply(
-            &api,
-            &caller,
+            call,
             &instance,
             TemplateCommand::Edit(old, draft),
             files,
@@ -102,20 +84,19 @@ pub(super) async fn edit_channel_template(
         )
         .await?;
         let edited = edited.ok_or(ApiError::NOT_FOUND)?;
-        warnings.extend(edited.warning());
-        envelope::data(edited).warnings(warnings).answer()
-    });
-    request.run_once(&api, &caller, work).await
+        call.warn(edited.warning());
+        Ok(edited)
+    }))
+    .await
 }
 
 /// Completes and checks a draft. Returns the stored files of its headers.
 async fn prepare(
-    api: &ApiState,
     caller: &Caller,
     instance: &Arc<Instance>,
     draft: &mut TemplateDraft,
     examples: Option<Parameters>,
-) -> Result<Vec<ExampleFile>, ApiError> {
+) -> Answer<Vec<ExampleFile>> {
     draft.add_examples(&examples.unwrap_or_default().0);
     let (mut report, mut files) = (ValidationReport::default(), Vec::new());
     report.add_model_errors(draft.check());
@@ -127,11 +108,11 @@ async fn prepare(
             ..MediaChoice::default()
         };
         let choice = file_choice(choice, &format!("{}.", header.path));
-        if let Some(chosen) = choice.find(api, caller, &mut report).await? {
-            let file = Box::pin(chosen.take(api, caller, from_ref(instance), None))
+        if let Some(chosen) = choice.find(caller, &mut report).await? {
+            let file = Box::pin(chosen.take(caller, from_ref(instance), None))
                 .await?
                 .file;
-            let bytes = api.engine.media().read(caller.account, &file).await?;
+            let bytes = caller.media().read(caller.account, &file).await?;
             let bytes = bytes.ok_or(ApiError::NOT_FOUND)?;
             files.push(ExampleFile {
                 header,

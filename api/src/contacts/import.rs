@@ -1,78 +1,74 @@
 //! Routes that add all people of a list as contacts, or show what that would do.
 
-use axum::extract::{Request, State};
-use http::StatusCode;
 use zajil_actors::directory::{ImportOptions, ImportOutcome};
 use zajil_contract::contacts::{ImportContacts, ImportedContacts, PreviewContactImport};
 use zajil_contract::lists::Imported;
-use zajil_contract::validate::field;
+use zajil_lists::ListOptions;
 use zajil_model::column::ContactColumn;
-use zajil_model::problem::Problem;
+use zajil_model::phone::Country;
 
 use super::row::ContactReader;
-use crate::accounts::country::{self, default_country};
-use crate::auth::{Authorized, Caller};
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
+use crate::accounts::country::default_country;
+use crate::call::{Call, Context};
+use crate::error::Answer;
 use crate::lists::import::{Import, Mode, Subject};
 use crate::lists::list_options;
 use crate::lists::source::ListSource;
-use crate::request::RequestUrl;
-use crate::state::ApiState;
-use crate::validate;
 
-pub(super) async fn import_contacts(
-    State(api): State<ApiState>,
-    caller: Authorized<ImportContacts>,
-    url: RequestUrl,
-    request: Request,
-) -> HandlerResult<Imported> {
-    let (imported, warnings) = run(&api, &caller, &url, request, Mode::Store).await?;
-    caller.changed(format!("{} contacts", imported.added), None);
-    envelope::data(imported)
-        .status(StatusCode::CREATED)
-        .message("Contacts imported")
-        .warnings(warnings)
-        .answer()
+pub(super) async fn import_contacts(call: &Call<ImportContacts>) -> Answer<Imported> {
+    let query = &call.query;
+    let reading = list_options(
+        query.recipient_column.as_deref(),
+        query.worksheet.as_deref(),
+        query.hidden_rows.is_some_and(|included| included.0),
+    );
+    let imported = run(
+        call,
+        reading,
+        query.country,
+        query.group_id,
+        query.update_names,
+        Mode::Store,
+    )
+    .await?;
+    call.changed(format!("{} contacts", imported.added), None);
+    Ok(imported)
 }
 
-pub(super) async fn preview_contact_import(
-    State(api): State<ApiState>,
-    caller: Authorized<PreviewContactImport>,
-    url: RequestUrl,
-    request: Request,
-) -> HandlerResult<Imported> {
-    let (imported, warnings) = run(&api, &caller, &url, request, Mode::Preview).await?;
-    envelope::data(imported).warnings(warnings).answer()
+pub(super) async fn preview_contact_import(call: &Call<PreviewContactImport>) -> Answer<Imported> {
+    let query = &call.query;
+    let reading = list_options(
+        query.recipient_column.as_deref(),
+        query.worksheet.as_deref(),
+        query.hidden_rows.is_some_and(|included| included.0),
+    );
+    run(
+        call,
+        reading,
+        query.country,
+        query.group_id,
+        query.update_names,
+        Mode::Preview,
+    )
+    .await
 }
 
 async fn run(
-    api: &ApiState,
-    caller: &Caller,
-    url: &RequestUrl,
-    request: Request,
+    call: &Context,
+    reading: ListOptions,
+    country: Option<Country>,
+    group: Option<i64>,
+    update_names: Option<bool>,
     mode: Mode,
-) -> Result<(Imported, Vec<Problem>), ApiError> {
-    let country = default_country(api, caller).await?;
-    let (group, options, country, reading) = validate::query(url.uri(), |form| {
-        let group = form.optional("group_id", field::whole(i64::MIN, i64::MAX));
-        let options = ImportOptions {
-            updates_names: form.optional("update_names", field::boolean) == Some(true),
-        };
-        (
-            group,
-            options,
-            country::country(form, country),
-            list_options(form, false),
-        )
-    })?;
-    let mut list = ListSource::open(api, request, reading).await?;
+) -> Answer<Imported> {
+    let country = country.or(default_country(call).await?);
+    let options = ImportOptions {
+        updates_names: update_names == Some(true),
+    };
+    let mut list = ListSource::open(call, call.upload(), reading).await?;
     let reads = |name: &str| ContactColumn::named(name).is_some();
     let mut import = Import::new(Subject::Contacts, country, reads);
-    let mut contacts = api
-        .engine
-        .directory()
-        .import_contacts(caller.account, options);
+    let mut contacts = call.directory().import_contacts(call.account, options);
     let (mut reader, mut counts) = (ContactReader::default(), ImportedContacts::default());
     while let Some(block) = list.next_block().await? {
         let read = |row| import.read(row, |row| reader.read(&row));
@@ -85,7 +81,7 @@ async fn run(
             Mode::Store => contacts
                 .store(rows)
                 .await
-                .inspect_err(|_| caller.may_have_changed())?,
+                .inspect_err(|_| call.may_have_changed())?,
             Mode::Preview => contacts.preview(rows).await?,
         };
         for outcome in outcomes {
@@ -94,14 +90,15 @@ async fn run(
             count(&mut counts, outcome, options);
         }
         if import.result.added + counts.joined + counts.renamed > 0 {
-            caller.changed(format!("{} contacts", import.result.added), None);
+            call.changed(format!("{} contacts", import.result.added), None);
         }
     }
     import.result.contacts = Some(counts);
     import.result.ignored_columns = reader.passed_over;
-    let (imported, mut warnings) = import.finish(&list)?;
-    warnings.extend(counts.warnings());
-    Ok((imported, warnings))
+    let (imported, warnings) = import.finish(&list)?;
+    call.warn(warnings);
+    call.warn(counts.warnings());
+    Ok(imported)
 }
 
 fn count(counts: &mut ImportedContacts, outcome: ImportOutcome, options: ImportOptions) {

@@ -14,7 +14,7 @@ use crate::inbound::file::show_inbound_file;
 use crate::inbound::show_inbound;
 use crate::instances::lookup::InstanceNames;
 use crate::messages::view::show_message_status;
-use crate::request::RequestUrl;
+use crate::request_url::RequestUrl;
 use crate::stats::counts;
 
 /// Maximum size of the text of an inbound message, in bytes of JSON. The 4,096 characters that

@@ -1,25 +1,18 @@
 //! Route for the change feed of an account: message statuses and other events, read with a cursor.
 
-use axum::extract::State;
 use zajil_actors::feed::events::{AccountEvent, BatchReport, InstanceEvent};
 use zajil_actors::feed::{FeedCursor, FeedEvent, FeedRequest, FeedType};
 use zajil_actors::opt_outs::SuppressionSet;
 use zajil_contract::events::{Change, Changes, ListChanges};
-use zajil_contract::json::JsonValue;
 use zajil_contract::time::ApiTime;
-use zajil_contract::validate::field;
+use zajil_contract::validate::ValidationReport;
 use zajil_contract::words::ChangeType;
 use zajil_model::problem::{self, Problem};
 
-use crate::auth::Authorized;
-use crate::envelope::{self, HandlerResult};
-use crate::request::RequestUrl;
-use crate::state::ApiState;
-use crate::validate;
+use crate::call::Call;
+use crate::error::Answer;
 
-const MAX_CHANGES: i64 = 1_000;
-
-const DEFAULT_CHANGES: i64 = 100;
+const DEFAULT_CHANGES: usize = 100;
 
 /// Values of the parameter `types`.
 pub(crate) const TYPES: [(&str, FeedType); 8] = [
@@ -133,13 +126,11 @@ const fn blank(r#type: ChangeType, at: ApiTime) -> Change {
     }
 }
 
-fn cursor(value: JsonValue<'_>) -> Result<FeedCursor, Problem> {
-    let text = field::any_text(value)?;
-    FeedCursor::parse(&text).ok_or(problem::not_a_feed_cursor())
+fn parse_cursor(text: &str) -> Result<FeedCursor, Problem> {
+    FeedCursor::parse(text).ok_or(problem::not_a_feed_cursor())
 }
 
-fn types(value: JsonValue<'_>) -> Result<Vec<FeedType>, Problem> {
-    let text = field::any_text(value)?;
+fn parse_types(text: &str) -> Result<Vec<FeedType>, Problem> {
     let one = |name: &str| {
         let one = TYPES.iter().find(|(label, _)| *label == name.trim());
         one.map(|(_, one)| *one).ok_or_else(|| {
@@ -150,34 +141,30 @@ fn types(value: JsonValue<'_>) -> Result<Vec<FeedType>, Problem> {
     text.split(',').map(one).collect()
 }
 
-pub(super) async fn list_changes(
-    State(api): State<ApiState>,
-    caller: Authorized<ListChanges>,
-    url: RequestUrl,
-) -> HandlerResult<Changes> {
-    let (after, limit, types) = validate::query(url.uri(), |form| {
-        let limit = form.optional("limit", field::whole(1, MAX_CHANGES));
-        (
-            form.optional("after", cursor),
-            limit.unwrap_or(DEFAULT_CHANGES),
-            form.optional("types", types),
-        )
-    })?;
+pub(super) async fn list_changes(call: &Call<ListChanges>) -> Answer<Changes> {
+    // Only the engine knows its cursors and its types of events, so the contract has them as texts.
+    let (query, mut report) = (&call.query, ValidationReport::default());
+    let after = query
+        .after
+        .as_ref()
+        .and_then(|text| report.check("after", parse_cursor(text)));
+    let types = query
+        .types
+        .as_ref()
+        .and_then(|text| report.check("types", parse_types(text)));
+    call.validate(report)?;
     let types = types.unwrap_or_else(|| vec![FeedType::Status]);
     let request = FeedRequest {
-        account: caller.account,
+        account: call.account,
         after: after.unwrap_or_default(),
-        limit: usize::try_from(limit).unwrap_or(1),
+        limit: query
+            .limit
+            .map_or(DEFAULT_CHANGES, |limit| limit.0 as usize),
         types: &types,
     };
-    let page = api.engine.feed().read(request).await?;
-    let opt_outs = api
-        .engine
-        .opt_outs()
-        .list()
-        .suppressions(caller.account)
-        .await?;
-    envelope::data(Changes {
+    let page = call.feed().read(request).await?;
+    let opt_outs = call.opt_outs().list().suppressions(call.account).await?;
+    Ok(Changes {
         changes: page
             .events
             .iter()
@@ -185,5 +172,4 @@ pub(super) async fn list_changes(
             .collect(),
         next_cursor: page.next.text(),
     })
-    .answer()
 }

@@ -7,7 +7,7 @@ use zajil_model::inbound::InboundMessage;
 use zajil_model::instance::Instance;
 use zajil_model::problem;
 
-use crate::error::ApiError;
+use crate::error::{Answer, ApiError};
 use crate::state::ApiState;
 
 /// Meta's own ids are `wamid.` and Base64, which has no full stop.
@@ -33,16 +33,16 @@ impl NamedMessage {
         instance: &Instance,
         field: &str,
         text: &str,
-    ) -> Result<Self, ApiError> {
+    ) -> Answer<Self> {
         let Some(digits) = text.strip_prefix(PREFIX) else {
             return Ok(Self::OfChannel(text.into()));
         };
         let unknown = || ApiError::field(field, problem::unknown_graph_message());
         let id: MessageId = digits.parse().map_err(|_| unknown())?;
-        let found = match inbound::find(api.engine.rows(), instance.account, id).await? {
+        let found = match inbound::find(api.rows(), instance.account, id).await? {
             Some(record) => Some((record.instance, Self::Inbound(Box::new(record.message)))),
             None => {
-                let record = api.engine.queries().message(id).await?;
+                let record = api.queries().message(id).await?;
                 record.map(|record| (record.chunk.instance, Self::Own(id)))
             }
         };
@@ -55,7 +55,7 @@ impl NamedMessage {
     /// Returns the `id` in the `message_key` of the message.
     pub(super) fn into_key_id(self, api: &ApiState) -> Box<str> {
         match self {
-            Self::Own(id) => api.engine.wa_id(id).to_string().into(),
+            Self::Own(id) => api.wa_id(id).to_string().into(),
             Self::Inbound(message) => message.channel_id,
             Self::OfChannel(id) => id,
         }

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use axum::extract::State;
 use futures_util::future::join_all;
 use http::Method;
 use serde_json::{Value, json};
@@ -14,54 +13,39 @@ use super::error::not_offered;
 use super::numbers::{self, business_id, number_id};
 use super::query::GraphQuery;
 use super::{answer, files};
-use crate::auth::{Authorized, Caller};
-use crate::envelope::HandlerResult;
-use crate::error::ApiError;
+use crate::auth::Caller;
+use crate::call::{Call, Reply};
+use crate::error::{Answer, ApiError};
 use crate::instances::lookup::instances_of;
-use crate::request::{PathParam, RequestUrl};
 use crate::state::ApiState;
 
-pub(super) async fn graph_read(
-    State(api): State<ApiState>,
-    caller: Authorized<GraphRead>,
-    PathParam(id): PathParam,
-    url: RequestUrl,
-) -> HandlerResult<File> {
-    let query = GraphQuery::of(&url)?;
-    match numbers::find(&api, &caller, &id).await {
-        Ok(instance) => answer(&show_number(&api, &instance, &query).await),
+pub(super) async fn graph_read(call: &Call<GraphRead>) -> Answer<Reply<File>> {
+    let query = GraphQuery::of(call.url())?;
+    match numbers::find(call, &call.id).await {
+        Ok(instance) => answer(&show_number(call, &instance, &query).await),
         // Such as `me` and `debug_token`.
-        Err(error) if error.is_not_found() && id.parse::<u64>().is_err() => {
+        Err(error) if error.is_not_found() && call.id.parse::<u64>().is_err() => {
             Err(not_offered(&Method::GET))
         }
-        Err(error) if error.is_not_found() => files::describe(&api, &caller, &id, &url).await,
+        Err(error) if error.is_not_found() => files::describe(call, &call.id).await,
         Err(error) => Err(error),
     }
 }
 
-pub(super) async fn graph_numbers(
-    State(api): State<ApiState>,
-    caller: Authorized<GraphNumbers>,
-    PathParam(id): PathParam,
-    url: RequestUrl,
-) -> HandlerResult<File> {
-    let query = GraphQuery::of(&url)?;
-    let mut all = business_numbers(&api, &caller, &id).await?;
+pub(super) async fn graph_numbers(call: &Call<GraphNumbers>) -> Answer<Reply<File>> {
+    let query = GraphQuery::of(call.url())?;
+    let mut all = business_numbers(call, &call.id).await?;
     let (page, mut body) = query.page(&mut all, |instance| number_id(instance))?;
     let shown = page
         .iter()
-        .map(|instance| show_number(&api, instance, &query));
+        .map(|instance| show_number(call, instance, &query));
     body["data"] = join_all(shown).await.into();
     answer(&body)
 }
 
 /// Returns those that the caller may use: at least one, the oldest first.
-pub(super) async fn business_numbers(
-    api: &ApiState,
-    caller: &Caller,
-    id: &str,
-) -> Result<Vec<Arc<Instance>>, ApiError> {
-    let mut all = instances_of(api, caller).await?;
+pub(super) async fn business_numbers(caller: &Caller, id: &str) -> Answer<Vec<Arc<Instance>>> {
+    let mut all = instances_of(caller).await?;
     all.retain(|instance| business_id(instance) == id || instance.name == id);
     if all.is_empty() {
         return Err(ApiError::NOT_FOUND);
@@ -78,8 +62,8 @@ pub(super) fn colour(quality: Option<&str>) -> &'static str {
     }
 }
 
-async fn show_number(api: &ApiState, instance: &Arc<Instance>, query: &GraphQuery<'_>) -> Value {
-    let view = api.engine.instances().instance_view(instance).await;
+async fn show_number(api: &ApiState, instance: &Arc<Instance>, query: &GraphQuery) -> Value {
+    let view = api.instances().instance_view(instance).await;
     let status = match view.session {
         SessionState::Open => "CONNECTED",
         SessionState::Connecting => "PENDING",

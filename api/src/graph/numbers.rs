@@ -5,18 +5,13 @@ use std::sync::Arc;
 use zajil_model::instance::{Instance, TransportKind};
 
 use crate::auth::Caller;
-use crate::error::ApiError;
-use crate::state::ApiState;
+use crate::error::{Answer, ApiError};
 
 const CLOUD: TransportKind = TransportKind::new("cloud");
 
 /// Finds an instance by Meta's id of its number, or by its own id or name.
-pub(super) async fn find(
-    api: &ApiState,
-    caller: &Caller,
-    id: &str,
-) -> Result<Arc<Instance>, ApiError> {
-    let directory = api.engine.directory();
+pub(super) async fn find(caller: &Caller, id: &str) -> Answer<Arc<Instance>> {
+    let directory = caller.directory();
     let found = directory
         .instance_or_number(caller.account, CLOUD, id)
         .await?;

@@ -10,19 +10,19 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde_json::{Value, json};
 use zajil_model::problem;
 
-use crate::error::ApiError;
-use crate::request::RequestUrl;
+use crate::error::{Answer, ApiError};
+use crate::request_url::RequestUrl;
 
 /// Default and maximum. Above Meta's default of 25, because each page counts in the key's quota.
 const PAGE_SIZE: usize = 250;
 
-pub(super) struct GraphQuery<'a> {
-    url: &'a RequestUrl,
+pub(super) struct GraphQuery {
+    url: RequestUrl,
     parameters: BTreeMap<String, String>,
 }
 
-impl<'a> GraphQuery<'a> {
-    pub(super) fn of(url: &'a RequestUrl) -> Result<Self, ApiError> {
+impl GraphQuery {
+    pub(super) fn of(url: RequestUrl) -> Answer<Self> {
         let Query(parameters) =
             Query::try_from_uri(url.uri()).map_err(|_| problem::query_malformed())?;
         Ok(Self { url, parameters })
@@ -58,7 +58,7 @@ impl<'a> GraphQuery<'a> {
         &self,
         all: &'i mut [T],
         key: impl Fn(&T) -> String,
-    ) -> Result<(&'i [T], Value), ApiError> {
+    ) -> Answer<(&'i [T], Value)> {
         let limit = self.limit()?;
         all.sort_by_cached_key(&key);
         let all: &'i [T] = all;
@@ -85,7 +85,7 @@ impl<'a> GraphQuery<'a> {
         Ok((&all[start..end], json!({ "paging": paging })))
     }
 
-    fn limit(&self) -> Result<usize, ApiError> {
+    fn limit(&self) -> Answer<usize> {
         match self.get("limit").map(str::parse::<NonZeroUsize>) {
             None => Ok(PAGE_SIZE),
             Some(Ok(limit)) => Ok(limit.get().min(PAGE_SIZE)),
@@ -93,7 +93,7 @@ impl<'a> GraphQuery<'a> {
         }
     }
 
-    fn cursor(&self, name: &str) -> Result<Option<String>, ApiError> {
+    fn cursor(&self, name: &str) -> Answer<Option<String>> {
         let decode = |text: &str| String::from_utf8(URL_SAFE_NO_PAD.decode(text).ok()?).ok();
         let invalid = || ApiError::field(name, problem::not_a_graph_cursor());
         self.get(name)

@@ -1,6 +1,5 @@
 //! Route that lists the stored templates of a business in Meta's format.
 
-use axum::extract::State;
 use serde_json::{Value, json};
 use zajil_contract::graph::GraphTemplates;
 use zajil_contract::route::File;
@@ -10,26 +9,19 @@ use zajil_model::time::Timestamp;
 use super::answer;
 use super::lookups::{business_numbers, colour};
 use super::query::GraphQuery;
-use crate::auth::Authorized;
-use crate::envelope::HandlerResult;
-use crate::request::{PathParam, RequestUrl};
-use crate::state::ApiState;
+use crate::call::{Call, Reply};
+use crate::error::Answer;
 
-pub(super) async fn graph_templates(
-    State(api): State<ApiState>,
-    caller: Authorized<GraphTemplates>,
-    PathParam(id): PathParam,
-    url: RequestUrl,
-) -> HandlerResult<File> {
-    let query = GraphQuery::of(&url)?;
-    let numbers = business_numbers(&api, &caller, &id).await?;
-    let mut templates = api.engine.channel_templates().all(&numbers[0]).await?;
+pub(super) async fn graph_templates(call: &Call<GraphTemplates>) -> Answer<Reply<File>> {
+    let query = GraphQuery::of(call.url())?;
+    let numbers = business_numbers(call, &call.id).await?;
+    let mut templates = call.channel_templates().all(&numbers[0]).await?;
     let stored = templates.len();
     templates.retain(|template| is_wanted(template, &query));
     let (page, mut body) = query.page(&mut templates, key)?;
     body["data"] = page
         .iter()
-        .map(|template| query.select(show(template, api.now())))
+        .map(|template| query.select(show(template, call.now())))
         .collect();
     if query.get("summary").is_some() {
         // pywa needs all four fields.
@@ -45,7 +37,7 @@ fn key(template: &ChannelTemplate) -> String {
     format!("{}.{}", template.name, template.language)
 }
 
-fn is_wanted(template: &ChannelTemplate, query: &GraphQuery<'_>) -> bool {
+fn is_wanted(template: &ChannelTemplate, query: &GraphQuery) -> bool {
     let in_name = |text: &str| template.name.contains(text);
     let in_content = |text: &str| {
         let parts: Vec<Value> = serde_json::from_str(&template.components).unwrap_or_default();

@@ -8,8 +8,8 @@ use zajil_contract::words::FileStatus;
 use zajil_model::id::AccountId;
 use zajil_model::inbound::InboundMedia;
 
-use crate::error::ApiError;
-use crate::request::RequestUrl;
+use crate::error::Answer;
+use crate::request_url::RequestUrl;
 use crate::state::ApiState;
 
 /// Describes the file of the message `record`. `state` tells whether the file is stored.
@@ -57,10 +57,10 @@ pub(crate) async fn files_of(
     account: AccountId,
     url: &RequestUrl,
     records: &[InboundRecord],
-) -> Result<Vec<Option<InboundFile>>, ApiError> {
+) -> Answer<Vec<Option<InboundFile>>> {
     let mut states = Vec::with_capacity(records.len());
     for record in records {
-        states.push(api.engine.media().inbound_file(account, record));
+        states.push(api.media().inbound_file(account, record));
     }
     let states = try_join_all(states).await?;
     let files = records.iter().zip(states);

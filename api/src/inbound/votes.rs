@@ -1,6 +1,5 @@
 //! Route that counts the votes of a poll.
 
-use axum::extract::State;
 use zajil_actors::inbound;
 use zajil_contract::inbound::{GetMessageVotes, OptionVotes, Voter, Votes};
 use zajil_contract::time::ApiTime;
@@ -8,22 +7,16 @@ use zajil_model::inbound::InboundMessage;
 use zajil_model::message::Payload;
 use zajil_model::problem;
 
-use crate::auth::Authorized;
-use crate::envelope::{self, HandlerResult};
+use crate::call::Call;
+use crate::error::Answer;
 use crate::messages::view::find;
-use crate::request::PathParam;
-use crate::state::ApiState;
 
-pub(super) async fn get_message_votes(
-    State(api): State<ApiState>,
-    caller: Authorized<GetMessageVotes>,
-    PathParam(id): PathParam,
-) -> HandlerResult<Votes> {
-    let record = find(&api, &caller, &id).await?;
+pub(super) async fn get_message_votes(call: &Call<GetMessageVotes>) -> Answer<Votes> {
+    let record = find(call, call.id).await?;
     let Payload::Poll(poll) = &record.message().payload else {
         return Err(problem::not_a_poll().into());
     };
-    let votes = inbound::votes(api.engine.rows(), caller.account, record.id()).await?;
+    let votes = inbound::votes(call.rows(), call.account, record.id()).await?;
     let counted = |name: &String| {
         let chosen = votes.iter().flat_map(|vote| &vote.options);
         let count = chosen
@@ -41,5 +34,5 @@ pub(super) async fn get_message_votes(
         voted_at: ApiTime(vote.at),
     };
     let voters = votes.into_iter().map(voter).collect();
-    envelope::data(Votes { options, voters }).answer()
+    Ok(Votes { options, voters })
 }

@@ -1,198 +1,131 @@
 //! Routes that create, change, connect and delete instances.
 
-use axum::extract::{Request, State};
+use axum::response::IntoResponse;
 use http::StatusCode;
 use zajil_actors::channel_management::ChannelError;
 use zajil_actors::runtime::{Barrier, EngineError};
 use zajil_contract::instances::{
-    ConnectInstance, CreateInstance, DeleteInstance, DisconnectInstance, InstanceChange,
-    InstanceDetail, LogoutInstance, NewInstance, Unconfirmed, UpdateInstance,
+    ConnectInstance, CreateInstance, DeleteInstance, DisconnectInstance, InstanceDetail,
+    LogoutInstance, Unconfirmed, UpdateInstance,
 };
 use zajil_model::instance::{DesiredSession, Instance};
 use zajil_model::problem::{self, Problem};
 
 use super::body::{check_instance_change, check_new_instance};
 use super::channel::secret_warnings;
-use super::instance_response;
 use super::lookup::find;
-use crate::auth::{Authorized, Caller};
-use crate::body::MAX_BODY;
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
-use crate::request::{PathParam, WriteRequest};
-use crate::state::ApiState;
+use super::show_instance;
+use crate::call::{Call, Context, IntoReply, Reply};
+use crate::error::{Answer, ApiError};
 
-pub(super) async fn create_instance(
-    State(api): State<ApiState>,
-    caller: Authorized<CreateInstance>,
-    request: Request,
-) -> HandlerResult<InstanceDetail> {
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let (body, mut report) = request.read(NewInstance::read)?;
+pub(super) async fn create_instance(call: &Call<CreateInstance>) -> Answer<InstanceDetail> {
+    let (body, mut report) = call.body_and_report()?;
     let new = check_new_instance(
         body,
-        api.engine.channels(),
-        &api.config.left_out_channels,
+        call.channels(),
+        &call.config.left_out_channels,
         &mut report,
     );
-    let warnings = report.into_warnings()?;
+    call.validate(report)?;
     let new = new.ok_or(ApiError::INTERNAL)?;
-    api.engine
-        .channel_management()
+    call.channel_management()
         .supported_everywhere(new.transport, &new.settings)
         .await?;
-    let created = api
-        .engine
-        .instances()
-        .create_instance(caller.account, new)
-        .await?;
+    let created = call.instances().create_instance(call.account, new).await?;
     let instance = created.instance;
-    let mut warnings = warnings;
-    warnings.extend(connect_warning(&instance, created.connected));
+
+    call.warn(connect_warning(&instance, created.connected));
     match created.subscribed {
         Ok(()) | Err(ChannelError::Unsupported { .. }) => {}
-        Err(error) => warnings.push(problem::events_not_subscribed(error)),
+        Err(error) => call.warn([problem::events_not_subscribed(error)]),
     }
-    caller.changed(instance.id, Some(instance.name.clone()));
-    let response = instance_response(&api, &instance, Barrier::confirmed()).await;
-    response
-        .status(StatusCode::CREATED)
-        .message("Instance created successfully")
-        .warnings(warnings)
-        .answer()
+    call.changed(instance.id, Some(instance.name.clone()));
+    Ok(show_instance(call, &instance, Barrier::confirmed()).await)
 }
 
-pub(super) async fn update_instance(
-    State(api): State<ApiState>,
-    caller: Authorized<UpdateInstance>,
-    PathParam(named): PathParam,
-    request: Request,
-) -> HandlerResult<InstanceDetail> {
-    let instance = find(&api, &caller, &named).await?;
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let factory = api.engine.channels().get(instance.transport).cloned();
+pub(super) async fn update_instance(call: &Call<UpdateInstance>) -> Answer<InstanceDetail> {
+    let instance = find(call, &call.id).await?;
+    let factory = call.channels().get(instance.transport).cloned();
     let factory = factory.ok_or(problem::channel_lacking())?;
-    let current_secrets = api
-        .engine
-        .channels()
-        .secrets_of(&instance)
-        .unwrap_or_default();
-    let (body, mut report) = request.read(InstanceChange::read)?;
+    let current_secrets = call.channels().secrets_of(&instance).unwrap_or_default();
+    let (body, mut report) = call.body_and_report()?;
     let (change, secrets) =
         check_instance_change(body, &instance, current_secrets, &*factory, &mut report);
-    let (mut warnings, has_secrets) = (report.into_warnings()?, secrets.is_some());
+    call.validate(report)?;
+    let has_secrets = secrets.is_some();
     let apply = move |instance: &mut Instance| change.apply(instance);
-    let changed = api
-        .engine
+    let changed = call
         .instances()
-        .change_instance_and_secrets(caller.account, instance.id, apply, secrets)
+        .change_instance_and_secrets(call.account, instance.id, apply, secrets)
         .await?;
     if has_secrets {
-        warnings.extend(Box::pin(secret_warnings(&api, &changed.instance)).await);
+        call.warn(Box::pin(secret_warnings(call, &changed.instance)).await);
     }
-    let response = instance_response(&api, &changed.instance, changed.barrier).await;
-    response
-        .message("Instance updated successfully")
-        .warnings(warnings)
-        .answer()
+    Ok(show_instance(call, &changed.instance, changed.barrier).await)
 }
 
 pub(super) async fn delete_instance(
-    State(api): State<ApiState>,
-    caller: Authorized<DeleteInstance>,
-    PathParam(named): PathParam,
-) -> HandlerResult<Option<Unconfirmed>> {
-    let instance = find(&api, &caller, &named).await?;
-    let batches = api
-        .engine
-        .batches()
-        .using(caller.account, instance.id)
-        .await?;
-    let warnings = Vec::from_iter(
+    call: &Call<DeleteInstance>,
+) -> Answer<Reply<Option<Unconfirmed>>> {
+    let instance = find(call, &call.id).await?;
+    let batches = call.batches().using(call.account, instance.id).await?;
+    call.warn(
         batches
             .iter()
             .map(|batch| problem::batch_loses_instance(batch.id, &batch.name)),
     );
-    let deleted = api
-        .engine
+    let deleted = call
         .instances()
-        .delete_instance(caller.account, instance.id)
+        .delete_instance(call.account, instance.id)
         .await?;
-    caller.changed(deleted.instance.id, Some(deleted.instance.name.clone()));
+    call.changed(deleted.instance.id, Some(deleted.instance.name.clone()));
     if deleted.barrier.is_confirmed() {
-        return envelope::message_only("Instance deleted successfully")
-            .warnings(warnings)
-            .answer();
+        // The response has no `data` at all, not even null.
+        return Ok(Reply::unchecked(().into_reply(call).into_response()));
     }
-    envelope::data(Some(Unconfirmed {
-        missing: deleted.barrier.missing,
-    }))
-    .status(StatusCode::ACCEPTED)
-    .message("Instance deleted. Messages in flight may still be sent.")
-    .warnings(warnings)
-    .answer()
+    call.set_status(StatusCode::ACCEPTED);
+    call.set_message("Instance deleted. Messages in flight may still be sent.");
+    let missing = deleted.barrier.missing;
+    Ok(Some(Unconfirmed { missing }).into_reply(call))
 }
 
-pub(super) async fn connect_instance(
-    State(api): State<ApiState>,
-    caller: Authorized<ConnectInstance>,
-    PathParam(named): PathParam,
-) -> HandlerResult<InstanceDetail> {
-    set_desired_session(&api, &caller, &named, DesiredSession::Connected).await
+pub(super) async fn connect_instance(call: &Call<ConnectInstance>) -> Answer<InstanceDetail> {
+    set_desired_session(call, &call.id, DesiredSession::Connected).await
 }
 
-pub(super) async fn disconnect_instance(
-    State(api): State<ApiState>,
-    caller: Authorized<DisconnectInstance>,
-    PathParam(named): PathParam,
-) -> HandlerResult<InstanceDetail> {
-    set_desired_session(&api, &caller, &named, DesiredSession::Disconnected).await
+pub(super) async fn disconnect_instance(call: &Call<DisconnectInstance>) -> Answer<InstanceDetail> {
+    set_desired_session(call, &call.id, DesiredSession::Disconnected).await
 }
 
-pub(super) async fn logout_instance(
-    State(api): State<ApiState>,
-    caller: Authorized<LogoutInstance>,
-    PathParam(named): PathParam,
-) -> HandlerResult<InstanceDetail> {
-    set_desired_session(&api, &caller, &named, DesiredSession::LoggedOut).await
+pub(super) async fn logout_instance(call: &Call<LogoutInstance>) -> Answer<InstanceDetail> {
+    set_desired_session(call, &call.id, DesiredSession::LoggedOut).await
 }
 
 async fn set_desired_session(
-    api: &ApiState,
-    caller: &Caller,
+    call: &Context,
     named: &str,
     desired: DesiredSession,
-) -> HandlerResult<InstanceDetail> {
-    let instance = find(api, caller, named).await?;
+) -> Answer<InstanceDetail> {
+    let instance = find(call, named).await?;
     let is_still_listed = desired == DesiredSession::LoggedOut
-        && !api
-            .engine
+        && !call
             .instances()
             .unlink(&instance)
             .await
-            .map_err(|error| caller.doubting(error))?;
+            .map_err(|error| call.doubting(error))?;
     let id = instance.id;
-    let changing = api
-        .engine
-        .instances()
-        .change_session(caller.account, id, desired);
+    let changing = call.instances().change_session(call.account, id, desired);
     let (changed, connected) = changing.await.inspect_err(|_| {
         if desired == DesiredSession::LoggedOut {
-            caller.may_have_changed();
+            call.may_have_changed();
         }
     })?;
-    let message = match desired {
-        DesiredSession::Connected => "Instance connecting",
-        DesiredSession::Disconnected => "Instance disconnected",
-        DesiredSession::LoggedOut => "Instance logged out",
-    };
-    let warning = connect_warning(&changed.instance, connected)
-        .or(is_still_listed.then_some(problem::still_linked()));
-    let response = instance_response(api, &changed.instance, changed.barrier).await;
-    response
-        .message(message)
-        .warnings(warning.into_iter().collect())
-        .answer()
+
+    call.warn(
+        connect_warning(&changed.instance, connected)
+            .or(is_still_listed.then_some(problem::still_linked())),
+    );
+    Ok(show_instance(call, &changed.instance, changed.barrier).await)
 }
 
 /// Returns the warning for an instance that is stored, but could not be connected.

@@ -32,8 +32,8 @@ pub(super) async fn add_checks(
     instance: &Arc<Instance>,
     mut checks: Vec<Check>,
 ) -> Vec<Check> {
-    let advice = |failure| api.engine.channels().advice(instance.transport, failure);
-    for fault in api.engine.instances().session_status(instance).await.faults {
+    let advice = |failure| api.channels().advice(instance.transport, failure);
+    for fault in api.instances().session_status(instance).await.faults {
         let (finding, remedy) = explain(&fault, advice);
         let name = match fault.cause {
             FaultCause::CallbacksStopped | FaultCause::NoCallbacks => CALLBACK_CHECK,
@@ -51,7 +51,7 @@ pub(super) async fn add_checks(
             remedy: remedy.map(|remedy| remedy.for_instance(&instance.name)),
         });
     }
-    let warnings = api.engine.directory().channel_warnings(instance).await;
+    let warnings = api.directory().channel_warnings(instance).await;
     for warning in warnings.unwrap_or_default() {
         checks.push(Check {
             name: "notice".into(),

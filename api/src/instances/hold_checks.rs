@@ -14,16 +14,16 @@ use crate::state::ApiState;
 
 /// Verifies the holds, and returns a check for each that remains.
 pub(super) async fn verify(api: &ApiState, instance: &Arc<Instance>) -> Vec<Check> {
-    let (instances, now) = (api.engine.instances(), api.now());
+    let (instances, now) = (api.instances(), api.now());
     let verdict = instances.review_holds(instance).await;
     let mut holds = instances.instance_view(instance).await.holds;
     if holds.iter().any(|hold| hold.is_of_stopped_template(now))
-        && api.engine.channel_templates().sync(instance).await.is_ok()
+        && api.channel_templates().sync(instance).await.is_ok()
     {
         holds = instances.instance_view(instance).await.holds;
     }
     let check = |hold: &Hold| {
-        let advice = |failure| api.engine.channels().advice(instance.transport, failure);
+        let advice = |failure| api.channels().advice(instance.transport, failure);
         let is_passing = matches!(hold.failure.reason, Reason::Throttled | Reason::Temporary);
         Check {
             name: "hold".into(),

@@ -13,57 +13,43 @@ use zajil_model::instance::Instance;
 use zajil_model::problem;
 
 use crate::auth::Caller;
-use crate::error::ApiError;
-use crate::state::ApiState;
+use crate::error::{Answer, ApiError};
 
 /// Number of instances in one read.
 const INSTANCE_BATCH_SIZE: usize = 1_000;
 
 /// Finds an instance by id or name. Returns `None` if it does not exist or the caller may not use
 /// it.
-pub(crate) async fn find_optional(
-    api: &ApiState,
-    caller: &Caller,
-    named: &str,
-) -> Result<Option<Arc<Instance>>, ApiError> {
-    let directory = api.engine.directory();
+pub(crate) async fn find_optional(caller: &Caller, named: &str) -> Answer<Option<Arc<Instance>>> {
+    let directory = caller.directory();
     let instance = directory.instance(caller.account, named).await?;
     Ok(instance.filter(|instance| caller.may_use(instance.id)))
 }
 
 /// Finds an instance by id or name. Returns `NotFound` if there is none.
-pub(crate) async fn find(
-    api: &ApiState,
-    caller: &Caller,
-    named: &str,
-) -> Result<Arc<Instance>, ApiError> {
-    let instance = find_optional(api, caller, named).await?;
+pub(crate) async fn find(caller: &Caller, named: &str) -> Answer<Arc<Instance>> {
+    let instance = find_optional(caller, named).await?;
     instance.ok_or(ApiError::NOT_FOUND)
 }
 
 /// Finds the instance that the field `instance` names. If there is none, returns a validation
 /// error.
-pub(crate) async fn find_in_field(
-    api: &ApiState,
-    caller: &Caller,
-    named: &str,
-) -> Result<Arc<Instance>, ApiError> {
-    let instance = find_optional(api, caller, named).await?;
+pub(crate) async fn find_in_field(caller: &Caller, named: &str) -> Answer<Arc<Instance>> {
+    let instance = find_optional(caller, named).await?;
     instance.ok_or_else(|| ApiError::field("instance", problem::instance_unknown()))
 }
 
 /// Finds the instances in a list of ids and names. Reports an error for each unknown one. `field`
 /// is the name of the list in the request.
 pub(crate) async fn find_listed(
-    api: &ApiState,
     caller: &Caller,
     field: &str,
     named: &[IdOrName],
     report: &mut ValidationReport,
-) -> Result<BTreeSet<InstanceId>, ApiError> {
+) -> Answer<BTreeSet<InstanceId>> {
     let mut ids = BTreeSet::new();
     for (index, IdOrName(name)) in named.iter().take(MAX_ITEMS).enumerate() {
-        if let Some(instance) = find_optional(api, caller, name).await? {
+        if let Some(instance) = find_optional(caller, name).await? {
             ids.insert(instance.id);
         } else {
             report.add_error(
@@ -76,15 +62,11 @@ pub(crate) async fn find_listed(
 }
 
 /// Returns all instances that the caller may use.
-pub(crate) async fn instances_of(
-    api: &ApiState,
-    caller: &Caller,
-) -> Result<Vec<Arc<Instance>>, ApiError> {
+pub(crate) async fn instances_of(caller: &Caller) -> Answer<Vec<Arc<Instance>>> {
     let mut all = Vec::new();
     let mut after = None;
     loop {
-        let page = api
-            .engine
+        let page = caller
             .directory()
             .instances(caller.account, after, INSTANCE_BATCH_SIZE)
             .await?;
@@ -102,13 +84,12 @@ pub(crate) async fn instances_of(
 
 /// Returns the instance that the field `instance` names. Reads all only if it names none.
 pub(crate) async fn selected_instances(
-    api: &ApiState,
     caller: &Caller,
     named: Option<&str>,
-) -> Result<Vec<Arc<Instance>>, ApiError> {
+) -> Answer<Vec<Arc<Instance>>> {
     match named {
-        Some(named) => Ok(vec![find_in_field(api, caller, named).await?]),
-        None => instances_of(api, caller).await,
+        Some(named) => Ok(vec![find_in_field(caller, named).await?]),
+        None => instances_of(caller).await,
     }
 }
 

@@ -94,7 +94,7 @@ pub(super) fn show_instance_detail(
             .iter()
             .find(|error| error.code == hold.failure.code)
     };
-    let advice = |failure| api.engine.channels().advice(instance.transport, failure);
+    let advice = |failure| api.channels().advice(instance.transport, failure);
     let shown = |hold| HoldShown::from(hold).explained(error(hold));
     let waiting = view.waiting.as_ref();
     InstanceDetail {
@@ -147,7 +147,7 @@ pub(super) fn show_instance_detail(
 }
 
 fn settings(api: &ApiState, instance: &Instance) -> BTreeMap<String, Option<String>> {
-    let factory = api.engine.channels().get(instance.transport);
+    let factory = api.channels().get(instance.transport);
     let fields = factory.map_or(&[][..], |factory| factory.fields());
     let public_fields = fields.iter().filter(|field| !field.secret);
     let value = |name| instance.settings.get(name).map(str::to_owned);
@@ -159,7 +159,7 @@ fn settings(api: &ApiState, instance: &Instance) -> BTreeMap<String, Option<Stri
 /// Returns the URL to which the channel of an instance must send its events. Without the setting
 /// `api.public_url`, this is only a path.
 fn webhook_url(api: &ApiState, instance: &Instance) -> Option<String> {
-    let factory = api.engine.channels().get(instance.transport)?;
+    let factory = api.channels().get(instance.transport)?;
     let route = factory.callback_route(&instance.settings)?;
     let origin = api.config.public_url.as_deref().unwrap_or_default();
     Some(format!(
@@ -174,6 +174,6 @@ pub(super) async fn read_channel_warnings(
     api: &ApiState,
     instance: &Instance,
 ) -> Option<Vec<WarningShown>> {
-    let warnings = api.engine.directory().channel_warnings(instance).await;
+    let warnings = api.directory().channel_warnings(instance).await;
     Some(warnings.ok()?.iter().map(WarningShown::from).collect())
 }

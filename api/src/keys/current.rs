@@ -1,6 +1,5 @@
 //! Routes that test an API key and show its owner and quota.
 
-use axum::extract::State;
 use zajil_actors::directory::ApiKey;
 use zajil_actors::key_quota::Quota;
 use zajil_contract::keys::{CurrentKey, CurrentQuota, GetMe, Me, Ping, PingResponse};
@@ -8,21 +7,17 @@ use zajil_contract::route::File;
 use zajil_contract::time::ApiTime;
 use zajil_model::problem;
 
-use crate::auth::{Authorized, Identity};
-use crate::envelope::Reply;
-use crate::envelope::{self, HandlerResult};
+use crate::auth::Identity;
+use crate::call::{Call, Reply};
+use crate::error::Answer;
 use crate::response;
-use crate::state::ApiState;
 use crate::users::sessions::show_user_summary;
 
-pub(super) async fn ping(
-    State(api): State<ApiState>,
-    _caller: Authorized<Ping>,
-) -> HandlerResult<File> {
+pub(super) async fn ping(call: &Call<Ping>) -> Answer<Reply<File>> {
     let pong = PingResponse {
         success: true,
         message: "pong".to_owned(),
-        timestamp: ApiTime(api.now()),
+        timestamp: ApiTime(call.now()),
     };
     Ok(Reply::unchecked(response::json(
         http::StatusCode::OK,
@@ -43,14 +38,11 @@ fn show_current_key(key: &ApiKey, quota: &Quota) -> CurrentKey {
     }
 }
 
-pub(super) async fn me(
-    State(api): State<ApiState>,
-    caller: Authorized<GetMe>,
-) -> HandlerResult<Me> {
-    let Identity::Key(key, quota) = &caller.identity else {
+pub(super) async fn me(call: &Call<GetMe>) -> Answer<Me> {
+    let Identity::Key(key, quota) = &call.identity else {
         return Err(problem::invalid_key().into());
     };
-    let directory = api.engine.directory();
+    let directory = call.directory();
     let user = match key.user {
         Some(id) => directory.user(key.account, id).await?,
         None => None,
@@ -61,9 +53,8 @@ pub(super) async fn me(
         user => user,
     };
     let user = user.as_ref().map(show_user_summary);
-    envelope::data(Me {
+    Ok(Me {
         user,
         api_key: show_current_key(key, quota),
     })
-    .answer()
 }

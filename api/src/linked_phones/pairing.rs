@@ -2,14 +2,11 @@
 
 use std::sync::Arc;
 
-use axum::extract::{Request, State};
 use http::StatusCode;
 use qrcode::render::svg;
 use zajil_actors::instance::{PairingAction, PairingRefusal, PairingView};
 use zajil_contract::causes::Cause;
-use zajil_contract::linked_phones::{
-    CancelPairing, GetPairing, NewPairing, PairingShown, StartPairing,
-};
+use zajil_contract::linked_phones::{CancelPairing, GetPairing, PairingShown, StartPairing};
 use zajil_contract::time::ApiTime;
 use zajil_contract::validate::field;
 use zajil_model::instance::Instance;
@@ -18,69 +15,51 @@ use zajil_model::problem::{self, Problem};
 
 use super::unsupported;
 use crate::accounts::country::default_country;
-use crate::auth::Authorized;
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
+use crate::call::Call;
+use crate::error::{Answer, ApiError};
 use crate::instances::lookup::find;
-use crate::request::{PathParam, WriteRequest};
 use crate::state::ApiState;
 
-pub(super) async fn start_pairing(
-    State(api): State<ApiState>,
-    caller: Authorized<StartPairing>,
-    PathParam(named): PathParam,
-    request: Request,
-) -> HandlerResult<PairingShown> {
-    let instance = find(&api, &caller, &named).await?;
-    let request = WriteRequest::empty(&api, request).await?;
-    let (body, mut report) = request.parse_or_default::<NewPairing>()?;
-    let country = default_country(&api, &caller).await?;
+pub(super) async fn start_pairing(call: &Call<StartPairing>) -> Answer<PairingShown> {
+    let instance = find(call, &call.id).await?;
+    let (body, mut report) = call.body_and_report()?;
+    let country = default_country(call).await?;
     let phone = body
         .phone_number
         .map(|text| field::read_phone(&text.0, country));
     let phone = report.check("phone_number", phone.transpose()).flatten();
-    let mut warnings = report.into_warnings()?;
-    let view = ask(&api, &instance, PairingAction::Start(phone))
+    call.validate(report)?;
+    let view = ask(call, &instance, PairingAction::Start(phone))
         .await
-        .map_err(|error| caller.doubting(error))?;
-    let mut response = envelope::data(show_pairing(view.pairing));
-    if view.is_new {
-        response = response.status(StatusCode::CREATED);
-    } else {
-        caller.unchanged();
+        .map_err(|error| call.doubting(error))?;
+    if !view.is_new {
+        call.set_status(StatusCode::OK);
+        call.unchanged();
     }
-    warnings.push(problem::phone_may_be_banned());
-    response.warnings(warnings).answer()
+    call.warn([problem::phone_may_be_banned()]);
+    Ok(show_pairing(view.pairing))
 }
 
-pub(super) async fn get_pairing(
-    State(api): State<ApiState>,
-    caller: Authorized<GetPairing>,
-    PathParam(named): PathParam,
-) -> HandlerResult<PairingShown> {
-    let instance = find(&api, &caller, &named).await?;
-    let view = ask(&api, &instance, PairingAction::Show).await?;
-    envelope::data(show_pairing(view.pairing)).answer()
+pub(super) async fn get_pairing(call: &Call<GetPairing>) -> Answer<PairingShown> {
+    let instance = find(call, &call.id).await?;
+    let view = ask(call, &instance, PairingAction::Show).await?;
+    Ok(show_pairing(view.pairing))
 }
 
-pub(super) async fn cancel_pairing(
-    State(api): State<ApiState>,
-    caller: Authorized<CancelPairing>,
-    PathParam(named): PathParam,
-) -> HandlerResult<PairingShown> {
-    let instance = find(&api, &caller, &named).await?;
-    let view = ask(&api, &instance, PairingAction::Cancel)
+pub(super) async fn cancel_pairing(call: &Call<CancelPairing>) -> Answer<PairingShown> {
+    let instance = find(call, &call.id).await?;
+    let view = ask(call, &instance, PairingAction::Cancel)
         .await
-        .map_err(|error| caller.doubting(error))?;
-    envelope::data(show_pairing(view.pairing)).answer()
+        .map_err(|error| call.doubting(error))?;
+    Ok(show_pairing(view.pairing))
 }
 
 async fn ask(
     api: &ApiState,
     instance: &Arc<Instance>,
     action: PairingAction,
-) -> Result<PairingView, ApiError> {
-    let answer = api.engine.instances().pair(instance, action).await?;
+) -> Answer<PairingView> {
+    let answer = api.instances().pair(instance, action).await?;
     answer.map_err(|refusal| match refusal {
         PairingRefusal::NoDevice => unsupported(),
         PairingRefusal::NoPairing => ApiError::NOT_FOUND,

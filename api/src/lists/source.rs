@@ -10,7 +10,7 @@ use super::media_type::ListType;
 use super::text_list::TextList;
 use super::workbook::WorkbookRows;
 use crate::body::{self, BodyReader, MAX_UPLOAD, UPLOAD_RATE};
-use crate::error::ApiError;
+use crate::error::Answer;
 use crate::state::ApiState;
 
 pub(crate) struct ListSource<'a> {
@@ -39,7 +39,7 @@ impl<'a> ListSource<'a> {
         api: &'a ApiState,
         request: Request,
         options: ListOptions,
-    ) -> Result<Self, ApiError> {
+    ) -> Answer<Self> {
         let (parts, body) = request.into_parts();
         let rest = match ListType::from_headers(&parts.headers)? {
             ListType::Workbook => {
@@ -62,7 +62,7 @@ impl<'a> ListSource<'a> {
     }
 
     /// Returns `None` at the end of the list.
-    pub(crate) async fn next_block(&mut self) -> Result<Option<Vec<Row>>, ApiError> {
+    pub(crate) async fn next_block(&mut self) -> Answer<Option<Vec<Row>>> {
         let block = match &mut self.rest {
             None => return Ok(None),
             Some(Rest::Text(text)) => text.next_block(self.api).await?,
@@ -97,8 +97,8 @@ impl<'a> ListSource<'a> {
 }
 
 impl Text {
-    async fn next_block(&mut self, api: &ApiState) -> Result<Option<Vec<Row>>, ApiError> {
-        let (clock, mut block) = (api.engine.clock(), RowBlock::default());
+    async fn next_block(&mut self, api: &ApiState) -> Answer<Option<Vec<Row>>> {
+        let (clock, mut block) = (api.clock(), RowBlock::default());
         if let Some(since) = self.busy_since {
             self.reader.exclude_time(clock.mono().since(since));
         }

@@ -6,10 +6,8 @@ use zajil_model::message::limits::{self, MAX_FILE_NAME};
 use zajil_model::problem;
 
 use super::chosen_file::{ChosenFile, FileSource};
-use super::find_by_id;
 use crate::auth::Caller;
-use crate::error::ApiError;
-use crate::state::ApiState;
+use crate::error::Answer;
 
 /// A choice with the paths that its errors name: those of the id, the link and the file name.
 #[derive(Debug)]
@@ -31,15 +29,14 @@ impl FileChoice {
     /// later.
     pub(crate) async fn find(
         self,
-        api: &ApiState,
         caller: &Caller,
         report: &mut ValidationReport,
-    ) -> Result<Option<ChosenFile>, ApiError> {
+    ) -> Answer<Option<ChosenFile>> {
         let (choice, [by_id, by_link, filename]) = (self.choice, self.paths);
         let name = choice.filename.unwrap_or_default();
         report.add_all(limits::check_at_most(&filename, &name, MAX_FILE_NAME).err());
         let (source, field) = match (choice.media_id, choice.link) {
-            (Some(id), None) => match find_by_id(api, caller, id).await {
+            (Some(id), None) => match super::find(caller, id).await {
                 Ok(stored) => (FileSource::Stored(stored), by_id),
                 Err(error) if error.is_not_found() => {
                     report.add_error(by_id, problem::file_unknown());

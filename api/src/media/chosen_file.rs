@@ -12,8 +12,7 @@ use zajil_model::time::Timestamp;
 
 use super::file_rules::FileRules;
 use crate::auth::Caller;
-use crate::error::ApiError;
-use crate::state::ApiState;
+use crate::error::{Answer, ApiError};
 
 /// A download must end this long before the time limit of the request, so that there is time to
 /// store the messages.
@@ -42,13 +41,12 @@ impl ChosenFile {
     /// `last_attempt`. A preview passes `None`, because it sends nothing.
     pub(crate) async fn take(
         self,
-        api: &ApiState,
         caller: &Caller,
         senders: &[Arc<Instance>],
         last_attempt: Option<Timestamp>,
-    ) -> Result<MediaMessage, ApiError> {
-        let (library, account) = (api.engine.media(), caller.account);
-        let rules = FileRules::of(api, senders)?;
+    ) -> Answer<MediaMessage> {
+        let (library, account) = (caller.media(), caller.account);
+        let rules = FileRules::of(caller, senders)?;
         let (id, message) = match &self.source {
             FileSource::Stored(stored) => {
                 let message = self.message(&stored.file, stored.name.as_deref());
@@ -61,7 +59,7 @@ impl ChosenFile {
                 (stored.id, message)
             }
             FileSource::Link(link) => {
-                let stored = self.download(api, caller, link, &rules).await?;
+                let stored = self.download(caller, link, &rules).await?;
                 (
                     stored.id,
                     self.message(&stored.file, stored.name.as_deref()),
@@ -92,15 +90,14 @@ impl ChosenFile {
 
     async fn download(
         &self,
-        api: &ApiState,
         caller: &Caller,
         link: &Target,
         rules: &FileRules<'_>,
-    ) -> Result<StoredMedia, ApiError> {
+    ) -> Answer<StoredMedia> {
         let check = |file: &MediaFile| rules.check(&self.message(file, None));
-        let library = api.engine.media();
+        let library = caller.media();
         let download = library.download_link(caller.account, link, self.name.as_deref(), &check);
-        let limit = api.config.request_timeout.saturating_sub(ACCEPT_TIME);
+        let limit = caller.config.request_timeout.saturating_sub(ACCEPT_TIME);
         let error = match tokio::time::timeout(limit, download).await {
             Ok(Ok(stored)) => return Ok(stored),
             Ok(Err(MediaError::Unfit(unfit))) => return Err(rules.refusal(&self.field, unfit)),

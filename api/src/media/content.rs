@@ -4,7 +4,6 @@
 //! it.
 
 use axum::body::Body;
-use axum::extract::State;
 use axum::response::Response;
 use http::header::{
     CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_LENGTH, CONTENT_SECURITY_POLICY, CONTENT_TYPE,
@@ -12,30 +11,24 @@ use http::header::{
 };
 use zajil_contract::media::GetMediaContent;
 use zajil_contract::route::File;
+use zajil_model::id::MediaId;
 
 use super::file_name::{attachment, default_name};
-use crate::auth::{Authorized, Caller};
-use crate::envelope::HandlerResult;
-use crate::envelope::Reply;
-use crate::request::PathParam;
-use crate::state::ApiState;
+use crate::call::{Call, Context, Reply};
+use crate::error::Answer;
 
 /// Policy for browsers that show the file instead of saving it: they must not run scripts or load
 /// other files.
 const SANDBOX: &str = "default-src 'none'; sandbox";
 
-pub(super) async fn get_media_content(
-    State(api): State<ApiState>,
-    caller: Authorized<GetMediaContent>,
-    PathParam(id): PathParam,
-) -> HandlerResult<File> {
-    download(&api, &caller, &id).await
+pub(super) async fn get_media_content(call: &Call<GetMediaContent>) -> Answer<Reply<File>> {
+    download(call, call.id).await
 }
 
-pub(crate) async fn download(api: &ApiState, caller: &Caller, id: &str) -> HandlerResult<File> {
-    let stored = super::find(api, caller, id).await?;
-    let library = api.engine.media();
-    let bytes = library.download(caller.account, &stored.file).await?;
+pub(crate) async fn download(call: &Context, id: MediaId) -> Answer<Reply<File>> {
+    let stored = super::find(call, id).await?;
+    let library = call.media();
+    let bytes = library.download(call.account, &stored.file).await?;
     let length = HeaderValue::from(bytes.length());
     let mut response = Response::new(Body::from_stream(bytes));
     let headers = response.headers_mut();

@@ -11,10 +11,8 @@ use zajil_model::message::{MediaKind, Message, Payload, RawFile, RawMessage};
 use zajil_model::problem;
 
 use super::chosen_file::{ChosenFile, FileSource, attach};
-use super::find_by_id;
 use crate::auth::Caller;
-use crate::error::ApiError;
-use crate::state::ApiState;
+use crate::error::{Answer, ApiError};
 
 /// A carousel has the most files: one on each of ten cards.
 const MAX_FILES: usize = 10;
@@ -23,12 +21,11 @@ const MAX_FILES: usize = 10;
 const FLOW_DATA: [&str; 2] = ["flow_action_payload", "flow_action_data"];
 
 pub(crate) async fn attach_raw_files(
-    api: &ApiState,
     caller: &Caller,
     instance: &Arc<Instance>,
     message: &mut Message,
-) -> Result<(), ApiError> {
-    let expires_at = Some(message.expires_at(api.now()));
+) -> Answer<()> {
+    let expires_at = Some(message.expires_at(caller.now()));
     let (content, mut known) = match &mut message.payload {
         Payload::Raw(raw) => {
             let RawMessage { content, known } = &mut **raw;
@@ -55,10 +52,8 @@ pub(crate) async fn attach_raw_files(
         ));
     }
     for named in all {
-        let chosen = named.find(api, caller, &content.kind).await?;
-        let file = chosen
-            .take(api, caller, from_ref(instance), expires_at)
-            .await?;
+        let chosen = named.find(caller, &content.kind).await?;
+        let file = chosen.take(caller, from_ref(instance), expires_at).await?;
         if let Some(caption) = known.take().filter(|_| named.pointer == "/id") {
             let mut report = ValidationReport::default();
             report.add_model_errors(attach(&file, caption));
@@ -80,19 +75,14 @@ struct NamedFile<'a> {
 }
 
 impl NamedFile<'_> {
-    async fn find(
-        &self,
-        api: &ApiState,
-        caller: &Caller,
-        root: &str,
-    ) -> Result<ChosenFile, ApiError> {
+    async fn find(&self, caller: &Caller, root: &str) -> Answer<ChosenFile> {
         let field = format!("{root}{}", self.pointer.replace('/', "."));
         let id = self.fields["id"]
             .to_string()
             .trim_matches('"')
             .parse::<MediaId>();
         let id = id.map_err(|_| ApiError::field(&field, problem::file_unknown()))?;
-        let stored = match find_by_id(api, caller, id).await {
+        let stored = match super::find(caller, id).await {
             Err(error) if error.is_not_found() => {
                 return Err(ApiError::field(&field, problem::file_unknown()));
             }

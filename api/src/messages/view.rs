@@ -20,7 +20,7 @@ use zajil_model::wait::WaitStatus;
 
 use super::payload::payload_json;
 use crate::auth::Caller;
-use crate::error::ApiError;
+use crate::error::{Answer, ApiError};
 use crate::instances::lookup::InstanceNames;
 use crate::instances::waits;
 use crate::outgoing::first_status;
@@ -99,7 +99,7 @@ pub(crate) fn show_message_detail(
         .or(state.next_at);
     let names = InstanceNames::of(instance.map(std::slice::from_ref).unwrap_or_default());
     let advice = |failure: Failure| match instance {
-        Some(instance) => api.engine.channels().advice(instance.transport, failure),
+        Some(instance) => api.channels().advice(instance.transport, failure),
         None => Advice::of(failure.reason),
     };
     let pause = instance.and_then(|instance| instance.link.pause_cause);
@@ -138,7 +138,7 @@ pub(crate) fn show_message_detail(
         attempts: state.attempts,
         history: history(record.chunk.created_at, message.send_at, state),
         error,
-        message_key: message_key(record, api.engine.wa_id(record.id())),
+        message_key: message_key(record, api.wa_id(record.id())),
         channel_message_id: particulars.channel_id,
         held_back: state.held_back,
         created_at: ApiTime(record.chunk.created_at),
@@ -182,25 +182,16 @@ fn history(
 
 /// Finds a message. Also returns `NotFound` if it belongs to another account, or to an instance
 /// that the caller may not use.
-pub(crate) async fn find(
-    api: &ApiState,
-    caller: &Caller,
-    id: &str,
-) -> Result<MessageRecord, ApiError> {
-    let id = id.parse().map_err(|_| ApiError::NOT_FOUND)?;
-    let record = find_by_id(api, caller, id).await?;
+pub(crate) async fn find(caller: &Caller, id: MessageId) -> Answer<MessageRecord> {
+    let record = find_by_id(caller, id).await?;
     record.ok_or(ApiError::NOT_FOUND)
 }
 
-pub(super) async fn find_by_id(
-    api: &ApiState,
-    caller: &Caller,
-    id: MessageId,
-) -> Result<Option<MessageRecord>, ApiError> {
+pub(super) async fn find_by_id(caller: &Caller, id: MessageId) -> Answer<Option<MessageRecord>> {
     let is_visible = |record: &MessageRecord| {
         record.chunk.account == caller.account && caller.may_use(record.chunk.instance)
     };
-    Ok(api.engine.queries().message(id).await?.filter(is_visible))
+    Ok(caller.queries().message(id).await?.filter(is_visible))
 }
 
 #[cfg(test)]

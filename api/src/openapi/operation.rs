@@ -70,7 +70,10 @@ pub(super) fn describe(
     });
     add_texts(&mut operation, route, about, root);
     let in_path = about.path.iter().map(|segment| parameter(segment, "path"));
-    let in_query = about.query.iter().map(|filter| parameter(filter, "query"));
+    let paging = Parameter::PAGING.iter().filter(|_| about.is_paged);
+    let in_query = paging
+        .chain(about.query)
+        .map(|filter| parameter(filter, "query"));
     let parameters: Vec<Value> = in_path.chain(in_query).collect();
     if !parameters.is_empty() {
         operation["parameters"] = parameters.into();

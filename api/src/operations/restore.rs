@@ -2,158 +2,111 @@
 
 use std::path::PathBuf;
 
-use axum::extract::{Request, State};
-use serde::de::DeserializeOwned;
 use zajil_actors::restore::{self, RestoreError};
 use zajil_actors::runtime::EngineError;
 use zajil_contract::operations::{
     Backup, BatchConfirmation, CarriedOver, CarryOver, CarryOverOutcomes, CarryOverRequests,
-    ConfirmRestoredBatch, CreateBackup, FormerStates, HeldMessages, ListWaiting, NewBackup,
-    NoteSource, Noted, PreviewRestore, Release, ReleasePlan, ReleaseRestore, Released,
-    RestorePreview, Source, UnconfirmedBatch, WaitingQuery,
+    ConfirmRestoredBatch, CreateBackup, HeldMessages, ListWaiting, NoteSource, Noted,
+    PreviewRestore, ReleasePlan, ReleaseRestore, Released, RestorePreview, UnconfirmedBatch,
+    WaitingQuery,
 };
 use zajil_contract::time::optional_time;
 use zajil_model::problem;
 use zajil_model::restore::Waiting;
 
-use super::OpsState;
-use crate::auth::Operator;
-use crate::body::MAX_BODY;
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
-use crate::request::WriteRequest;
+use super::OpsCall;
+use crate::error::{Answer, ApiError};
 
-pub(super) async fn backup(
-    State(ops): State<OpsState>,
-    _operator: Operator<CreateBackup>,
-    request: Request,
-) -> HandlerResult<Backup> {
-    let request = WriteRequest::json(&ops.api, request, MAX_BODY).await?;
-    let (body, report) = request.parse::<NewBackup>()?;
-    let warnings = report.into_warnings()?;
+pub(super) async fn backup(call: &OpsCall<CreateBackup>) -> Answer<Backup> {
+    let body = call.body()?;
     let file = PathBuf::from(body.file.0);
     if !file.is_absolute() {
         return Err(ApiError::field("file", problem::path_not_absolute()));
     }
-    ops.api.engine.backup(&file).await.map_err(|error| {
+    call.backup(&file).await.map_err(|error| {
         tracing::error!(%error, "a backup failed");
         ApiError::from(problem::backup_failed(error))
     })?;
-    envelope::data(Backup { file })
-        .message("Backup written")
-        .warnings(warnings)
-        .answer()
+    Ok(Backup { file })
 }
 
-pub(super) async fn release(
-    State(ops): State<OpsState>,
-    operator: Operator<ReleaseRestore>,
-    request: Request,
-) -> HandlerResult<Released> {
-    let request = WriteRequest::empty(&ops.api, request).await?;
-    let (body, report) = request.parse_or_default::<Release>()?;
-    let warnings = report.into_warnings()?;
+pub(super) async fn release(call: &OpsCall<ReleaseRestore>) -> Answer<Released> {
+    let body = call.body()?;
     let resend = body.resend.unwrap_or_default();
-    let (api, mut callers) = (&ops.api, Vec::new());
-    if let Some(hold) = api.engine.instances().restore_hold().await? {
+    let mut callers = Vec::new();
+    if let Some(hold) = call.instances().restore_hold().await? {
         // Tells auditors why the log has a gap.
         let detail = optional_time(hold.backup_at).map(|at| format!("backup of {at}"));
-        for account in api.engine.directory().accounts().await? {
+        for account in call.directory().accounts().await? {
             callers.push((
-                operator.acting_for(api, account.id).await?,
+                call.acting_for(account.id).await?,
                 account.id,
                 detail.clone(),
             ));
         }
     }
-    let plan = show_plan(&api.engine.restore().release(resend).await?);
+    let plan = show_plan(&call.restore().release(resend).await?);
     for (caller, account, detail) in callers {
         caller.changed(account, detail);
     }
     let (settled, plan) = (plan.tally.unknown, Some(plan));
-    envelope::data(Released {
+    Ok(Released {
         settled,
         resend,
         plan,
     })
-    .message("Released")
-    .warnings(warnings)
-    .answer()
 }
 
-pub(super) async fn preview(
-    State(ops): State<OpsState>,
-    _operator: Operator<PreviewRestore>,
-    request: Request,
-) -> HandlerResult<RestorePreview> {
-    let request = WriteRequest::empty(&ops.api, request).await?;
-    let (body, report) = request.parse_or_default::<Release>()?;
-    let (engine, warnings) = (&ops.api.engine, report.into_warnings()?);
+pub(super) async fn preview(call: &OpsCall<PreviewRestore>) -> Answer<RestorePreview> {
+    let body = call.body()?;
+    let engine = &call.engine;
     let hold = engine.instances().restore_hold().await?;
     let plan = engine
         .restore()
         .preview(body.resend.unwrap_or_default())
         .await?;
     let (messages, people) = (plan.waiting, plan.waiting_people());
-    envelope::data(RestorePreview {
+    Ok(RestorePreview {
         held: hold.is_some(),
         backup_at: optional_time(hold.and_then(|hold| hold.backup_at)),
         waiting: HeldMessages { messages, people },
         carried_over: engine.instances().carried_over().await?,
         plan: Some(show_plan(&plan)),
     })
-    .warnings(warnings)
-    .answer()
 }
 
-pub(super) async fn confirm(
-    State(ops): State<OpsState>,
-    operator: Operator<ConfirmRestoredBatch>,
-    request: Request,
-) -> HandlerResult<Noted> {
-    let BatchConfirmation { batch_id, resend } = plain_body(&ops, request).await?;
-    let record = ops.api.engine.batches().record_by_id(batch_id).await?;
+pub(super) async fn confirm(call: &OpsCall<ConfirmRestoredBatch>) -> Answer<Noted> {
+    let BatchConfirmation { batch_id, resend } = call.body()?;
+    let record = call.batches().record_by_id(batch_id).await?;
     if record.life.doubt.is_some() {
-        let caller = operator.acting_for(&ops.api, record.account).await?;
-        ops.api.engine.restore().confirm(&record, resend).await?;
+        let caller = call.acting_for(record.account).await?;
+        call.restore().confirm(&record, resend).await?;
         caller.changed(batch_id, resend.then(|| "resend".to_owned()));
     }
-    envelope::data(Noted {}).message("Confirmed").answer()
+    Ok(Noted {})
 }
 
-pub(super) async fn note_source(
-    State(ops): State<OpsState>,
-    _operator: Operator<NoteSource>,
-    request: Request,
-) -> HandlerResult<Noted> {
-    let request = WriteRequest::json(&ops.api, request, MAX_BODY).await?;
-    let (source, report) = request.parse::<Source>()?;
-    let warnings = report.into_warnings()?;
-    ops.api
-        .engine
-        .instances()
+pub(super) async fn note_source(call: &OpsCall<NoteSource>) -> Answer<Noted> {
+    let source = call.body()?;
+    call.instances()
         .note_carry_over(&source.name.0, source.complete)
         .await?;
-    envelope::data(Noted {}).warnings(warnings).answer()
+    Ok(Noted {})
 }
 
-pub(super) async fn carry_over(
-    State(ops): State<OpsState>,
-    operator: Operator<CarryOver>,
-    request: Request,
-) -> HandlerResult<CarriedOver> {
+pub(super) async fn carry_over(call: &OpsCall<CarryOver>) -> Answer<CarriedOver> {
     let CarryOverRequests {
         account_id,
         requests,
         batches,
         paused,
-    } = plain_body(&ops, request).await?;
-    let (engine, directory) = (&ops.api.engine, ops.api.engine.directory());
+    } = call.body()?;
+    let (engine, directory) = (&call.engine, call.directory());
     directory
         .account(account_id)
         .await?
         .ok_or(ApiError::NOT_FOUND)?;
-    let caller = operator.acting_for(&ops.api, account_id).await?;
+    let caller = call.acting_for(account_id).await?;
     let carried = engine.people().carry_over(account_id, requests).await;
     let carried = carried.inspect_err(|_| caller.may_have_changed())?;
     let (opt_outs, opt_ins, erasures) = (carried.opt_outs, carried.opt_ins, carried.erasures);
@@ -183,42 +136,30 @@ pub(super) async fn carry_over(
     for former in batches {
         lost_rows.push(engine.batches().carry_over(account_id, former).await?);
     }
-    envelope::data(CarriedOver {
+    Ok(CarriedOver {
         opt_outs,
         opt_ins,
         erasures,
         outcomes: 0,
         lost_rows,
     })
-    .answer()
 }
 
-pub(super) async fn waiting(
-    State(ops): State<OpsState>,
-    _operator: Operator<ListWaiting>,
-    request: Request,
-) -> HandlerResult<Waiting> {
-    let WaitingQuery { page } = plain_body(&ops, request).await?;
-    envelope::data(ops.api.engine.restore().waiting(page).await?).answer()
+pub(super) async fn waiting(call: &OpsCall<ListWaiting>) -> Answer<Waiting> {
+    let WaitingQuery { page } = call.body()?;
+    Ok(call.restore().waiting(page).await?)
 }
 
-pub(super) async fn carry_over_outcomes(
-    State(ops): State<OpsState>,
-    _operator: Operator<CarryOverOutcomes>,
-    request: Request,
-) -> HandlerResult<CarriedOver> {
-    let body: FormerStates = plain_body(&ops, request).await?;
-    let outcomes = ops
-        .api
-        .engine
+pub(super) async fn carry_over_outcomes(call: &OpsCall<CarryOverOutcomes>) -> Answer<CarriedOver> {
+    let body = call.body()?;
+    let outcomes = call
         .restore()
         .carry_over(body.instance_id, &body.states)
         .await?;
-    envelope::data(CarriedOver {
+    Ok(CarriedOver {
         outcomes,
         ..CarriedOver::default()
     })
-    .answer()
 }
 
 impl From<RestoreError> for ApiError {
@@ -233,12 +174,6 @@ impl From<RestoreError> for ApiError {
             }
         }
     }
-}
-
-async fn plain_body<T: DeserializeOwned>(ops: &OpsState, request: Request) -> Result<T, ApiError> {
-    let request = WriteRequest::json(&ops.api, request, MAX_BODY).await?;
-    serde_json::from_slice(&request.body)
-        .map_err(|error| ApiError::from(problem::body_not_valid(error)))
 }
 
 fn show_plan(plan: &restore::ReleasePlan) -> ReleasePlan {

@@ -2,75 +2,79 @@
 
 use std::collections::HashSet;
 
-use axum::extract::{Request, State};
 use http::StatusCode;
 use zajil_actors::opt_outs::Suppression;
-use zajil_actors::runtime::Barrier;
 use zajil_contract::lists::Imported;
-use zajil_contract::opt_outs::{ImportSuppressions, MAX_REASON, PreviewSuppressionImport};
-use zajil_contract::validate::field;
-use zajil_contract::words::OptOutScope;
-use zajil_model::problem::Problem;
+use zajil_contract::opt_outs::{ImportSuppressions, PreviewSuppressionImport};
+use zajil_lists::ListOptions;
+use zajil_model::phone::Country;
+use zajil_model::suppression::OptOutScope;
 
-use crate::accounts::country::{self, default_country};
-use crate::auth::{Authorized, Caller};
-use crate::envelope::{self, HandlerResult, status};
-use crate::error::ApiError;
+use crate::accounts::country::default_country;
+use crate::auth::Caller;
+use crate::call::{Call, Context};
+use crate::error::Answer;
 use crate::lists::import::{Import, Mode, Subject};
 use crate::lists::list_options;
 use crate::lists::source::ListSource;
-use crate::request::RequestUrl;
-use crate::state::ApiState;
-use crate::validate;
 
 /// Number of opt-outs that are stored together, and share a barrier: about 500 kB for each node.
 const GROUP: usize = 5_000;
 
-pub(super) async fn import_suppressions(
-    State(api): State<ApiState>,
-    caller: Authorized<ImportSuppressions>,
-    url: RequestUrl,
-    request: Request,
-) -> HandlerResult<Imported> {
-    let (imported, warnings) = run(&api, &caller, &url, request, Mode::Store).await?;
-    let missing = imported.missing.clone();
-    envelope::data(imported)
-        .status(status(&Barrier { missing }, StatusCode::CREATED))
-        .message("Recipients suppressed")
-        .warnings(warnings)
-        .answer()
+pub(super) async fn import_suppressions(call: &Call<ImportSuppressions>) -> Answer<Imported> {
+    let query = &call.query;
+    // Hidden rows are read by default: a filter that somebody forgot must not lose opt-outs.
+    let options = list_options(
+        query.recipient_column.as_deref(),
+        query.worksheet.as_deref(),
+        query.hidden_rows.is_none_or(|included| included.0),
+    );
+    let imported = run(
+        call,
+        options,
+        query.country,
+        query.scope,
+        query.reason.as_deref(),
+        Mode::Store,
+    )
+    .await?;
+    if !imported.missing.is_empty() {
+        call.set_status(StatusCode::ACCEPTED);
+    }
+    Ok(imported)
 }
 
 pub(super) async fn preview_suppression_import(
-    State(api): State<ApiState>,
-    caller: Authorized<PreviewSuppressionImport>,
-    url: RequestUrl,
-    request: Request,
-) -> HandlerResult<Imported> {
-    let (imported, warnings) = run(&api, &caller, &url, request, Mode::Preview).await?;
-    envelope::data(imported).warnings(warnings).answer()
+    call: &Call<PreviewSuppressionImport>,
+) -> Answer<Imported> {
+    let query = &call.query;
+    let options = list_options(
+        query.recipient_column.as_deref(),
+        query.worksheet.as_deref(),
+        query.hidden_rows.is_none_or(|included| included.0),
+    );
+    run(
+        call,
+        options,
+        query.country,
+        query.scope,
+        query.reason.as_deref(),
+        Mode::Preview,
+    )
+    .await
 }
 
 async fn run(
-    api: &ApiState,
-    caller: &Caller,
-    url: &RequestUrl,
-    request: Request,
+    call: &Context,
+    options: ListOptions,
+    country: Option<Country>,
+    scope: Option<OptOutScope>,
+    reason: Option<&str>,
     mode: Mode,
-) -> Result<(Imported, Vec<Problem>), ApiError> {
-    let country = default_country(api, caller).await?;
-    let (scope, reason, country, options) = validate::query(url.uri(), |form| {
-        let scope = form.optional("scope", field::choice(OptOutScope::CHOICES));
-        let reason = form.optional("reason", field::text(0, MAX_REASON));
-        (
-            scope.unwrap_or_default(),
-            reason,
-            country::country(form, country),
-            // A filter that somebody forgot must not lose opt-outs.
-            list_options(form, true),
-        )
-    })?;
-    let mut list = ListSource::open(api, request, options).await?;
+) -> Answer<Imported> {
+    let country = country.or(default_country(call).await?);
+    let scope = scope.unwrap_or_default();
+    let mut list = ListSource::open(call, call.upload(), options).await?;
     let mut import = Import::new(Subject::OptOuts(scope), country, |_| false);
     let (mut group, mut seen) = (Vec::new(), HashSet::new());
     while let Some(block) = list.next_block().await? {
@@ -78,30 +82,30 @@ async fn run(
         group.extend(rows.map(|row| Suppression {
             recipient: row.recipient,
             scope,
-            reason: reason.clone(),
-            source: caller.source().to_owned(),
-            created_at: api.now(),
+            reason: reason.map(str::to_owned),
+            source: call.source().to_owned(),
+            created_at: call.now(),
         }));
         if group.len() >= GROUP {
-            take(api, caller, &group, mode, &mut seen, &mut import.result).await?;
+            take(call, &group, mode, &mut seen, &mut import.result).await?;
             group.clear();
         }
     }
     let (mut imported, warnings) = import.finish(&list)?;
-    take(api, caller, &group, mode, &mut seen, &mut imported).await?;
-    Ok((imported, warnings))
+    take(call, &group, mode, &mut seen, &mut imported).await?;
+    call.warn(warnings);
+    Ok(imported)
 }
 
 /// `seen` has a hash of each recipient whom a preview would add: about the size of their row.
 async fn take(
-    api: &ApiState,
     caller: &Caller,
     group: &[Suppression],
     mode: Mode,
     seen: &mut HashSet<u64>,
     imported: &mut Imported,
-) -> Result<(), ApiError> {
-    let opt_outs = api.engine.opt_outs();
+) -> Answer<()> {
+    let opt_outs = caller.opt_outs();
     let added = match mode {
         Mode::Store => {
             let (added, barrier) = opt_outs.suppress_many(caller.account, group).await?;

@@ -1,109 +1,89 @@
 //! Routes that list, confirm and dismiss possible opt-outs.
 
-use axum::extract::{Request, State};
-use http::StatusCode;
 use zajil_actors::opt_outs;
 use zajil_contract::opt_outs::{
-    ConfirmPossibleOptOut, ConfirmedOptOut, DismissPossibleOptOut, DismissedOptOut,
-    ListPossibleOptOuts, OptOutDecision, PossibleOptOut,
+    ConfirmPossibleOptOut, DismissPossibleOptOut, ListPossibleOptOuts, OptOutDecision,
+    PossibleOptOut,
 };
 use zajil_contract::page::Paged;
 use zajil_contract::time::ApiTime;
 use zajil_contract::validate::field;
-use zajil_contract::validate::typed::read_strictly;
 use zajil_model::address::Address;
 use zajil_model::phone::Country;
 use zajil_model::problem;
 use zajil_model::suppression::Decision;
 
-use super::{cursor_key, read_page};
+use super::{cursor_key, page_request};
 use crate::accounts::country::default_country;
-use crate::auth::{Authorized, Caller};
-use crate::body::MAX_BODY;
-use crate::envelope::{self, HandlerResult, status};
-use crate::error::ApiError;
+use crate::auth::Caller;
+use crate::call::{Call, Context, Reply};
+use crate::error::{Answer, ApiError};
 use crate::page;
-use crate::request::{RequestUrl, WriteRequest};
-use crate::state::ApiState;
 
 pub(crate) async fn of_person(
-    api: &ApiState,
     caller: &Caller,
     address: &Address,
-) -> Result<Option<PossibleOptOut>, ApiError> {
-    let found = api.engine.opt_outs().possible(caller.account, address);
+) -> Answer<Option<PossibleOptOut>> {
+    let found = caller.opt_outs().possible(caller.account, address);
     Ok(found.await?.map(|possible| show(caller, possible)))
 }
 
 pub(super) async fn list_possible_opt_outs(
-    State(api): State<ApiState>,
-    caller: Authorized<ListPossibleOptOuts>,
-    url: RequestUrl,
-) -> HandlerResult<Paged<PossibleOptOut>> {
-    let (query, below, request) = read_page(&url)?;
-    let opt_outs = api.engine.opt_outs();
+    call: &Call<ListPossibleOptOuts>,
+) -> Answer<Paged<PossibleOptOut>> {
+    let (opt_outs, query) = (call.opt_outs(), &call.query.page);
     let page = opt_outs
-        .possible_page(caller.account, below.as_ref(), request)
+        .possible_page(call.account, query.last_key.as_ref(), page_request(query))
         .await?;
-    let entries = page.entries.into_iter().map(|entry| show(&caller, entry));
+    let entries = page.entries.into_iter().map(|entry| show(call, entry));
     let next = page.next.as_ref().map(cursor_key);
-    page::answer_keyed(&url, query, (entries.collect(), page.total), next)
+    Ok(page::of_keyed(
+        &call.url(),
+        query,
+        entries.collect(),
+        page.total,
+        next,
+    ))
 }
 
 pub(super) async fn confirm_possible_opt_out(
-    State(api): State<ApiState>,
-    caller: Authorized<ConfirmPossibleOptOut>,
-    request: Request,
-) -> HandlerResult<OptOutDecision> {
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let (body, report) = request.read(read_strictly::<ConfirmedOptOut>)?;
-    report.into_warnings()?;
+    call: &Call<ConfirmPossibleOptOut>,
+) -> Answer<Reply<OptOutDecision>> {
+    let body = call.body()?;
     let decision = Decision::Confirm(body.scope.unwrap_or_default());
-    let work = decide(&api, &caller, &body.phone_number.0, body.country, decision);
-    request.run_once(&api, &caller, Box::pin(work)).await
+    let work = decide(call, &body.phone_number.0, body.country, decision);
+    call.run_once(Box::pin(work)).await
 }
 
 pub(super) async fn dismiss_possible_opt_out(
-    State(api): State<ApiState>,
-    caller: Authorized<DismissPossibleOptOut>,
-    request: Request,
-) -> HandlerResult<OptOutDecision> {
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let (body, report) = request.read(read_strictly::<DismissedOptOut>)?;
-    report.into_warnings()?;
-    let work = decide(
-        &api,
-        &caller,
-        &body.phone_number.0,
-        body.country,
-        Decision::Dismiss,
-    );
-    request.run_once(&api, &caller, Box::pin(work)).await
+    call: &Call<DismissPossibleOptOut>,
+) -> Answer<Reply<OptOutDecision>> {
+    let body = call.body()?;
+    let work = decide(call, &body.phone_number.0, body.country, Decision::Dismiss);
+    call.run_once(Box::pin(work)).await
 }
 
 async fn decide(
-    api: &ApiState,
-    caller: &Caller,
+    call: &Context,
     written: &str,
     country: Option<Country>,
     decision: Decision,
-) -> HandlerResult<OptOutDecision> {
-    let country = country.or(default_country(api, caller).await?);
+) -> Answer<OptOutDecision> {
+    let country = country.or(default_country(call).await?);
     let address = field::stored_address(written, country);
     let address = address.map_err(|error| ApiError::field("phone_number", error))?;
-    caller.intends(api, None, address.masked()).await?;
-    let opt_outs = api.engine.opt_outs();
-    let decided = opt_outs.decide(caller.account, &address, decision, caller.source());
+    call.intends(None, address.masked()).await?;
+    let opt_outs = call.opt_outs();
+    let decided = opt_outs.decide(call.account, &address, decision, call.source());
     let barrier = decided.await?.ok_or(problem::decided_already())?;
     if let Decision::Confirm(scope) = decision {
-        caller.changed(address.masked(), Some(scope.label().into()));
+        call.changed(address.masked(), Some(scope.label().into()));
     }
-    let status = status(&barrier, StatusCode::OK);
-    let decided = OptOutDecision {
+    call.confirmed_by(&barrier);
+    Ok(OptOutDecision {
         phone_number: address.to_string(),
         missing: barrier.missing,
-    };
-    envelope::data(decided).status(status).answer()
+    })
 }
 
 fn show(caller: &Caller, possible: opt_outs::PossibleOptOut) -> PossibleOptOut {

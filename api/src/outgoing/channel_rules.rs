@@ -7,7 +7,7 @@ use zajil_model::message::{Message, Payload};
 use zajil_model::problem::{self, Problem};
 use zajil_transport::{Capabilities, TransportFactory, Unfit};
 
-use crate::error::ApiError;
+use crate::error::{Answer, ApiError};
 use crate::state::ApiState;
 
 /// Properties of the channel, read once for all messages of a request.
@@ -23,7 +23,7 @@ pub(crate) struct ChannelRules<'a> {
 
 impl<'a> ChannelRules<'a> {
     /// Fails if this node lacks the channel.
-    pub(crate) fn of(api: &'a ApiState, instance: &'a Instance) -> Result<Self, ApiError> {
+    pub(crate) fn of(api: &'a ApiState, instance: &'a Instance) -> Answer<Self> {
         let channel = channel_of(api, instance)?;
         Ok(Self {
             api,
@@ -37,7 +37,7 @@ impl<'a> ChannelRules<'a> {
     /// Checks whether the channel can send a message. A reply or reaction contains the id of an
     /// earlier message. If the channel assigns its own message ids, replaces the id of the earlier
     /// message by the one that the channel assigned.
-    pub(crate) async fn check(&self, message: &mut Message) -> Result<(), ApiError> {
+    pub(crate) async fn check(&self, message: &mut Message) -> Answer<()> {
         let is_reaction = matches!(message.payload, Payload::Reaction(_));
         if is_reaction && message.recipient.needs_linked_phone() && !self.capabilities.is_device {
             return Err(ApiError::field(
@@ -65,7 +65,7 @@ impl<'a> ChannelRules<'a> {
         self.channel.warning(message)
     }
 
-    fn check_link_preview(&self) -> Result<(), ApiError> {
+    fn check_link_preview(&self) -> Answer<()> {
         if !self.capabilities.is_device {
             return Ok(());
         }
@@ -75,10 +75,9 @@ impl<'a> ChannelRules<'a> {
         ))
     }
 
-    async fn channel_id(&self, field: &str, named: &str) -> Result<Box<str>, ApiError> {
+    async fn channel_id(&self, field: &str, named: &str) -> Answer<Box<str>> {
         let channel_id = self
             .api
-            .engine
             .channel_management()
             .channel_id(self.instance, named)
             .await?;
@@ -91,7 +90,7 @@ impl<'a> ChannelRules<'a> {
     /// Whether the channel accepts the message now. Some channels accept free-form messages only
     /// for a limited time after the recipient last wrote. Returns `true` for scheduled messages,
     /// because the channel checks them when they are due.
-    pub(crate) async fn has_open_window(&self, message: &Message) -> Result<bool, ApiError> {
+    pub(crate) async fn has_open_window(&self, message: &Message) -> Answer<bool> {
         let Some(window) = self.capabilities.reply_window else {
             return Ok(true);
         };
@@ -103,7 +102,7 @@ impl<'a> ChannelRules<'a> {
         if !is_free_form || !is_due || now.since(self.instance.created_at) < window {
             return Ok(true);
         }
-        let (account, people) = (self.instance.account, self.api.engine.people());
+        let (account, people) = (self.instance.account, self.api.people());
         Ok(people
             .has_written(account, self.instance.id, &message.recipient, window)
             .await?)
@@ -114,9 +113,9 @@ impl<'a> ChannelRules<'a> {
 pub(crate) fn channel_of<'a>(
     api: &'a ApiState,
     instance: &Instance,
-) -> Result<&'a dyn TransportFactory, ApiError> {
+) -> Answer<&'a dyn TransportFactory> {
     let kind = instance.transport;
-    match api.engine.channels().get(kind) {
+    match api.channels().get(kind) {
         Some(channel) => Ok(channel.as_ref()),
         None => Err(problem::node_has_no_channel(kind).into()),
     }

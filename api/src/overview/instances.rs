@@ -2,31 +2,23 @@
 
 use std::sync::Arc;
 
-use axum::extract::State;
 use futures_util::future::join_all;
 use zajil_actors::engine::TotalsFilter;
 use zajil_contract::instances::InstanceSummary;
 use zajil_contract::overview::{CountedInstance, CountedInstances, ListInstanceStates};
-use zajil_contract::validate::field;
+use zajil_contract::page::PageSize;
 use zajil_model::id::AccountId;
 use zajil_model::instance::Instance;
 
 use super::{AccountTotals, of_instance, that_left};
-use crate::auth::Authorized;
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
+use crate::call::Call;
+use crate::error::Answer;
 use crate::instances::view::show_instance_summary;
-use crate::page::per_page;
-use crate::request::RequestUrl;
 use crate::state::ApiState;
 use crate::stats::counts;
-use crate::validate;
 
 /// Instances that are read, or whose owners are asked, at a time.
 const STEP: usize = 250;
-
-/// No name is longer.
-const MAX_SEARCH: usize = 255;
 
 pub(crate) struct InstanceState {
     pub(super) instance: Arc<Instance>,
@@ -35,21 +27,15 @@ pub(crate) struct InstanceState {
 }
 
 pub(super) async fn list_instance_states(
-    State(api): State<ApiState>,
-    caller: Authorized<ListInstanceStates>,
-    url: RequestUrl,
-) -> HandlerResult<CountedInstances> {
-    let (search, attention, mut after, limit) = validate::query(url.uri(), |form| {
-        let search = form
-            .optional("search", field::text(1, MAX_SEARCH))
-            .unwrap_or_default();
-        (
-            search.to_lowercase(),
-            form.optional("attention", field::boolean) == Some(true),
-            form.optional("cursor", field::id),
-            per_page(form),
-        )
-    })?;
+    call: &Call<ListInstanceStates>,
+) -> Answer<CountedInstances> {
+    let query = &call.query;
+    let search = query.search.as_deref().unwrap_or_default().to_lowercase();
+    let (attention, limit) = (
+        query.attention == Some(true),
+        PageSize::or_default(query.per_page),
+    );
+    let mut after = query.cursor.map(|cursor| cursor.0);
     let step = if attention || !search.is_empty() {
         STEP
     } else {
@@ -57,14 +43,13 @@ pub(super) async fn list_instance_states(
     };
     let mut found = Vec::new();
     loop {
-        let mut read = api
-            .engine
+        let mut read = call
             .directory()
-            .instances(caller.account, after, step)
+            .instances(call.account, after, step)
             .await?;
         after = read.get(step - 1).map(|last| last.id);
         read.retain(|instance| matches(instance, &search));
-        let read = states(&api, caller.account, &read).await?;
+        let read = states(call, call.account, &read).await?;
         found.extend(
             read.into_iter()
                 .filter(|state| !attention || state.summary.trouble().is_some()),
@@ -75,14 +60,14 @@ pub(super) async fn list_instance_states(
     }
     let next_cursor = (found.len() > limit).then(|| found[limit - 1].instance.id.to_string());
     found.truncate(limit);
-    let totals = AccountTotals::read(&api, caller.account, &found).await?;
+    let totals = AccountTotals::read(call, call.account, &found).await?;
     let today = TotalsFilter {
         instances: found.iter().map(|state| state.instance.id).collect(),
-        from: Some(api.now().day()),
+        from: Some(call.now().day()),
         by_sending: true,
         ..TotalsFilter::default()
     };
-    let sent = api.engine.queries().totals(today).await?;
+    let sent = call.queries().totals(today).await?;
     let counted = |state: InstanceState| {
         let (today, waiting) = totals.of(state.instance.id);
         CountedInstance {
@@ -94,24 +79,23 @@ pub(super) async fn list_instance_states(
             sent_today: that_left(&of_instance(&sent, state.instance.id)),
         }
     };
-    envelope::data(CountedInstances {
+    Ok(CountedInstances {
         data: found.into_iter().map(counted).collect(),
         next_cursor,
     })
-    .answer()
 }
 
 pub(super) async fn states(
     api: &ApiState,
     account: AccountId,
     instances: &[Arc<Instance>],
-) -> Result<Vec<InstanceState>, ApiError> {
-    let warned = api.engine.directory().warned_instances(account).await?;
+) -> Answer<Vec<InstanceState>> {
+    let warned = api.directory().warned_instances(account).await?;
     let mut states = Vec::with_capacity(instances.len());
     for step in instances.chunks(STEP) {
         let statuses = join_all(
             step.iter()
-                .map(|instance| api.engine.instances().session_status(instance)),
+                .map(|instance| api.instances().session_status(instance)),
         )
         .await;
         for (instance, status) in step.iter().zip(statuses) {

@@ -4,63 +4,34 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use axum::extract::State;
 use zajil_actors::batch::BatchRecord;
 use zajil_actors::engine::{
     DayFilter, ListFilter, ListRequest, MessageRecord, Totals, TotalsFilter,
 };
-use zajil_contract::overview::{ListSentMessages, SentMessages};
-use zajil_contract::validate::{ObjectReader, field};
-use zajil_contract::words::FailureReason;
+use zajil_contract::overview::{Figure, ListSentMessages, SentMessages};
+use zajil_contract::page::{PageSize, PairsCursor};
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
-use zajil_model::lifecycle::Status::{self, Delivered, Pending, Processing, Read, Scheduled, Sent};
-use zajil_model::message::limits::MAX_CALLBACK_DATA;
+use zajil_model::lifecycle::Status;
 use zajil_model::refusal::Failure;
 use zajil_model::results::MessageResult;
 use zajil_model::time::{Day, Timestamp};
 
-use crate::auth::Authorized;
 use crate::batches::results::ButtonLabels;
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
+use crate::call::Call;
+use crate::error::Answer;
 use crate::instances::lookup::{InstanceNames, selected_instances};
-use crate::messages::days;
 use crate::messages::view::show_message_summary;
-use crate::page::{pairs_cursor, pairs_text, per_page};
-use crate::request::RequestUrl;
 use crate::state::ApiState;
-use crate::validate;
 
 mod merge;
 mod templates;
-
-const FIGURES: &[(&str, Figure)] = &[
-    ("accepted", Figure::Statuses(&[Sent, Delivered, Read])),
-    ("reached", Figure::Statuses(&[Delivered, Read])),
-    ("not_read", Figure::Statuses(&[Sent, Delivered])),
-    (
-        "waiting",
-        Figure::Statuses(&[Scheduled, Pending, Processing]),
-    ),
-    ("replied", Figure::Result(MessageResult::Replied)),
-    ("opted_out", Figure::Result(MessageResult::OptedOut)),
-    ("tapped", Figure::Taps),
-];
-
-#[derive(Clone, Copy)]
-enum Figure {
-    Status(Status),
-    Statuses(&'static [Status]),
-    Result(MessageResult),
-    Taps,
-}
 
 struct Query {
     figure: Option<Figure>,
     batch: Option<BatchId>,
     button: Option<String>,
     failure: Option<Failure>,
-    instance: Option<String>,
+
     days: Range<Day>,
     client_ref: Option<String>,
     limit: usize,
@@ -79,31 +50,27 @@ struct Listing<'a> {
 /// Messages, and the cursor of the next page.
 type Found = (Vec<MessageRecord>, Option<String>);
 
-pub(super) async fn list_sent_messages(
-    State(api): State<ApiState>,
-    caller: Authorized<ListSentMessages>,
-    url: RequestUrl,
-) -> HandlerResult<SentMessages> {
-    let (query, account) = (validate::query(url.uri(), Query::read)?, caller.account);
+pub(super) async fn list_sent_messages(call: &Call<ListSentMessages>) -> Answer<SentMessages> {
+    let (query, account) = (Query::of(call), call.account);
     let batch = match query.batch {
-        Some(id) => Some(api.engine.batches().record(account, id).await?),
+        Some(id) => Some(call.batches().record(account, id).await?),
         None => None,
     };
     let mut filter = batch
         .as_ref()
         .map(BatchRecord::totals_filter)
         .unwrap_or_default();
-    if batch.is_none() || query.instance.is_some() {
-        let instances = selected_instances(&api, &caller, query.instance.as_deref()).await?;
+    if batch.is_none() || call.query.instance.is_some() {
+        let instances = selected_instances(call, call.query.instance.as_deref()).await?;
         filter.instances = instances.iter().map(|instance| instance.id).collect();
     }
     let by_sending = TotalsFilter {
         by_sending: true,
         ..filter.clone()
     };
-    let totals = api.engine.queries().totals(by_sending).await?;
+    let totals = call.queries().totals(by_sending).await?;
     let listing = Listing {
-        api: &api,
+        api: call,
         account,
         wanted: query.wanted(batch.as_ref(), &totals),
         query,
@@ -115,7 +82,7 @@ pub(super) async fn list_sent_messages(
         listing.by_id(filter.instances).await?
     };
     messages.sort_by_key(|record| Reverse(time_of(record)));
-    let (directory, mut instances) = (api.engine.directory(), Vec::new());
+    let (directory, mut instances) = (call.directory(), Vec::new());
     let ids = BTreeSet::from_iter(messages.iter().map(|record| record.chunk.instance));
     for id in ids {
         instances.extend(directory.instance_by_id(id).await?);
@@ -130,7 +97,7 @@ pub(super) async fn list_sent_messages(
     if batch.is_some() {
         contacts = directory.contacts_of(account, &recipients).await?;
     }
-    envelope::data(SentMessages {
+    Ok(SentMessages {
         data: messages
             .iter()
             .map(|record| show_message_summary(record, &names))
@@ -139,38 +106,25 @@ pub(super) async fn list_sent_messages(
             .into_iter()
             .filter_map(|contact| Some((contact.phone.to_string(), contact.name?)))
             .collect(),
-        templates: templates::of(&api, &messages).await?,
+        templates: templates::of(call, &messages).await?,
         total: batch.map(|_| listing.total()),
         next_cursor,
     })
-    .answer()
 }
 
 impl Query {
-    fn read(form: &mut ObjectReader<'_, '_>) -> Self {
-        let statuses = Status::ALL.map(|status| (status.label(), Figure::Status(status)));
-        let figure = form.optional("status", field::choice(&[&statuses[..], FIGURES].concat()));
-        let reason = form.optional("reason", field::choice(FailureReason::CHOICES));
-        let code = form
-            .optional("code", field::whole(0, u32::MAX.into()))
-            .unwrap_or(0) as u32;
-        let needs_batch =
-            reason.is_some() || matches!(figure, Some(Figure::Result(_) | Figure::Taps));
-        let (from, to) = days(form);
+    fn of(call: &Call<ListSentMessages>) -> Self {
+        let query = &call.query;
+        let code = query.code.unwrap_or_default().0 as u32;
         Self {
-            figure,
-            batch: if needs_batch {
-                form.required("batch_id", field::id)
-            } else {
-                form.optional("batch_id", field::id)
-            },
-            button: form.optional("button", field::any_text),
-            failure: reason.map(|reason| Failure { reason, code }),
-            instance: form.optional("instance", field::instance),
-            days: from.unwrap_or_default()..to.unwrap_or(Day(i32::MAX)),
-            client_ref: form.optional("client_ref", field::text(1, MAX_CALLBACK_DATA)),
-            limit: per_page(form),
-            cursor: form.optional("cursor", pairs_cursor).unwrap_or_default(),
+            figure: query.status,
+            batch: query.batch_id,
+            button: query.button.clone(),
+            failure: query.reason.map(|reason| Failure { reason, code }),
+            days: query.from.unwrap_or_default()..query.to.unwrap_or(Day(i32::MAX)),
+            client_ref: query.client_ref.as_deref().map(str::to_owned),
+            limit: PageSize::or_default(query.per_page),
+            cursor: query.cursor.clone().unwrap_or_default().0,
         }
     }
 
@@ -215,20 +169,15 @@ impl Listing<'_> {
         }
     }
 
-    async fn hides(&self, batch: Option<BatchId>) -> Result<bool, ApiError> {
+    async fn hides(&self, batch: Option<BatchId>) -> Answer<bool> {
         let Some(id) = batch.filter(|_| self.query.batch.is_none()) else {
             return Ok(false);
         };
-        Ok(self
-            .api
-            .engine
-            .batches()
-            .never_started(self.account, id)
-            .await?)
+        Ok(self.api.batches().never_started(self.account, id).await?)
     }
 
     /// Filters a page in the order of ids, which is the only order that a search has.
-    async fn by_id(&self, instances: Vec<InstanceId>) -> Result<Found, ApiError> {
+    async fn by_id(&self, instances: Vec<InstanceId>) -> Answer<Found> {
         let (query, statuses) = (&self.query, &self.wanted.statuses);
         let filter = ListFilter {
             instances,
@@ -239,7 +188,7 @@ impl Listing<'_> {
         };
         let before = query.cursor.first().and_then(|[_, id]| MessageId::new(*id));
         let request = ListRequest::new(filter, before, query.limit);
-        let (page, mut shown) = (self.api.engine.queries().list(request).await?, Vec::new());
+        let (page, mut shown) = (self.api.queries().list(request).await?, Vec::new());
         for record in page.messages {
             if self.wanted.matches(&record.state)
                 && query.days.contains(&time_of(&record).day())
@@ -248,7 +197,10 @@ impl Listing<'_> {
                 shown.push(record);
             }
         }
-        Ok((shown, page.next.map(|id| pairs_text([[0, id.get()]]))))
+        Ok((
+            shown,
+            page.next.map(|id| PairsCursor::text([[0, id.get()]])),
+        ))
     }
 }
 

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use axum::extract::State;
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt, TryStreamExt, stream};
 use serde_json::{Value, json};
@@ -17,46 +16,35 @@ use zajil_model::instance::Instance;
 use zajil_model::suppression::{OptOutRequest, Wish};
 
 use super::named_person;
-use crate::auth::Authorized;
+use crate::call::{Call, Reply};
 use crate::contacts::show_contact;
-use crate::envelope::HandlerResult;
-use crate::envelope::Reply;
-use crate::error::ApiError;
+use crate::error::{Answer, ApiError};
 use crate::inbound::file::files_of;
 use crate::inbound::show_inbound;
 use crate::instances::lookup::{InstanceNames, instances_of};
 use crate::messages::view::show_message_detail;
-use crate::request::{PathParam, RequestUrl};
+use crate::request_url::RequestUrl;
 use crate::response::{StreamError, streamed};
 use crate::state::ApiState;
 
 /// Number of messages that are read at a time.
 const STEP: usize = 200;
 
-pub(super) async fn export_person(
-    State(api): State<ApiState>,
-    caller: Authorized<ExportPerson>,
-    PathParam(address): PathParam,
-    url: RequestUrl,
-) -> HandlerResult<PersonExport> {
+pub(super) async fn export_person(call: &Call<ExportPerson>) -> Answer<Reply<PersonExport>> {
     let (account, address) = (
-        caller.account,
-        named_person(&api, &caller, &address, &url).await?,
+        call.account,
+        named_person(call, &call.id, call.query.country).await?,
     );
-    api.engine.people().ensure_indexed(account).await?;
+    call.people().ensure_indexed(account).await?;
     let export = Arc::new(Export {
-        addresses: api
-            .engine
-            .identity()
-            .addresses_of(account, &address)
-            .await?,
-        instances: instances_of(&api, &caller).await?,
-        api,
+        addresses: call.identity().addresses_of(account, &address).await?,
+        instances: instances_of(call).await?,
+        api: call.api.clone(),
         account,
-        url,
+        url: call.url(),
     });
     let fields = json!(export.without_messages().await?).to_string();
-    caller.changed(address.masked(), None);
+    call.changed(address.masked(), None);
     let text = |text: &str| stream::iter([Ok(Bytes::from(text.to_owned()))]);
     let begin = format!(
         r#"{{"success":true,"data":{},"inbound":["#,
@@ -83,7 +71,7 @@ struct Export {
 type Step = (Vec<Value>, Option<MessageId>);
 
 impl Export {
-    async fn without_messages(&self) -> Result<PersonExport, ApiError> {
+    async fn without_messages(&self) -> Answer<PersonExport> {
         let (engine, mut requests) = (&self.api.engine, Vec::new());
         for address in &self.addresses {
             requests.extend(
@@ -159,9 +147,9 @@ impl Export {
         })
     }
 
-    async fn inbound(&self, before: Option<MessageId>) -> Result<Step, ApiError> {
+    async fn inbound(&self, before: Option<MessageId>) -> Answer<Step> {
         let records = inbound::of_person(
-            self.api.engine.rows(),
+            self.api.rows(),
             (self.account, None),
             &self.addresses,
             before,
@@ -177,12 +165,11 @@ impl Export {
         Ok((records.into_iter().zip(files).map(shown).collect(), next))
     }
 
-    async fn outbound(&self, to: &Address, before: Option<MessageId>) -> Result<Step, ApiError> {
+    async fn outbound(&self, to: &Address, before: Option<MessageId>) -> Answer<Step> {
         let instances = self.instances.iter().map(|instance| instance.id).collect();
         let filter = ListFilter::of_person(self.account, instances, to.clone());
         let page = self
             .api
-            .engine
             .queries()
             .list(ListRequest::new(filter, before, STEP))
             .await?;
@@ -193,12 +180,7 @@ impl Export {
                 .iter()
                 .find(|instance| instance.id == record.chunk.instance)
                 .ok_or(ApiError::INTERNAL)?;
-            let particulars = self
-                .api
-                .engine
-                .instances()
-                .particulars(instance, record)
-                .await?;
+            let particulars = self.api.instances().particulars(instance, record).await?;
             let detail = show_message_detail(&self.api, record, Some(instance), None, particulars);
             messages.push(json!(detail));
         }

@@ -3,8 +3,6 @@
 use std::slice::from_ref;
 use std::time::Duration;
 
-use axum::extract::{Request, State};
-use http::StatusCode;
 use zajil_actors::batch::Wording;
 use zajil_actors::opt_outs::SuppressionSet;
 use zajil_contract::channel_templates::BatchTemplate;
@@ -16,11 +14,10 @@ use zajil_model::problem;
 use zajil_model::time::Timestamp;
 
 use super::request::template_purpose;
-use crate::auth::{Authorized, Caller};
-use crate::body::MAX_BULK as MAX_BULK_BYTES;
+use crate::auth::Caller;
+use crate::call::{Call, IdempotencyCheck, Reply};
 use crate::channel_templates::shared;
-use crate::envelope::HandlerResult;
-use crate::error::ApiError;
+use crate::error::{Answer, ApiError};
 use crate::media::choice::file_choice;
 use crate::media::chosen_file::attach;
 use crate::outgoing::channel_rules::ChannelRules;
@@ -28,8 +25,6 @@ use crate::outgoing::{
     self, DeliveryOptions, RecipientRef, SendContext, SendPlan, TextSource, find_address,
     find_content, find_instance,
 };
-use crate::request::{IdempotencyCheck, WriteRequest};
-use crate::state::ApiState;
 use answer::{ItemResult, answer};
 use shared_content::{DefaultText, find_file};
 
@@ -70,28 +65,23 @@ enum ItemText {
     Default(Vec<(String, String)>),
 }
 
-pub(super) async fn send_bulk(
-    State(api): State<ApiState>,
-    caller: Authorized<SendBulk>,
-    request: Request,
-) -> HandlerResult<BulkSent> {
-    let request = WriteRequest::json(&api, request, MAX_BULK_BYTES).await?;
-    let ticket = match request.check_idempotency(&api, &caller).await? {
-        IdempotencyCheck::Replay(response) => return Ok(response),
+pub(super) async fn send_bulk(call: &Call<SendBulk>) -> Answer<Reply<BulkSent>> {
+    let ticket = match call.check_idempotency().await? {
+        IdempotencyCheck::Replay(response) => return Ok(Reply::unchecked(response)),
         IdempotencyCheck::New(ticket) => ticket,
     };
-    let context = SendContext::of(&api, &caller).await?;
-    let (mut bulk, mut report) = body::read(&request, context)?;
+    let context = SendContext::of(call).await?;
+    let (mut bulk, mut report) = body::read(call, context)?;
     let mut delivery = bulk.delivery;
-    let instance = find_instance(&api, &caller, Some(&bulk.instance), &mut report).await?;
-    let last_attempt = last_expiry(&bulk.items, &delivery, api.now());
+    let instance = find_instance(call, Some(&bulk.instance), &mut report).await?;
+    let last_attempt = last_expiry(&bulk.items, &delivery, call.now());
     let sender = instance.as_ref();
     let (shared, file) = match (bulk.template, sender) {
         (Some(chosen), Some(instance)) => {
             let instances = from_ref(instance);
-            let text = shared::find(&api, instances, chosen, bulk.media, &mut report);
+            let text = shared::find(call, instances, chosen, bulk.media, &mut report);
             let (text, choice) = text.await?;
-            let file = find_file(&api, &caller, choice, sender, last_attempt, &mut report).await?;
+            let file = find_file(call, choice, sender, last_attempt, &mut report).await?;
             let text = text.filter(|_| report.is_clean());
             let shared = text.map_or(DefaultText::Faulty, |mut text| {
                 delivery.purpose = Some(template_purpose(delivery.purpose, text.purpose()));
@@ -102,33 +92,27 @@ pub(super) async fn send_bulk(
         }
         (Some(_), None) => (DefaultText::Faulty, None),
         (None, _) => {
-            let shared = DefaultText::find(&api, &caller, bulk.text, &mut report).await?;
+            let shared = DefaultText::find(call, bulk.text, &mut report).await?;
             let (has_file, choice) = (
                 bulk.media.is_some(),
                 bulk.media.map(|media| file_choice(media, "media.")),
             );
-            match find_file(&api, &caller, choice, sender, last_attempt, &mut report).await? {
+            match find_file(call, choice, sender, last_attempt, &mut report).await? {
                 Some(file) => (shared.or_empty(), Some(file)),
                 None if has_file => (DefaultText::Faulty, None),
                 None => (shared, None),
             }
         }
     };
-    let optouts = api
-        .engine
-        .opt_outs()
-        .list()
-        .suppressions(caller.account)
-        .await?;
+    let optouts = call.opt_outs().list().suppressions(call.account).await?;
     let rules = instance.as_deref();
     let rules = rules
-        .map(|instance| ChannelRules::of(&api, instance))
+        .map(|instance| ChannelRules::of(call, instance))
         .transpose()?;
     let mut messages = Vec::with_capacity(bulk.items.len());
     for item in &mut bulk.items {
         let message = validate_item(
-            &api,
-            &caller,
+            call,
             item,
             (&shared, file.as_ref()),
             &delivery,
@@ -145,9 +129,9 @@ pub(super) async fn send_bulk(
     let (none_good, some_bad) = (messages.is_empty(), messages.len() < bulk.items.len());
     let refuse = none_good || (some_bad && bulk.on_invalid == OnInvalid::Reject);
     merge_reports(&mut report, &mut bulk.items, refuse);
-    let warnings = report.into_warnings()?;
+    call.validate(report)?;
     let instance = instance.ok_or(ApiError::INTERNAL)?;
-    let bytes = request.body.len();
+    let bytes = call.body_size();
     let plan = SendPlan {
         instance,
         lane: bulk.lane,
@@ -155,8 +139,8 @@ pub(super) async fn send_bulk(
         bulk: true,
         bytes,
     };
-    outgoing::accept(&api, ticket, plan, StatusCode::OK, |reserved| {
-        answer(reserved, &bulk.items, warnings.clone())
+    outgoing::accept(call, ticket, plan, |reserved| {
+        answer(call, reserved, &bulk.items)
     })
     .await
 }
@@ -175,18 +159,17 @@ fn last_expiry(items: &[BulkItem], shared: &DeliveryOptions, now: Timestamp) -> 
 /// Takes the content out of an item, and returns its message. If the message is invalid, returns
 /// `None`, and the item has the errors.
 async fn validate_item(
-    api: &ApiState,
     caller: &Caller,
     item: &mut BulkItem,
     (shared, file): (&DefaultText, Option<&MediaMessage>),
     delivery: &DeliveryOptions,
     (optouts, rules): (&SuppressionSet, Option<&ChannelRules<'_>>),
-) -> Result<Option<Message>, ApiError> {
+) -> Answer<Option<Message>> {
     let (own_delivery, report) = (&mut item.delivery, &mut item.report);
-    let recipient = find_address(api, caller, item.target.take(), report).await?;
+    let recipient = find_address(caller, item.target.take(), report).await?;
     let mut payload = match &mut item.text {
         ItemText::Own(text) => {
-            let content = find_content(api, caller, text.take(), report).await?;
+            let content = find_content(caller, text.take(), report).await?;
             content.map(|content| Payload::Text(content.into()))
         }
         ItemText::Default(variables) => shared.payload(std::mem::take(variables), report),
@@ -238,7 +221,7 @@ async fn check_channel(
     rules: &ChannelRules<'_>,
     message: &mut Message,
     report: &mut ValidationReport,
-) -> Result<(), ApiError> {
+) -> Answer<()> {
     match rules.check(message).await {
         Ok(()) => {}
         Err(ApiError::Invalid(problems)) => report.add_all(problems),

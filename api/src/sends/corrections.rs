@@ -2,23 +2,19 @@
 
 use std::time::Duration;
 
-use axum::extract::{Request, State};
 use zajil_actors::engine::MessageRecord;
-use zajil_contract::sends::{DeleteMessage, EditMessage, MessageEdit, SentShort};
+use zajil_contract::sends::{DeleteMessage, EditMessage, SentShort};
 use zajil_contract::validate::ValidationReport;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::{Edit, Lane, Payload, Purpose};
 use zajil_model::problem::{self, Problem};
 
 use super::{DraftBody, SendDraft, send, show_sent};
-use crate::auth::{Authorized, Caller};
-use crate::body::MAX_BODY;
-use crate::envelope::HandlerResult;
-use crate::error::ApiError;
+use crate::call::{Call, Context, Reply};
+use crate::error::{Answer, ApiError};
 use crate::messages::view::find;
 use crate::outgoing::{DeliveryOptions, RecipientRef};
-use crate::request::{PathParam, WriteRequest};
-use crate::state::ApiState;
+use crate::response::USUAL_BODY;
 
 /// WhatsApp's own clients offer an edit for this long.
 const EDITABLE_FOR: Duration = Duration::from_secs(15 * 60);
@@ -26,23 +22,17 @@ const EDITABLE_FOR: Duration = Duration::from_secs(15 * 60);
 /// Phones ignore an edit that comes five minutes later still, so it expires instead.
 const EDIT_TTL_SECONDS: u32 = 300;
 
-pub(super) async fn edit_message(
-    State(api): State<ApiState>,
-    caller: Authorized<EditMessage>,
-    PathParam(id): PathParam,
-    request: Request,
-) -> HandlerResult<SentShort> {
-    let record = find(&api, &caller, &id).await?;
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let (body, report) = request.parse::<MessageEdit>()?;
+pub(super) async fn edit_message(call: &Call<EditMessage>) -> Answer<Reply<SentShort>> {
+    let record = find(call, call.id).await?;
+    let (body, report) = call.body_and_report()?;
     let is_text = matches!(
         record.message().payload,
         Payload::Text(_) | Payload::TextWithPreview(_)
     );
     let sent_at = record.state.sent_at.or(record.state.first_attempt_at);
-    let is_recent = sent_at.is_some_and(|at| api.now().since(at) <= EDITABLE_FOR);
+    let is_recent = sent_at.is_some_and(|at| call.now().since(at) <= EDITABLE_FOR);
     let body = if is_text && is_recent && is_sent(&record) {
-        let (target, text) = (api.engine.wa_id(record.id()), body.content.0);
+        let (target, text) = (call.wa_id(record.id()), body.content.0);
         DraftBody::Other(Payload::Edit(Box::new(Edit { target, text })))
     } else {
         refused(problem::not_editable())
@@ -53,28 +43,22 @@ pub(super) async fn edit_message(
         .unwrap_or(Purpose::default_for(record.chunk.queue));
     let mut draft = draft(&record, body, purpose);
     draft.delivery.ttl = Some(EDIT_TTL_SECONDS);
-    queue(&api, &caller, &request, draft, report).await
+    queue(call, draft, report).await
 }
 
-pub(super) async fn delete_message(
-    State(api): State<ApiState>,
-    caller: Authorized<DeleteMessage>,
-    PathParam(id): PathParam,
-    request: Request,
-) -> HandlerResult<SentShort> {
-    let record = find(&api, &caller, &id).await?;
-    let request = WriteRequest::empty(&api, request).await?;
+pub(super) async fn delete_message(call: &Call<DeleteMessage>) -> Answer<Reply<SentShort>> {
+    let record = find(call, call.id).await?;
     let body = match record.message().payload {
         Payload::Edit(_) | Payload::Delete(_) | Payload::Reaction(_) => {
             refused(problem::not_deletable())
         }
         _ if is_sent(&record) || record.state.status == Status::Unknown => {
-            DraftBody::Other(Payload::Delete(Box::new(api.engine.wa_id(record.id()))))
+            DraftBody::Other(Payload::Delete(Box::new(call.wa_id(record.id()))))
         }
         _ => refused(problem::not_sent_yet()),
     };
     let draft = draft(&record, body, Purpose::Deletion);
-    queue(&api, &caller, &request, draft, ValidationReport::default()).await
+    queue(call, draft, ValidationReport::default()).await
 }
 
 fn is_sent(record: &MessageRecord) -> bool {
@@ -105,14 +89,13 @@ fn draft(record: &MessageRecord, body: DraftBody, purpose: Purpose) -> SendDraft
 }
 
 async fn queue(
-    api: &ApiState,
-    caller: &Caller,
-    request: &WriteRequest,
+    call: &Context,
+
     draft: SendDraft,
     report: ValidationReport,
-) -> HandlerResult<SentShort> {
-    send(api, caller, request, draft, report, |sent| {
-        sent.to_json("Message queued successfully", show_sent(&sent))
+) -> Answer<Reply<SentShort>> {
+    send(call, draft, report, |sent| {
+        call.json(show_sent(&sent), USUAL_BODY)
     })
     .await
 }

@@ -1,24 +1,14 @@
 //! Route that sends a list: a menu from which the recipient chooses a row.
 
-use axum::extract::{Request, State};
-use zajil_contract::sends::{ListRequest, ListRow, ListSection, SendList, SentShort};
+use zajil_contract::sends::{ListRow, ListSection, SendList, SentShort};
 use zajil_model::message::{self, List, Payload, Section, limits};
 
-use super::request::require_one_recipient;
 use super::typed::TypedSend;
-use super::{DraftBody, show_sent};
-use crate::auth::Authorized;
-use crate::envelope::HandlerResult;
-use crate::state::ApiState;
+use crate::call::{Call, Reply};
+use crate::error::Answer;
 
-pub(super) async fn send_list(
-    State(api): State<ApiState>,
-    caller: Authorized<SendList>,
-    request: Request,
-) -> HandlerResult<SentShort> {
-    let read =
-        TypedSend::read_checked::<ListRequest>(&api, &caller, request, require_one_recipient);
-    let (body, mut message) = read.await?;
+pub(super) async fn send_list(call: &Call<SendList>) -> Answer<Reply<SentShort>> {
+    let (body, mut message) = TypedSend::read(call).await?;
     let list = List {
         title: body.title.0,
         description: body.description.0,
@@ -27,10 +17,7 @@ pub(super) async fn send_list(
         sections: body.sections.0.into_iter().map(section).collect(),
     };
     message.report.add_model_errors(limits::check_list(&list));
-    let sending = message.send_with(DraftBody::Other(Payload::List(Box::new(list))), |sent| {
-        sent.to_json("List message queued successfully", show_sent(&sent))
-    });
-    sending.await
+    message.send(Payload::List(Box::new(list))).await
 }
 
 fn section(section: ListSection) -> Section {

@@ -1,22 +1,16 @@
 //! Route that sends a file: a picture, video, audio, document or sticker.
 
-use axum::extract::{Request, State};
 use zajil_contract::media::MediaChoice;
-use zajil_contract::sends::{MediaRequest, SendMedia, SentShort};
+use zajil_contract::sends::{SendMedia, SentShort};
 use zajil_model::message::Payload;
 
 use super::typed::TypedSend;
-use crate::auth::Authorized;
-use crate::envelope::HandlerResult;
+use crate::call::{Call, Reply};
+use crate::error::Answer;
 use crate::media::choice::file_choice;
-use crate::state::ApiState;
 
-pub(super) async fn send_media(
-    State(api): State<ApiState>,
-    caller: Authorized<SendMedia>,
-    request: Request,
-) -> HandlerResult<SentShort> {
-    let (body, mut message) = TypedSend::read::<MediaRequest>(&api, &caller, request).await?;
+pub(super) async fn send_media(call: &Call<SendMedia>) -> Answer<Reply<SentShort>> {
+    let (body, mut message) = TypedSend::read(call).await?;
     let file = MediaChoice {
         r#type: body.r#type,
         media_id: body.media_id,

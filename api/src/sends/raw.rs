@@ -5,9 +5,8 @@
 
 use std::sync::Arc;
 
-use axum::extract::{Request, State};
 use zajil_contract::json::JsonValue;
-use zajil_contract::sends::{RawRequest, SendRaw, SentShort};
+use zajil_contract::sends::{SendRaw, SentShort};
 use zajil_contract::validate::ValidationReport;
 use zajil_model::instance::Instance;
 use zajil_model::message::{Payload, Purpose, RawContent, RawMessage, TemplateMessage};
@@ -16,10 +15,9 @@ use zajil_model::problem;
 use super::request::template_purpose;
 use super::typed::TypedSend;
 use super::{DraftBody, show_sent};
-use crate::auth::Authorized;
+use crate::call::{Call, Reply};
 use crate::channel_templates::lookup::find;
-use crate::envelope::HandlerResult;
-use crate::error::ApiError;
+use crate::error::{Answer, ApiError};
 use crate::media::choice::FileChoice;
 use crate::outgoing::channel_rules::channel_of;
 use crate::outgoing::find_instance;
@@ -59,18 +57,14 @@ pub(crate) struct Content {
     pub(crate) purpose: Option<Purpose>,
 }
 
-pub(super) async fn send_raw(
-    State(api): State<ApiState>,
-    caller: Authorized<SendRaw>,
-    request: Request,
-) -> HandlerResult<SentShort> {
-    let (body, mut message) = TypedSend::read::<RawRequest>(&api, &caller, request).await?;
+pub(super) async fn send_raw(call: &Call<SendRaw>) -> Answer<Reply<SentShort>> {
+    let (body, mut message) = TypedSend::read(call).await?;
     let named = Some(message.options.instance.0.as_str());
-    let instance = find_instance(&api, &caller, named, &mut message.report).await?;
+    let instance = find_instance(call, named, &mut message.report).await?;
     let content = match instance.filter(|_| message.report.is_clean()) {
         Some(instance) => {
             let value = serde_json::from_str(&body.content.0).unwrap_or(JsonValue::Null);
-            Content::read(&api, &instance, &body.r#type, value).await
+            Content::read(call, &instance, &body.r#type, value).await
         }
         None => Err(ApiError::Invalid(message.report.problems())),
     };
@@ -83,10 +77,7 @@ pub(super) async fn send_raw(
         message.file = content.file;
         DraftBody::Other(content.payload)
     });
-    let sending = message.send_with(draft, |sent| {
-        sent.to_json("Message queued successfully", show_sent(&sent))
-    });
-    sending.await
+    message.send_with(draft, show_sent).await
 }
 
 impl Content {
@@ -96,7 +87,7 @@ impl Content {
         instance: &Arc<Instance>,
         kind: &str,
         value: JsonValue<'_>,
-    ) -> Result<Self, ApiError> {
+    ) -> Answer<Self> {
         let content = raw_content(kind, &value)?;
         let has_one_field = matches!(&value, JsonValue::Object(fields) if fields.len() == 1);
         let (reading, unread) = known::read(kind, value)?;
@@ -127,7 +118,7 @@ impl Content {
         })
     }
 
-    fn for_linked_phone(reading: Reading, mut unread: Vec<String>) -> Result<Self, ApiError> {
+    fn for_linked_phone(reading: Reading, mut unread: Vec<String>) -> Answer<Self> {
         let (payload, file) = match reading {
             Reading::Known(payload) => (payload, None),
             Reading::File(caption, file) => (caption, Some(*file)),
@@ -151,7 +142,7 @@ impl Content {
     }
 }
 
-fn raw_content(kind: &str, value: &JsonValue<'_>) -> Result<RawContent, ApiError> {
+fn raw_content(kind: &str, value: &JsonValue<'_>) -> Answer<RawContent> {
     // In another spelling, a template would escape the check of its purpose.
     let is_word = kind
         .bytes()
@@ -178,7 +169,7 @@ async fn check_template(
     api: &ApiState,
     instance: &Arc<Instance>,
     message: &mut TemplateMessage,
-) -> Result<Purpose, ApiError> {
+) -> Answer<Purpose> {
     let mut report = ValidationReport::default();
     let named = (&*message.name, Some(&*message.language));
     let found = find(api, instance, named, "template.", &mut report).await?;
@@ -201,7 +192,7 @@ mod tests {
 
     use super::*;
 
-    fn on_linked_phone(kind: &str, content: &Value) -> Result<Content, ApiError> {
+    fn on_linked_phone(kind: &str, content: &Value) -> Answer<Content> {
         let json = content.to_string();
         let (reading, unread) = known::read(kind, serde_json::from_str(&json).unwrap())?;
         Content::for_linked_phone(reading, unread)

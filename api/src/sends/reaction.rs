@@ -1,24 +1,18 @@
 //! Route that reacts to an earlier message.
 
-use axum::extract::{Request, State};
-use zajil_contract::sends::{ReactionRequest, SendReaction, SentReaction};
+use zajil_contract::sends::{SendReaction, SentReaction};
 use zajil_model::message::MessageKey;
 use zajil_model::message::{Payload, Reaction, limits};
 use zajil_model::problem;
 
 use super::DraftBody;
 use super::typed::TypedSend;
-use crate::auth::Authorized;
-use crate::envelope::HandlerResult;
+use crate::call::{Call, Reply};
+use crate::error::Answer;
 use crate::outgoing::RecipientRef;
-use crate::state::ApiState;
 
-pub(super) async fn send_reaction(
-    State(api): State<ApiState>,
-    caller: Authorized<SendReaction>,
-    request: Request,
-) -> HandlerResult<SentReaction> {
-    let (body, mut message) = TypedSend::read::<ReactionRequest>(&api, &caller, request).await?;
+pub(super) async fn send_reaction(call: &Call<SendReaction>) -> Answer<Reply<SentReaction>> {
+    let (body, mut message) = TypedSend::read(call).await?;
     let key = body.message_key.ok_or(problem::required());
     let key = message.report.check("message_key", key).unwrap_or_default();
     let reaction = Reaction {
@@ -35,12 +29,11 @@ pub(super) async fn send_reaction(
     let recipient = limits::recipient_of_jid(&reaction.key.remote_jid).ok();
     let payload = DraftBody::Other(Payload::Reaction(Box::new(reaction)));
     let sending = message.send_to(recipient.map(RecipientRef::Address), payload, |sent| {
-        let data = SentReaction {
+        SentReaction {
             message_id: sent.id,
             status: sent.status.clone(),
             reaction: body.reaction.clone(),
-        };
-        sent.to_json("Reaction queued successfully", data)
+        }
     });
     sending.await
 }

@@ -1,42 +1,12 @@
 //! Checks of the fields that all requests to send a message have.
 
-use zajil_contract::sends::{Content, Parameters, SendOptions};
+use zajil_contract::sends::{Content, Parameters, SendOptions, recipient_error};
 use zajil_contract::validate::ValidationReport;
-use zajil_contract::validate::{ObjectReader, field};
+use zajil_contract::validate::field;
 use zajil_model::id::TemplateId;
 use zajil_model::message::Purpose;
-use zajil_model::problem::{self, Problem};
 
 use crate::outgoing::{DeliveryOptions, RecipientRef, SendContext, TextSource};
-
-/// Reads a request to send a message with `read`. Refuses unsupported fields that would change the
-/// message: if they were ignored, the recipient would get a wrong message.
-pub(super) fn read<'a, T>(
-    form: &mut ObjectReader<'_, 'a>,
-    read: impl FnOnce(&mut ObjectReader<'_, 'a>) -> T,
-) -> T {
-    let body = read(form);
-    form.reject_unsupported();
-    form.refuse_other_times("send_at");
-    body
-}
-
-/// Reports an error unless exactly one of `recipient` and `contact_id` is present, valid or not.
-pub(super) fn require_one_recipient(form: &ObjectReader<'_, '_>) {
-    if let Some((name, error)) = recipient_error(form.has("recipient"), form.has("contact_id")) {
-        form.error(name, error);
-    }
-}
-
-/// Reports an error if both `content` and `template_id` are present. Returns whether one of them
-/// is, valid or not.
-pub(super) fn allow_one_text(form: &ObjectReader<'_, '_>) -> bool {
-    let (content, template) = (form.has("content"), form.has("template_id"));
-    if content && template {
-        form.error("template_id", problem::beside("content"));
-    }
-    content || template
-}
 
 pub(super) fn text_source(
     content: Option<Content>,
@@ -98,13 +68,4 @@ pub(super) fn template_purpose(asked: Option<Purpose>, own: Purpose) -> Purpose 
     asked
         .filter(|asked| *asked == Purpose::Marketing)
         .unwrap_or(own)
-}
-
-/// Returns the field and its error, unless exactly one of the two fields is set.
-fn recipient_error(address: bool, contact: bool) -> Option<(&'static str, Problem)> {
-    match (address, contact) {
-        (false, false) => Some(("recipient", problem::required_without("contact id"))),
-        (true, true) => Some(("contact_id", problem::beside("recipient"))),
-        _ => None,
-    }
 }

@@ -1,38 +1,27 @@
 //! Routes that send a text with buttons, a location, or contacts.
 
-use axum::extract::{Request, State};
 use zajil_contract::sends::{
-    ButtonsRequest, ContactBody, ContactRequest, LocationRequest, SendButtons, SendContact,
-    SendLocation, SentShort,
+    ButtonsRequest, ContactBody, SendButtons, SendContact, SendLocation, SentShort,
 };
 use zajil_contract::validate::ValidationReport;
 use zajil_model::message::{Button, Buttons, ContactCard, LinkButton, Location, Payload};
 use zajil_model::problem;
 
 use super::typed::TypedSend;
-use crate::auth::Authorized;
-use crate::envelope::HandlerResult;
-use crate::state::ApiState;
+use crate::call::{Call, Reply};
+use crate::error::Answer;
 
 /// Maximum number of reply buttons.
 pub(super) const MAX_REPLIES: usize = 3;
 
-pub(super) async fn send_buttons(
-    State(api): State<ApiState>,
-    caller: Authorized<SendButtons>,
-    request: Request,
-) -> HandlerResult<SentShort> {
-    let (body, mut message) = TypedSend::read::<ButtonsRequest>(&api, &caller, request).await?;
+pub(super) async fn send_buttons(call: &Call<SendButtons>) -> Answer<Reply<SentShort>> {
+    let (body, mut message) = TypedSend::read(call).await?;
     let payload = buttons(body, &mut message.report);
     message.send(payload).await
 }
 
-pub(super) async fn send_location(
-    State(api): State<ApiState>,
-    caller: Authorized<SendLocation>,
-    request: Request,
-) -> HandlerResult<SentShort> {
-    let (body, mut message) = TypedSend::read::<LocationRequest>(&api, &caller, request).await?;
+pub(super) async fn send_location(call: &Call<SendLocation>) -> Answer<Reply<SentShort>> {
+    let (body, mut message) = TypedSend::read(call).await?;
     let report = &mut message.report;
     let location = Location {
         latitude_e7: degrees("latitude", body.latitude, 90.0, report),
@@ -43,12 +32,8 @@ pub(super) async fn send_location(
     message.send(Payload::Location(Box::new(location))).await
 }
 
-pub(super) async fn send_contact(
-    State(api): State<ApiState>,
-    caller: Authorized<SendContact>,
-    request: Request,
-) -> HandlerResult<SentShort> {
-    let (body, mut message) = TypedSend::read::<ContactRequest>(&api, &caller, request).await?;
+pub(super) async fn send_contact(call: &Call<SendContact>) -> Answer<Reply<SentShort>> {
+    let (body, mut message) = TypedSend::read(call).await?;
     if body.contacts.is_empty() && message.report.is_clean() {
         message.report.add_error("contacts", problem::no_item());
     }

@@ -1,6 +1,5 @@
 //! Route that sends a message from a template that WhatsApp approved.
 
-use axum::extract::{Request, State};
 use zajil_contract::sends::{SendTemplate, SentShort, TemplateRequest};
 use zajil_contract::validate::ValidationReport;
 use zajil_model::channel_template::{ParameterFault, TemplateSlots};
@@ -9,27 +8,22 @@ use zajil_model::problem;
 
 use super::request::template_purpose;
 use super::typed::TypedSend;
-use crate::auth::Authorized;
+use crate::call::{Call, Reply};
 use crate::channel_templates::lookup::find;
-use crate::envelope::HandlerResult;
+use crate::error::Answer;
 use crate::media::choice::FileChoice;
 use crate::media::header::HeaderFields;
 use crate::outgoing::find_instance;
-use crate::state::ApiState;
 
-pub(super) async fn send_template(
-    State(api): State<ApiState>,
-    caller: Authorized<SendTemplate>,
-    request: Request,
-) -> HandlerResult<SentShort> {
-    let (body, mut message) = TypedSend::read::<TemplateRequest>(&api, &caller, request).await?;
+pub(super) async fn send_template(call: &Call<SendTemplate>) -> Answer<Reply<SentShort>> {
+    let (body, mut message) = TypedSend::read(call).await?;
     let report = &mut message.report;
     let named = Some(message.options.instance.0.as_str()).filter(|name| !name.is_empty());
-    let instance = find_instance(&api, &caller, named, report).await?;
+    let instance = find_instance(call, named, report).await?;
     let found = match &instance {
         Some(instance) if !body.name.is_empty() => {
             let named = (body.name.as_str(), body.language.as_deref());
-            find(&api, instance, named, "", report).await?
+            find(call, instance, named, "", report).await?
         }
         _ => None,
     };

@@ -1,31 +1,23 @@
 //! Shared handler code of the routes that send one message.
 
-use axum::extract::Request;
+use serde::Serialize;
+use zajil_contract::route::BodyRoute;
 use zajil_contract::sends::SentShort;
 use zajil_contract::sends::{SendBody, SendOptions};
-use zajil_contract::validate::ObjectReader;
 use zajil_contract::validate::ValidationReport;
-use zajil_contract::validate::typed::FromObject;
 use zajil_model::message::{Lane, Payload};
 
 use super::{DraftBody, PendingSend, SendDraft, request, send, show_sent};
-use crate::auth::Caller;
-use crate::body::MAX_BODY;
-use crate::envelope::HandlerResult;
-use crate::envelope::Json;
-use crate::error::ApiError;
+use crate::call::{Call, Context, Reply};
+use crate::error::Answer;
 use crate::media::choice::FileChoice;
 use crate::outgoing::RecipientRef;
 use crate::outgoing::SendContext;
-use crate::request::WriteRequest;
-use crate::state::ApiState;
+use crate::response::USUAL_BODY;
 
 /// A request whose handler converts the body to a payload.
-#[derive(Debug)]
 pub(crate) struct TypedSend<'a> {
-    api: &'a ApiState,
-    caller: &'a Caller,
-    request: WriteRequest,
+    call: &'a Context,
     context: SendContext,
     pub(super) options: SendOptions,
 
@@ -39,35 +31,17 @@ pub(crate) struct TypedSend<'a> {
 impl<'a> TypedSend<'a> {
     /// Reads the body. Returns it with a `TypedSend`, which has the fields that all these requests
     /// share.
-    pub(super) async fn read<T: SendBody + FromObject>(
-        api: &'a ApiState,
-        caller: &'a Caller,
-        request: Request,
-    ) -> Result<(T, Self), ApiError> {
-        Self::read_checked(api, caller, request, |_| {}).await
-    }
-
-    /// Like [`read`](Self::read). `check` first sees which fields are present, valid or not.
-    pub(super) async fn read_checked<T: SendBody + FromObject>(
-        api: &'a ApiState,
-        caller: &'a Caller,
-        request: Request,
-        check: fn(&ObjectReader<'_, '_>),
-    ) -> Result<(T, Self), ApiError> {
-        let request = WriteRequest::json(api, request, MAX_BODY).await?;
-        let context = SendContext::of(api, caller).await?;
-        let (mut body, report) = request.read(|form| {
-            check(form);
-            request::read(form, T::read)
-        })?;
-        let options = body.take_options();
+    pub(super) async fn read<R>(call: &'a Call<R>) -> Answer<(R::Body<'a>, Self)>
+    where
+        R: BodyRoute,
+        R::Body<'a>: SendBody,
+    {
+        let context = SendContext::of(call).await?;
+        let (mut body, report) = call.body_and_report()?;
         let typed = Self {
-            api,
-            caller,
-            request,
+            call,
             context,
-            options,
-
+            options: body.take_options(),
             link_preview: false,
             file: None,
             report,
@@ -75,30 +49,27 @@ impl<'a> TypedSend<'a> {
         Ok((body, typed))
     }
 
-    pub(super) async fn send(self, payload: Payload) -> HandlerResult<SentShort> {
-        self.send_with(DraftBody::Other(payload), |sent| {
-            sent.to_json("Message queued successfully", show_sent(&sent))
-        })
-        .await
+    pub(super) async fn send(self, payload: Payload) -> Answer<Reply<SentShort>> {
+        self.send_with(DraftBody::Other(payload), show_sent).await
     }
 
     /// Sends a message whose route has a response of its own.
-    pub(super) async fn send_with<T>(
+    pub(super) async fn send_with<T: Serialize + 'static>(
         mut self,
         body: DraftBody,
-        answer: impl Fn(PendingSend<'_>) -> Json<T>,
-    ) -> HandlerResult<T> {
+        show: impl Fn(&PendingSend<'_>) -> T,
+    ) -> Answer<Reply<T>> {
         let target = request::take_recipient(&mut self.options, self.context, &mut self.report);
-        self.send_to(target, body, answer).await
+        self.send_to(target, body, show).await
     }
 
     /// Sends a message whose recipient is not among the options.
-    pub(super) async fn send_to<T>(
+    pub(super) async fn send_to<T: Serialize + 'static>(
         self,
         target: Option<RecipientRef>,
         body: DraftBody,
-        answer: impl Fn(PendingSend<'_>) -> Json<T>,
-    ) -> HandlerResult<T> {
+        show: impl Fn(&PendingSend<'_>) -> T,
+    ) -> Answer<Reply<T>> {
         let (mut options, mut report) = (self.options, self.report);
         let mut delivery = request::take_delivery(&mut options, self.context, &mut report);
         delivery.link_preview = self.link_preview;
@@ -112,6 +83,10 @@ impl<'a> TypedSend<'a> {
             client_ref: options.client_ref.map(|text| text.0),
             is_graph: false,
         };
-        send(self.api, self.caller, &self.request, draft, report, answer).await
+        let call = self.call;
+        send(call, draft, report, |sent| {
+            call.json(show(&sent), USUAL_BODY)
+        })
+        .await
     }
 }

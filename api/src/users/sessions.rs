@@ -3,136 +3,99 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use axum::extract::{Request, State};
 use zajil_actors::audit::AuditLine;
 use zajil_actors::directory::{Login, LoginError, Role, SessionUser, User, UserChange};
 use zajil_contract::route::Nothing;
 use zajil_contract::time::ApiTime;
 use zajil_contract::users::{
-    self, ChangePassword, Credentials, GetSignedIn, Logout, PasswordChange, Session, SignedIn,
-    UserSummary,
+    self, ChangePassword, GetSignedIn, Logout, Session, SignedIn, UserSummary,
 };
 use zajil_contract::words::AuditAction;
 use zajil_model::problem::{self, ErrorCode};
 
-use crate::auth::{Anybody, Authorized, Caller, Identity};
-use crate::body::MAX_BODY;
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
-use crate::request::WriteRequest;
+use crate::auth::{Caller, Identity, Visitor};
+use crate::call::Call;
+use crate::error::{Answer, ApiError};
 use crate::state::ApiState;
 
-pub(super) async fn login(
-    State(api): State<ApiState>,
-    anybody: Anybody<users::Login>,
-    request: Request,
-) -> HandlerResult<Session> {
-    let address = api.address(request.extensions(), request.headers());
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let (body, report) = request.parse::<Credentials>()?;
-    let warnings = report.into_warnings()?;
+pub(super) async fn login(call: &Call<users::Login, Visitor>) -> Answer<Session> {
+    let (body, address) = (call.body()?, call.address);
     let email = &body.email.0;
-    let login = match api
-        .engine
-        .directory()
-        .login(email, &body.password.0, address)
-        .await
-    {
+    let login = match call.directory().login(email, &body.password, address).await {
         Ok(login) => login,
-        Err(error) => return Err(refuse(&api, error, email, address).await),
+        Err(error) => return Err(refuse(call, error, email, address).await),
     };
     let user = SessionUser {
         user: Arc::new(login.user.clone()),
         expires_at: login.expires_at,
     };
     let identity = Identity::User(user, login.token.clone());
-    let caller = Caller::new(login.user.account, identity, address);
-    anybody
-        .signed_in(&api, caller)
+    let caller = Caller::new(call, login.user.account, identity, address);
+    call.signed_in(caller)
         .await?
         .changed(&login.user.email, None);
-    envelope::data(show_session(login))
-        .message("Signed in")
-        .warnings(warnings)
-        .answer()
+    Ok(show_session(login))
 }
 
-pub(super) async fn change_password(
-    State(api): State<ApiState>,
-    caller: Authorized<ChangePassword>,
-    request: Request,
-) -> HandlerResult<Session> {
-    let Identity::User(SessionUser { user, .. }, _) = &caller.identity else {
+pub(super) async fn change_password(call: &Call<ChangePassword>) -> Answer<Session> {
+    let Identity::User(SessionUser { user, .. }, _) = &call.identity else {
         return Err(problem::operator_has_no_password().into());
     };
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let (body, report) = request.parse::<PasswordChange>()?;
-    let (mut warnings, directory) = (report.into_warnings()?, api.engine.directory());
-    warnings.extend(super::password_warnings(&body.password.0, &user.email));
+    let body = call.body()?;
+    let directory = call.directory();
+    call.warn(super::password_warnings(&body.password, &user.email));
     if let Err(error) = directory
-        .check_password(&user.email, &body.current_password.0, caller.address)
+        .check_password(&user.email, &body.current_password, call.address)
         .await
     {
-        return Err(
-            match refuse(&api, error, &user.email, caller.address).await {
-                wrong if wrong.error_code() == ErrorCode::InvalidCredentials => {
-                    ApiError::field("current_password", problem::password_wrong())
-                }
-                other => other,
-            },
-        );
+        return Err(match refuse(call, error, &user.email, call.address).await {
+            wrong if wrong.error_code() == ErrorCode::InvalidCredentials => {
+                ApiError::field("current_password", problem::password_wrong())
+            }
+            other => other,
+        });
     }
     let change = UserChange {
-        password: Some(&body.password.0),
+        password: Some(&body.password),
         ..UserChange::default()
     };
     let user = directory.change_user(user.account, user.id, change).await?;
     if user.disabled {
         return Err(ApiError::NO_SESSION);
     }
-    caller.changed(&user.email, None);
-    envelope::data(show_session(directory.begin_session(user).await?))
-        .message("Password changed")
-        .warnings(warnings)
-        .answer()
+    call.changed(&user.email, None);
+    Ok(show_session(directory.begin_session(user).await?))
 }
 
-pub(super) async fn logout(
-    State(api): State<ApiState>,
-    caller: Authorized<Logout>,
-) -> HandlerResult<Nothing> {
-    if let Identity::User(_, token) = &caller.identity {
-        api.engine.directory().logout(token).await?;
-        caller.changed("session", None);
+pub(super) async fn logout(call: &Call<Logout>) -> Answer<Nothing> {
+    if let Identity::User(_, token) = &call.identity {
+        call.directory().logout(token).await?;
+        call.changed("session", None);
     } else {
-        caller.unchanged();
+        call.unchanged();
     }
-    envelope::message_only("Signed out").answer()
+    Ok(())
 }
 
-pub(super) async fn signed_in(
-    State(api): State<ApiState>,
-    caller: Authorized<GetSignedIn>,
-) -> HandlerResult<SignedIn> {
-    let (user, expires_at) = match &caller.identity {
+pub(super) async fn signed_in(call: &Call<GetSignedIn>) -> Answer<SignedIn> {
+    let (user, expires_at) = match &call.identity {
         Identity::User(signed_in, _) => (
             Some(show_user_summary(&signed_in.user)),
             Some(ApiTime(signed_in.expires_at)),
         ),
         Identity::Key(..) | Identity::Operator => (None, None),
     };
-    envelope::data(SignedIn {
+    Ok(SignedIn {
         user,
-        account_id: caller.account.get(),
-        operator: caller.is_operator(),
-        now: ApiTime(api.now()),
-        role: match &caller.identity {
+        account_id: call.account.get(),
+        operator: call.is_operator(),
+        now: ApiTime(call.now()),
+        role: match &call.identity {
             Identity::User(own, _) => own.user.role.into(),
             Identity::Key(..) | Identity::Operator => Role::Admin.into(),
         },
         expires_at,
     })
-    .answer()
 }
 
 /// Records a failed login in the audit log of the user's account, if there is such a user.
@@ -151,7 +114,7 @@ async fn refuse(api: &ApiState, error: LoginError, email: &str, address: IpAddr)
         LoginError::Wait(seconds) => return ApiError::rate_limited(seconds),
         LoginError::Store(error) => return error.into(),
     };
-    if let Ok(Some(user)) = api.engine.directory().user_of_email(email).await {
+    if let Ok(Some(user)) = api.directory().user_of_email(email).await {
         let why = if user.disabled {
             "the user is disabled"
         } else {
@@ -166,9 +129,7 @@ async fn refuse(api: &ApiState, error: LoginError, email: &str, address: IpAddr)
             address: Some(address),
             detail: Some(why.to_owned()),
         };
-        api.engine
-            .audit_log()
-            .append_in_background(user.account, line);
+        api.audit_log().append_in_background(user.account, line);
     }
     refusal
 }

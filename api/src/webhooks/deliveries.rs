@@ -1,6 +1,5 @@
 //! Route that shows the delivery log of a webhook, with all attempts of an event in one entry.
 
-use axum::extract::State;
 use rustc_hash::FxHashMap;
 use zajil_actors::feed::FeedEvent;
 use zajil_actors::feed::events::AccountEvent;
@@ -8,7 +7,6 @@ use zajil_actors::webhooks::{DeliveryRef, DeliveryView, FailedAttempt, ResponseS
 use zajil_contract::causes::Cause;
 use zajil_contract::page::Paged;
 use zajil_contract::time::{ApiTime, optional_time};
-use zajil_contract::validate::field;
 use zajil_contract::webhooks::{
     DeliveryAttempt, ListWebhookDeliveries, ReceiverAnswer, ShownDelivery,
 };
@@ -17,13 +15,9 @@ use zajil_model::id::MessageId;
 use zajil_model::problem::Problem;
 use zajil_model::webhook::{DeliveryOutcome, EventKind};
 
-use super::endpoint_id;
-use crate::auth::Authorized;
-use crate::envelope::HandlerResult;
-use crate::page::{self, PageQuery};
-use crate::request::{PathParam, RequestUrl};
-use crate::state::ApiState;
-use crate::validate;
+use crate::call::Call;
+use crate::error::Answer;
+use crate::page;
 
 /// Maximum number of attempts that a request reads. A row of the log has up to 100 attempts, but
 /// only one if the webhook gets few events. So a request may read 2,000 rows, for which a database
@@ -106,17 +100,10 @@ fn by_event(attempts: Vec<DeliveryView>) -> Vec<ShownDelivery> {
 }
 
 pub(super) async fn list_webhook_deliveries(
-    State(api): State<ApiState>,
-    caller: Authorized<ListWebhookDeliveries>,
-    PathParam(id): PathParam,
-    url: RequestUrl,
-) -> HandlerResult<Paged<ShownDelivery>> {
-    let id = endpoint_id(&id)?;
-    let (query, before) = validate::query(url.uri(), |form| {
-        (PageQuery::read(form), form.optional("before", field::time))
-    })?;
-    let (endpoints, before) = (api.engine.webhooks(), before.map(DeliveryRef::at));
-    let attempts = endpoints.deliveries(caller.account, id, before, MAX_ATTEMPTS + 1);
+    call: &Call<ListWebhookDeliveries>,
+) -> Answer<Paged<ShownDelivery>> {
+    let (endpoints, before) = (call.webhooks(), call.query.before.map(DeliveryRef::at));
+    let attempts = endpoints.deliveries(call.account, call.id, before, MAX_ATTEMPTS + 1);
     let mut attempts = attempts.await?;
     let capped = attempts.len() > MAX_ATTEMPTS;
     attempts.truncate(MAX_ATTEMPTS);
@@ -126,7 +113,12 @@ pub(super) async fn list_webhook_deliveries(
     deliveries.retain(|delivery| {
         EventKind::parse(delivery.event.as_str()).is_none_or(EventKind::is_in_format_2)
     });
-    page::answer_part(&url, query, deliveries.into_iter(), capped)
+    Ok(page::of_list(
+        &call.url(),
+        &call.query.page,
+        deliveries.into_iter(),
+        capped,
+    ))
 }
 
 #[cfg(test)]

@@ -17,7 +17,7 @@ pub(super) async fn check_url(url: &ReceiverUrl, api: &ApiState, report: &mut Va
     if report.is_clean() {
         return;
     }
-    let checked = api.engine.webhooks().check_url(&url.0).await;
+    let checked = api.webhooks().check_url(&url.0).await;
     if let Err(problem) = checked
         && problem.field().is_some()
     {

@@ -1,6 +1,5 @@
 //! Route that sends events to a webhook again: one event, or all since a time.
 
-use axum::extract::{Request, State};
 use zajil_actors::webhooks::DeliveryRef;
 use zajil_contract::route::Nothing;
 use zajil_contract::validate::ValidationReport;
@@ -8,13 +7,8 @@ use zajil_contract::webhooks::{ResendWebhookEvents, WebhookResend};
 use zajil_model::problem;
 use zajil_model::time::Timestamp;
 
-use super::endpoint_id;
-use crate::auth::Authorized;
-use crate::body::MAX_BODY;
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
-use crate::request::{PathParam, WriteRequest};
-use crate::state::ApiState;
+use crate::call::{Call, Reply};
+use crate::error::{Answer, ApiError};
 
 enum Choice {
     One(DeliveryRef),
@@ -44,40 +38,35 @@ fn choose_events(
 }
 
 pub(super) async fn resend_webhook_events(
-    State(api): State<ApiState>,
-    caller: Authorized<ResendWebhookEvents>,
-    PathParam(id): PathParam,
-    request: Request,
-) -> HandlerResult<Nothing> {
-    let id = endpoint_id(&id)?;
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let endpoints = api.engine.webhooks();
-    // An unknown id gets 404, whatever the body is.
-    endpoints.get(caller.account, id).await?;
-    let (body, mut report) = request.parse::<WebhookResend>()?;
-    let choice = choose_events(&body, api.now(), &mut report);
-    let warnings = report.into_warnings()?;
+    call: &Call<ResendWebhookEvents>,
+) -> Answer<Reply<Nothing>> {
+    let endpoints = call.webhooks();
+    // An unknown call.id gets 404, whatever the body is.
+    endpoints.get(call.account, call.id).await?;
+    let (body, mut report) = call.body_and_report()?;
+    let choice = choose_events(&body, call.now(), &mut report);
+    call.validate(report)?;
     let choice = choice.ok_or(ApiError::INTERNAL)?;
-    request
-        .run_once(&api, &caller, async {
-            let message = match choice {
-                Choice::One(delivery) => {
-                    endpoints
-                        .resend(caller.account, id, delivery)
-                        .await
-                        .map_err(|error| caller.doubting(error))?;
-                    "The event is sent again"
-                }
-                Choice::Since(since) => {
-                    endpoints
-                        .resend_since(caller.account, id, since)
-                        .await
-                        .map_err(|error| caller.doubting(error))?;
-                    caller.changed(id, Some(format!("since {since}")));
-                    "The events are sent again"
-                }
-            };
-            envelope::message_only(message).warnings(warnings).answer()
-        })
-        .await
+    call.run_once(async {
+        let message = match choice {
+            Choice::One(delivery) => {
+                endpoints
+                    .resend(call.account, call.id, delivery)
+                    .await
+                    .map_err(|error| call.doubting(error))?;
+                "The event is sent again"
+            }
+            Choice::Since(since) => {
+                endpoints
+                    .resend_since(call.account, call.id, since)
+                    .await
+                    .map_err(|error| call.doubting(error))?;
+                call.changed(call.id, Some(format!("since {since}")));
+                "The events are sent again"
+            }
+        };
+        call.set_message(message);
+        Ok(())
+    })
+    .await
 }

@@ -4,7 +4,6 @@
 //! A secret is shown only when it is new. It is stored in encrypted form.
 
 use axum::body::{Body, to_bytes};
-use axum::extract::{Request, State};
 use axum::response::IntoResponse;
 use axum::response::Response;
 use serde_json::Value;
@@ -13,31 +12,26 @@ use zajil_contract::webhooks::{RotateWebhookSecret, ShownEndpoint};
 use zajil_model::id::EndpointId;
 use zajil_model::problem::{self, ErrorCode};
 
-use super::{endpoint_id, show_webhook};
-use crate::auth::{Authorized, Caller};
+use super::show_webhook;
 use crate::body::MAX_BODY;
-use crate::envelope::Reply;
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
-use crate::request::{PathParam, WriteRequest};
-use crate::state::ApiState;
+use crate::call::{Call, Context, Reply};
+use crate::error::{Answer, ApiError};
 
 /// Adds the secret of a webhook to a response that shows it.
 ///
 /// Responses to requests with an `Idempotency-Key` are stored in plain text. The secret is
 /// therefore added after the response was stored, also for repeated requests.
 pub(super) async fn reveal(
-    api: &ApiState,
-    caller: &Caller,
+    call: &Context,
     response: Reply<ShownEndpoint>,
-) -> HandlerResult<ShownEndpoint> {
+) -> Answer<Reply<ShownEndpoint>> {
     let (parts, body) = response.into_response().into_parts();
     let bytes = to_bytes(body, MAX_BODY).await;
     let bytes = bytes.map_err(|_| ApiError::INTERNAL)?;
     let mut body: Value = serde_json::from_slice(&bytes).map_err(|_| ApiError::INTERNAL)?;
     let id = body["data"]["id"].as_u64().and_then(EndpointId::new);
     let id = id.ok_or(ApiError::INTERNAL)?;
-    match api.engine.webhooks().secret(caller.account, id).await {
+    match call.webhooks().secret(call.account, id).await {
         Ok(secret) => body["data"]["secret"] = secret.reveal().into(),
         // This request is a repeated one, and the webhook was deleted after the first request.
         Err(problem) if problem.error_code() == ErrorCode::NotFound => {}
@@ -53,21 +47,14 @@ pub(super) async fn reveal(
 }
 
 pub(super) async fn rotate_webhook_secret(
-    State(api): State<ApiState>,
-    caller: Authorized<RotateWebhookSecret>,
-    PathParam(id): PathParam,
-    request: Request,
-) -> HandlerResult<ShownEndpoint> {
-    let id = endpoint_id(&id)?;
-    let request = WriteRequest::empty(&api, request).await?;
-    let rotated = request.run_once(&api, &caller, async {
-        let endpoints = api.engine.webhooks();
-        let view = endpoints.get(caller.account, id).await?;
-        let (record, _) = endpoints.rotate_secret(caller.account, id).await?;
-        caller.changed(id, None);
-        envelope::data(show_webhook(&EndpointView { record, ..view }))
-            .message("Secret rotated. The new secret is shown only once.")
-            .answer()
+    call: &Call<RotateWebhookSecret>,
+) -> Answer<Reply<ShownEndpoint>> {
+    let rotated = call.run_once(async {
+        let endpoints = call.webhooks();
+        let view = endpoints.get(call.account, call.id).await?;
+        let (record, _) = endpoints.rotate_secret(call.account, call.id).await?;
+        call.changed(call.id, None);
+        Ok(show_webhook(&EndpointView { record, ..view }))
     });
-    reveal(&api, &caller, rotated.await?).await
+    reveal(call, rotated.await?).await
 }

@@ -5,6 +5,7 @@ mod audiences;
 mod audit;
 mod batch_rules;
 mod batches;
+mod calls;
 mod channel_templates;
 mod contacts;
 mod contract;

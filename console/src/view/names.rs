@@ -50,7 +50,8 @@ fn names(
 
 #[cfg(test)]
 mod tests {
-    use zajil_contract::batches::{NewBatch, read_new_batch};
+    use zajil_contract::batches::{CreateBatch, NewBatch};
+    use zajil_contract::route::BodyRoute;
 
     use super::*;
 
@@ -64,8 +65,7 @@ mod tests {
             let batch = NewBatch::fields()
                 .country(country.0)
                 .list_language(language.0);
-            let (read, _) =
-                read_new_batch(batch.into_json().as_bytes(), Default::default()).unwrap();
+            let (read, _) = CreateBatch::read_body(batch.into_json().as_bytes()).unwrap();
             assert_eq!(read.country.unwrap().to_string(), country.0);
             assert_eq!(read.list_language.unwrap().to_string(), language.0);
         }

@@ -22,8 +22,8 @@ pub struct MarketingCap {
 impl FromObject for MarketingCap {
     fn read(form: &mut ObjectReader<'_, '_>) -> Self {
         Self {
-            messages: Whole::<1, { MAX_MESSAGES as i64 }>::take(form, "messages").0 as u8,
-            days: Whole::<1, { MAX_DAYS as i64 }>::take(form, "days").0 as u8,
+            messages: Whole::<u8, 1, { MAX_MESSAGES as i64 }>::take(form, "messages").0,
+            days: Whole::<u8, 1, { MAX_DAYS as i64 }>::take(form, "days").0,
         }
     }
 }

@@ -3,17 +3,17 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::openapi::{RefOr, Schema};
 use zajil_model::phone::Country;
 use zajil_model::problem::{self, Problem};
 use zajil_model::results::{self, Amount, Charge, MAX_PRICES, PriceCategory};
 
 use crate::json::JsonValue;
 use crate::schema::same_schema;
-use crate::validate::ValidationReport;
 use crate::validate::field;
-use crate::validate::typed::{FromValue, Items, request_body};
-use crate::words;
+use crate::validate::typed::{FromValue, Items};
+use crate::validate::{ValidationReport, request_body};
+use crate::{schema, words};
 
 /// What an account pays for a delivered message. [`PricesFields`] describes the fields.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,45 +36,40 @@ same_schema!(Price, PriceFields);
 
 request_body! {
     /// What you pay for a delivered message. Zajil has no prices of its own.
-    #[derive(ToSchema)]
+    #[schema(as = Prices)]
     pub struct PricesFields {
         /// The three letters of ISO 4217.
         #[schema(example = "USD")]
         currency: String,
         /// Up to 2,000 prices.
-        #[schema(value_type = Vec<Price>)]
+        #[schema(required)]
         rates: Items<PriceFields, MAX_PRICES>,
     }
 }
 
 request_body! {
     /// The price of one category.
-    #[derive(ToSchema)]
+    #[schema(as = Price)]
     pub struct PriceFields {
         /// Category as Meta reports it.
-        #[schema(value_type = String, format = "PriceCategory")]
         category: Category,
         /// Country (ISO 3166) of the recipient. Default: all that have no price of their own.
-        #[schema(value_type = Option<String>, example = "SA")]
         country: Option<Country>,
         /// A decimal number with up to six places.
-        #[schema(value_type = String, example = "0.05")]
+        #[schema(example = "0.05")]
         price: Decimal,
     }
 }
 
 request_body! {
     /// One price to set or remove.
-    #[derive(ToSchema)]
     pub struct PriceChange {
         /// Category as Meta reports it.
-        #[schema(value_type = String, format = "PriceCategory")]
         category: Category,
         /// Country (ISO 3166) of the recipient. Default: all that have no price of their own.
-        #[schema(value_type = Option<String>, example = "SA")]
         country: Option<Country>,
         /// A decimal number with up to six places. Required with `currency`.
-        #[schema(value_type = Option<String>, example = "0.05")]
+        #[schema(example = "0.05")]
         price: Option<Decimal>,
         /// Currency of all prices. Required with `price`. Without both, the price is removed.
         #[schema(example = "USD")]
@@ -138,11 +133,11 @@ impl PriceChange {
 
 impl FromValue for Category {
     fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
-        let wrong =
-            || problem::not_a_choice(PriceCategory::ALL.map(PriceCategory::label).join(", "));
-        Ok(Self(
-            PriceCategory::parse(&field::any_text(value)?).ok_or_else(wrong)?,
-        ))
+        field::choice(words::PriceCategory::CHOICES)(value).map(Self)
+    }
+
+    fn value_schema() -> RefOr<Schema> {
+        schema::text("PriceCategory")
     }
 }
 

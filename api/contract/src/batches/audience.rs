@@ -1,63 +1,58 @@
 //! Audiences in requests and responses: groups of contacts, and rows of earlier batches.
 
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::openapi::{RefOr, Schema};
+use utoipa::{PartialSchema, ToSchema};
 use zajil_model::batch::audience::{self, MAX_SOURCES, RowOutcome};
 use zajil_model::problem::{self, Problem};
-use zajil_model::time::Timestamp;
 
-use super::new_batch::{check_new_batch, read_with_errors};
+use super::new_batch::read_new_batch;
 use super::{MAX_NAME, NewBatch};
 use crate::json::JsonValue;
-use crate::validate::typed::{FromValue, Items, read_strictly, request_body};
-use crate::validate::values::Text;
-use crate::validate::{self, InvalidRequest, ValidationReport, field};
+use crate::validate::typed::{FromValue, Items, read_strictly};
+use crate::validate::values::{Text, choice};
+use crate::validate::{ObjectReader, field, request_body};
 use crate::words;
 
 request_body! {
     /// Everybody who is in at least one of these groups and batches.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "group_id": 5 }))]
     pub struct Audience {
         /// Id of a group of contacts. For several, use `group_ids`.
         group_id: Option<i64>,
         /// Ids of up to 20 groups.
-        #[schema(value_type = Option<Vec<i64>>, max_items = 20)]
+        #[schema(max_items = 20)]
         group_ids: Option<AudienceGroups>,
         /// Rows of 1 to 20 earlier batches.
-        #[schema(value_type = Option<Vec<EarlierRows>>, max_items = 20)]
+        #[schema(max_items = 20)]
         batches: Items<EarlierRows, MAX_SOURCES>,
     }
 }
 
 request_body! {
     /// Rows of an earlier batch.
-    #[derive(ToSchema)]
     pub struct EarlierRows {
         /// Id of the batch.
         batch_id: i64,
         /// `all`, `delivered`, `read`, `not_read`, `replied`, `tapped` or `cancelled`.
-        #[schema(value_type = String, format = "RowOutcome")]
         outcome: RowOutcome,
         /// With `tapped`: the label of the button. Default: any button.
-        #[schema(value_type = Option<String>)]
         button: Option<Text<1, MAX_NAME>>,
     }
 }
 
 request_body! {
     /// A batch, and the audience that it would take.
-    #[derive(ToSchema)]
     #[schema(example = json!({
         "batch": { "name": "Summer offer", "instance": "my-instance", "content": "Hello {{name}}" },
         "audience": { "group_id": 5 },
     }))]
     pub struct AudiencePreviewRequest {
         /// As in `POST /batches`.
-        #[schema(value_type = NewBatch)]
+        #[schema(required)]
         batch: Option<NewBatch>,
         /// As in `POST /batches/{id}/audience`.
-        #[schema(value_type = Audience)]
+        #[schema(required)]
         audience: Option<Audience>,
     }
 }
@@ -85,29 +80,28 @@ pub struct ExcludedRows {
     pub button: Option<String>,
 }
 
-/// Reads the body, and makes all checks that need no stored data.
-pub fn read_audience_preview(
-    bytes: &[u8],
-    now: Timestamp,
-) -> Result<(AudiencePreviewRequest, ValidationReport), InvalidRequest> {
-    let (mut body, mut report) = validate::body(bytes, |form| {
-        for name in ["batch", "audience"]
-            .into_iter()
-            .filter(|name| !form.has(name))
-        {
-            form.error(name, problem::required());
-        }
-        let body = AudiencePreviewRequest {
-            batch: form.nested("batch", read_with_errors),
-            audience: form.nested("audience", read_strictly),
-        };
-        form.refuse_others(&problem::unknown_in_preview());
-        body
-    })?;
-    if let Some(batch) = &mut body.batch {
-        check_new_batch(batch, &mut report, now);
+/// Reads the request for a preview. An ignored field could change who is in the audience.
+pub(super) fn read_audience_preview(form: &mut ObjectReader<'_, '_>) -> AudiencePreviewRequest {
+    for name in ["batch", "audience"]
+        .into_iter()
+        .filter(|name| !form.has(name))
+    {
+        form.error(name, problem::required());
     }
-    Ok((body, report))
+    let body = AudiencePreviewRequest {
+        batch: form.nested("batch", read_new_batch),
+        audience: form.nested("audience", read_strictly),
+    };
+    form.refuse_others(&problem::unknown_in_preview());
+    body
+}
+
+/// Reads the audience that is added to a batch. What a batch excludes is set when it is created.
+pub(super) fn read_added_audience(form: &mut ObjectReader<'_, '_>) -> Audience {
+    if form.take("exclude").is_some() {
+        form.error("exclude", problem::exclude_belongs_to_batch());
+    }
+    read_strictly(form)
 }
 
 /// Returns the field that an unknown one of a new batch probably means. If that were ignored, the
@@ -145,10 +139,10 @@ impl FromValue for AudienceGroups {
             .map(Self)
             .map_err(|_| problem::not_group_ids())
     }
-}
 
-impl FromValue for RowOutcome {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
-        field::choice(words::RowOutcome::CHOICES)(value)
+    fn value_schema() -> RefOr<Schema> {
+        Vec::<i64>::schema()
     }
 }
+
+choice!(RowOutcome, "RowOutcome", words::RowOutcome::CHOICES);

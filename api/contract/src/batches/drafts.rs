@@ -5,21 +5,22 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use zajil_model::access::Role::{Sender, Viewer};
+use zajil_model::id::BatchId;
+use zajil_model::message::limits::MAX_FILE_NAME;
+use zajil_model::phone::Country;
 use zajil_model::problem;
-use zajil_model::time::Timestamp;
 
-use super::new_batch::{check_new_batch, read_with_errors};
+use super::new_batch::read_new_batch;
 use super::{Audience, MAX_NAME, NewBatch, Preview, Recipients, TestMessage};
 use crate::causes::Cause;
-use crate::lists::{RefusedRowBody, UploadResult};
+use crate::lists::{IncludesHiddenRows, ListName, RefusedRowBody, RowNumber, UploadResult};
 use crate::route::Access::User;
 use crate::route::{Content, Nothing, about, routes};
 use crate::sends::Parameters;
 use crate::time::ApiTime;
-use crate::validate::typed::{FromObject, request_body};
+use crate::validate::typed::read_strictly;
 use crate::validate::values::Text;
-use crate::validate::{self, InvalidRequest, ValidationReport};
-use crate::words::HiddenRows;
+use crate::validate::{ObjectReader, request_body};
 
 const ID: &str = "The id of the draft";
 
@@ -38,6 +39,7 @@ routes! {
         access: User(Sender),
         audit: DraftCreated,
         body: NewDraft,
+        read_with: read_strictly,
         returns: Draft,
         reference: "Batches" [201 = "The new draft."],
     }
@@ -46,7 +48,7 @@ routes! {
     GetDraft {
         get_draft: GET "/drafts/{id}",
         access: User(Viewer),
-        path: [id: u64 = ID],
+        path: [id: BatchId = ID],
         returns: Draft,
         reference: "Batches" [200 = "The draft."],
     }
@@ -58,8 +60,9 @@ routes! {
         update_draft: PATCH "/drafts/{id}",
         access: User(Sender),
         no_audit: Routine,
-        path: [id: u64 = ID],
+        path: [id: BatchId = ID],
         body: DraftChange,
+        read_with: read_strictly,
         returns: Draft,
         reference: "Batches" [200 = "The draft."],
     }
@@ -69,8 +72,9 @@ routes! {
         delete_draft: DELETE "/drafts/{id}",
         access: User(Sender),
         audit: DraftDeleted,
-        path: [id: u64 = ID],
+        path: [id: BatchId = ID],
         returns: Nothing,
+        message: "Draft deleted successfully",
         reference: "Batches" [200 = "The draft is deleted."],
     }
 
@@ -80,8 +84,8 @@ routes! {
         access: User(Sender),
         class: NoTimeout,
         audit: DraftListStored,
-        path: [id: u64 = ID],
-        query: [filename: String = "Name of the file"],
+        path: [id: BatchId = ID],
+        query: [filename: Text<1, MAX_FILE_NAME> = "Name of the file"],
         upload: [Content::file("application/octet-stream").example("phone\n+966501234567")],
         returns: Draft,
         reference: "Batches" [200 = "The draft."],
@@ -91,10 +95,12 @@ routes! {
     GetDraftColumns {
         get_draft_columns: GET "/drafts/{id}/columns",
         access: User(Viewer),
-        path: [id: u64 = ID],
+        path: [id: BatchId = ID],
         query: [
-            worksheet: String = (about::WORKSHEET),
-            recipient_column: String = "Column with the phone numbers",
+            worksheet: ListName = (about::WORKSHEET),
+            recipient_column: ListName = "Column with the phone numbers",
+            hidden_rows: IncludesHiddenRows = "What happens to hidden and filtered rows. Default: \
+                include",
         ],
         returns: DraftColumns,
         reference: "Batches" [200 = "The names, also if a preview would fail."],
@@ -107,8 +113,9 @@ routes! {
         class: NoTimeout,
         repeatable: true,
         no_audit: ChangesNothing,
-        path: [id: u64 = ID],
+        path: [id: BatchId = ID],
         body: DraftTrial,
+        read_with: read_draft_trial,
         returns: DraftPreview,
         reference: "Batches" [200 = "The preview."],
     }
@@ -119,9 +126,11 @@ routes! {
         access: User(Sender),
         class: AcceptsMessages,
         no_audit: Message,
-        path: [id: u64 = ID],
+        path: [id: BatchId = ID],
         body: DraftTrial,
+        read_with: read_draft_trial,
         returns: Vec<TestMessage>,
+        message: "Test messages queued",
         reference: "Batches" [201 = "The messages are stored durably."],
     }
 
@@ -132,11 +141,16 @@ routes! {
         class: NoTimeout,
         repeatable: true,
         audit: BatchRowsAdded,
-        path: [id: u64 = ID],
+        path: [id: BatchId = ID],
         query: [
-            batch_id: u64 = (about::BATCH) (required),
-            worksheet: String = (about::WORKSHEET),
-            hidden_rows: HiddenRows = "What happens to hidden and filtered rows. Default: skip",
+            batch_id: BatchId = (about::BATCH) (required),
+            worksheet: ListName = (about::WORKSHEET),
+            hidden_rows: IncludesHiddenRows = "What happens to hidden and filtered rows. Default: \
+                skip",
+            from_row: RowNumber = "Number of the first row of the list, from 0",
+            recipient_column: ListName = "Column with the phone numbers. Default: the batch's",
+            country: Country = "Country (ISO 3166) of phone numbers without a country code. \
+                Default: the batch's country",
         ],
         returns: UploadResult,
         reference: "Batches" [200 = "The rows are stored durably."],
@@ -210,11 +224,9 @@ pub struct EqualRefusals {
 
 request_body! {
     /// The forms and the list with which a draft begins.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "forms": { "message": "name=Autumn" } }))]
     pub struct NewDraft {
         /// Texts by their names, of up to 128 KiB together.
-        #[schema(value_type = Option<BTreeMap<String, String>>)]
         forms: Option<Parameters>,
         /// Id of a draft whose list it gets.
         list_of: Option<i64>,
@@ -223,11 +235,9 @@ request_body! {
 
 request_body! {
     /// Changes of a draft.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "forms": { "message": "name=Winter" } }))]
     pub struct DraftChange {
         /// Replaces the forms of these names.
-        #[schema(value_type = Option<BTreeMap<String, String>>)]
         forms: Option<Parameters>,
         /// The batch that has its rows. This deletes the list, and after a day the draft.
         batch_id: Option<i64>,
@@ -236,47 +246,36 @@ request_body! {
 
 request_body! {
     /// The batch that a draft would become.
-    #[derive(ToSchema)]
     #[schema(example = json!({
         "batch": { "name": "Autumn", "instance": "my-instance", "content": "Hello" },
         "recipients": ["+966501234567"],
     }))]
     pub struct DraftTrial {
         /// As in `POST /batches`.
-        #[schema(value_type = NewBatch)]
+        #[schema(required)]
         batch: Option<NewBatch>,
         /// Is read in place of the list.
         audience: Option<Audience>,
         /// Name of the worksheet, if several have phone numbers.
-        #[schema(value_type = Option<String>)]
         worksheet: Option<Text<1, MAX_NAME>>,
         /// Whether hidden and filtered rows are read, too.
         with_hidden_rows: Option<bool>,
         /// Whether to stop after the first 1,000 rows that have a message.
         quick: Option<bool>,
         /// For a test: 1 to 5 phone numbers.
-        #[schema(value_type = Option<Vec<String>>, max_items = 5)]
+        #[schema(max_items = 5)]
         recipients: Option<Recipients>,
     }
 }
 
-/// Reads the body, and makes all checks that need no stored data.
-pub fn read_draft_trial(
-    bytes: &[u8],
-    now: Timestamp,
-) -> Result<(DraftTrial, ValidationReport), InvalidRequest> {
-    let (mut body, mut report) = validate::body(bytes, |form| {
-        if !form.has("batch") {
-            form.error("batch", problem::required());
-        }
-        let batch = form.nested("batch", read_with_errors);
-        DraftTrial {
-            batch,
-            ..DraftTrial::read(form)
-        }
-    })?;
-    if let Some(batch) = &mut body.batch {
-        check_new_batch(batch, &mut report, now);
+/// Reads the batch of a trial with the same checks as a new batch.
+fn read_draft_trial(form: &mut ObjectReader<'_, '_>) -> DraftTrial {
+    if !form.has("batch") {
+        form.error("batch", problem::required());
     }
-    Ok((body, report))
+    let batch = form.nested("batch", read_new_batch);
+    DraftTrial {
+        batch,
+        ..DraftTrial::read(form)
+    }
 }

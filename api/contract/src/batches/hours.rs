@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::PartialSchema;
+use utoipa::openapi::{Array, RefOr, Schema};
 use zajil_model::batch::hours::{
     self, DAYS, MAX_CLOSED_DATES, MAX_WINDOWS, MINUTES_PER_DAY, Window,
 };
@@ -13,10 +14,11 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::zone::Zone;
 
 use crate::json::JsonValue;
+use crate::schema;
 use crate::schema::same_schema;
-use crate::validate::ValidationReport;
 use crate::validate::field;
-use crate::validate::typed::{FromValue, Items, request_body};
+use crate::validate::typed::{FromValue, Items};
+use crate::validate::{ValidationReport, request_body};
 
 pub const RECIPIENT: &str = "recipient";
 
@@ -44,7 +46,7 @@ same_schema!(SendingWindow, SendingWindowFields);
 request_body! {
     /// Local times at which rows are sent. A field that is left out keeps the value that the batch
     /// or its account has.
-    #[derive(ToSchema)]
+    #[schema(as = SendingHours)]
     pub struct SendingHoursFields {
         /// An IANA zone for all rows, or `recipient` (default): the column `time_zone` of a row, or
         /// else the zone of its phone number.
@@ -55,26 +57,23 @@ request_body! {
         #[schema(example = "Asia/Riyadh")]
         fallback_time_zone: Option<String>,
         /// 1 to 21 times of the week.
-        #[schema(value_type = Option<Vec<SendingWindow>>)]
         windows: Items<SendingWindowFields, MAX_WINDOWS>,
         /// Up to 366 local dates on which nothing is sent, such as 2027-03-10.
-        #[schema(value_type = Option<Vec<String>>)]
         except_dates: Option<Dates>,
     }
 }
 
 request_body! {
     /// An open time on some days. If `to` is before `from`, it ends on the next day.
-    #[derive(ToSchema)]
+    #[schema(as = SendingWindow)]
     pub struct SendingWindowFields {
         /// Days on which it begins.
-        #[schema(value_type = Vec<String>, format = "Weekday")]
         days: Days,
         /// First minute that is open.
-        #[schema(value_type = String, example = "09:00")]
+        #[schema(example = "09:00")]
         from: Minute,
         /// First minute that is closed again, up to 24:00.
-        #[schema(value_type = String, example = "21:00")]
+        #[schema(example = "21:00")]
         to: Minute,
     }
 }
@@ -170,6 +169,10 @@ impl FromValue for Dates {
                 .ok_or_else(wrong)?,
         ))
     }
+
+    fn value_schema() -> RefOr<Schema> {
+        Vec::<String>::schema()
+    }
 }
 
 impl FromValue for Days {
@@ -183,6 +186,10 @@ impl FromValue for Days {
                 .ok_or_else(wrong)?] = true;
         }
         days.contains(&true).then_some(Self(days)).ok_or_else(wrong)
+    }
+
+    fn value_schema() -> RefOr<Schema> {
+        Array::new(schema::text("Weekday")).into()
     }
 }
 

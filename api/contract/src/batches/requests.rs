@@ -1,19 +1,18 @@
 //! Request bodies for batches.
 
-use utoipa::ToSchema;
+use utoipa::PartialSchema;
+use utoipa::openapi::{RefOr, Schema};
 use zajil_model::batch::MAX_TEST_ROW;
 use zajil_model::batch::retry::Ending;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 
-use super::{AutoPauseRules, InstanceList, MAX_NAME, SendingHours, SendingHoursFields};
-use crate::instances::{Rate, RateFields};
+use super::{AutoPauseRules, InstanceList, MAX_NAME, SendingHoursFields};
+use crate::instances::RateFields;
 use crate::json::JsonValue;
-use crate::validate::typed::{
-    FromMember, FromValue, Setting, from_parts, read_values, request_body,
-};
+use crate::validate::typed::{FromMember, FromValue, Setting, read_values};
 use crate::validate::values::{Text, Whole};
-use crate::validate::{ObjectReader, field};
+use crate::validate::{FieldSchema, ObjectReader, field, request_body};
 
 /// Maximum number of reasons: more than a channel has codes.
 const MAX_REASONS: usize = 100;
@@ -25,19 +24,15 @@ const MAX_ROW: i64 = MAX_TEST_ROW as i64;
 
 request_body! {
     /// Which rows to send again, and when.
-    #[derive(ToSchema)]
     #[schema(example = json!({}))]
     pub struct NewRetry {
         /// Take only rows that ended in one of these ways: a `reason` or `channel_code` of
         /// `failures`, `expired` or `cancelled`. Default: expired rows and retryable failures.
-        #[schema(value_type = Option<Vec<String>>, max_items = 100)]
         reasons: Option<Endings>,
         /// Time at which the retry starts automatically (RFC 3339).
-        #[schema(value_type = Option<String>, format = DateTime)]
         start_at: Option<Timestamp>,
         /// Ids or names of 1 to 100 instances of the same channel. Default: those of the batch that
         /// still exist.
-        #[schema(value_type = Option<Vec<String>>, format = "InstanceIdOrName", max_items = 100)]
         instances: Option<InstanceList>,
     }
 }
@@ -46,16 +41,16 @@ request_body! {
 pub struct Endings(pub Vec<Ending>);
 
 impl FromMember for Option<Endings> {
-    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, Problem> {
-        from_parts(value)
-    }
-
     fn take(form: &mut ObjectReader<'_, '_>, name: &str) -> Self {
         let items = read_values(form, name)?;
         if !(1..=MAX_REASONS).contains(&items.len()) {
             form.error(name, problem::wrong_count(MAX_REASONS));
         }
         Some(Endings(items.into_iter().flatten().collect()))
+    }
+
+    fn describe() -> FieldSchema {
+        Option::<Ending>::describe().list().max_items(MAX_REASONS)
     }
 }
 
@@ -67,15 +62,13 @@ impl FromValue for Ending {
 
 request_body! {
     /// Who gets which row.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "recipients": ["+966501234567"] }))]
     pub struct BatchTest {
         /// 1 to 5 phone numbers.
-        #[schema(value_type = Vec<String>, max_items = 5)]
+        #[schema(max_items = 5)]
         recipients: Recipients,
         /// Number of the row, from 0 to 9,999. Default: the first that became a message.
-        #[schema(value_type = Option<u32>)]
-        row: Option<Whole<0, MAX_ROW>>,
+        row: Option<Whole<u32, 0, MAX_ROW>>,
     }
 }
 
@@ -93,33 +86,44 @@ impl FromValue for Recipients {
             .map(|item| field::number_text(item).map(String::from));
         texts.collect::<Result<_, _>>().map(Self)
     }
+
+    fn value_schema() -> RefOr<Schema> {
+        Vec::<String>::schema()
+    }
 }
 
 request_body! {
     /// Fields of a batch to change. `null` removes a time or a rule.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "rate": { "count": 600, "per": "minute" } }))]
     pub struct BatchChange {
         /// Name for your reference.
-        #[schema(value_type = Option<String>)]
         name: Option<Text<1, MAX_NAME>>,
         /// Time at which a draft starts automatically, at most 30 days after its creation.
-        #[schema(value_type = Option<String>, format = DateTime)]
         start_at: Option<Option<Timestamp>>,
         /// Target completion time.
-        #[schema(value_type = Option<String>, format = DateTime)]
         deadline: Option<Option<Timestamp>>,
         /// Time at which unsent rows expire, even during a pause.
-        #[schema(value_type = Option<String>, format = DateTime)]
         end_at: Option<Option<Timestamp>>,
         /// Local times at which rows are sent. Their zones cannot change once there are rows.
-        #[schema(value_type = Option<SendingHours>)]
         sending_hours: Setting<SendingHoursFields>,
         /// Highest rate of all its instances together.
-        #[schema(value_type = Option<Rate>)]
         rate: Setting<RateFields>,
         /// Replaces all your own rules for pausing the batch.
-        #[schema(value_type = Option<AutoPauseRules>)]
         auto_pause: Setting<AutoPauseRules>,
     }
+}
+
+/// Refuses unknown fields: if one were ignored, other rows would be sent than were meant.
+pub(super) fn read_retry(form: &mut ObjectReader<'_, '_>) -> NewRetry {
+    let body = NewRetry::read(form);
+    form.refuse_others(&problem::unknown_in_retry());
+    body
+}
+
+/// Refuses the fields that cannot be changed after a batch is created.
+pub(super) fn read_batch_change(form: &mut ObjectReader<'_, '_>) -> BatchChange {
+    let body = BatchChange::read(form);
+    form.refuse_similar(super::meant_by);
+    form.refuse_others(&problem::batch_field_fixed());
+    body
 }

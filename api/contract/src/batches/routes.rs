@@ -2,17 +2,23 @@
 
 use zajil_model::access::Permission;
 use zajil_model::access::Role::{Sender, Viewer};
+use zajil_model::id::BatchId;
+use zajil_model::lifecycle::Status;
+use zajil_model::phone::Country;
+use zajil_model::zone::Zone;
 
 use super::{
-    Audience, AudiencePreviewRequest, BatchChange, BatchContent, BatchDetail, BatchSummary,
-    BatchTest, NewBatch, NewRetry, Preview, PreviewRequest, RetryPreview, TestMessage,
+    AsInList, Audience, AudiencePreviewRequest, BatchChange, BatchContent, BatchDetail,
+    BatchSummary, BatchTest, ForExcel, NewBatch, NewRetry, Preview, PreviewRequest, RetryPreview,
+    TestMessage, read_added_audience, read_audience_preview, read_batch_change, read_new_batch,
+    read_retry,
 };
-use crate::lists::UploadResult;
+use crate::lists::{IncludesHiddenRows, ListName, RowNumber, UploadResult};
 use crate::messages::MessageSummary;
-use crate::page::Paged;
+use crate::page::{MessageCursor, Paged, Position};
 use crate::route::Access::{KeyOrUser, User};
 use crate::route::{Content, File, Grant, about, routes};
-use crate::words::{HiddenRows, Status};
+use crate::validate::typed::read_strictly;
 
 routes! {
     /// Shows the text or template of a batch.
@@ -21,7 +27,7 @@ routes! {
     GetBatchContent {
         get_batch_content: GET "/batches/{id}/content",
         access: User(Viewer),
-        path: [id: u64 = (about::BATCH)],
+        path: [id: BatchId],
         returns: BatchContent,
         reference: "Batches" [200 = "The content."],
     }
@@ -30,11 +36,7 @@ routes! {
     ListBatches {
         list_batches: GET "/batches",
         access: KeyOrUser(Grant::SEND, Viewer),
-        query: [
-            page: u64 = (about::PAGE),
-            per_page: u64 = (about::PER_PAGE),
-            cursor: String = (about::CURSOR),
-        ],
+        paged_by: Position,
         returns: Paged<BatchSummary>,
         reference: "Batches" [200 = "A page of batches."],
     }
@@ -43,7 +45,7 @@ routes! {
     GetBatch {
         get_batch: GET "/batches/{id}",
         access: KeyOrUser(Grant::SEND, Viewer),
-        path: [id: u64 = (about::BATCH)],
+        path: [id: BatchId],
         returns: BatchDetail,
         reference: "Batches" [200 = "The batch."],
     }
@@ -55,8 +57,9 @@ routes! {
         start_batch: POST "/batches/{id}/start",
         access: KeyOrUser(Grant::SEND, Sender),
         audit: BatchStarted,
-        path: [id: u64 = (about::BATCH)],
+        path: [id: BatchId],
         returns: BatchDetail,
+        message: "Batch started",
         reference: "Batches" [200 = "The batch is running.", 202 = (about::BATCH_UNCONFIRMED)],
     }
 
@@ -67,8 +70,9 @@ routes! {
         seal_batch: POST "/batches/{id}/seal",
         access: KeyOrUser(Grant::SEND, Sender),
         audit: BatchSealed,
-        path: [id: u64 = (about::BATCH)],
+        path: [id: BatchId],
         returns: BatchDetail,
+        message: "Batch sealed",
         reference: "Batches" [200 = "The batch is sealed.", 202 = (about::BATCH_UNCONFIRMED)],
     }
 
@@ -79,8 +83,9 @@ routes! {
         pause_batch: POST "/batches/{id}/pause",
         access: KeyOrUser(Grant::SEND, Sender),
         audit: BatchPaused,
-        path: [id: u64 = (about::BATCH)],
+        path: [id: BatchId],
         returns: BatchDetail,
+        message: "Batch paused",
         reference: "Batches" [200 = "The batch is paused.", 202 = (about::BATCH_UNCONFIRMED)],
     }
 
@@ -89,8 +94,9 @@ routes! {
         resume_batch: POST "/batches/{id}/resume",
         access: KeyOrUser(Grant::SEND, Sender),
         audit: BatchResumed,
-        path: [id: u64 = (about::BATCH)],
+        path: [id: BatchId],
         returns: BatchDetail,
+        message: "Batch resumed",
         reference: "Batches" [200 = "The batch is running.", 202 = (about::BATCH_UNCONFIRMED)],
     }
 
@@ -101,8 +107,9 @@ routes! {
         cancel_batch: POST "/batches/{id}/cancel",
         access: KeyOrUser(Grant::SEND, Sender),
         audit: BatchCancelled,
-        path: [id: u64 = (about::BATCH)],
+        path: [id: BatchId],
         returns: BatchDetail,
+        message: "Batch cancelled",
         reference: "Batches" [200 = "The batch is cancelled.", 202 = (about::BATCH_UNCONFIRMED)],
     }
 
@@ -117,8 +124,9 @@ routes! {
         access: KeyOrUser(Grant::SEND.and(Permission::ManageContacts), Sender),
         class: NoTimeout,
         audit: BatchRowsAdded,
-        path: [id: u64 = (about::BATCH)],
+        path: [id: BatchId],
         body: Audience,
+        read_with: read_added_audience,
         returns: UploadResult,
         reference: "Batches" [200 = "The rows are stored durably."],
     }
@@ -133,6 +141,7 @@ routes! {
         repeatable: true,
         no_audit: ChangesNothing,
         body: AudiencePreviewRequest,
+        read_with: read_audience_preview,
         returns: Preview,
         reference: "Batches" [200 = "The preview."],
     }
@@ -145,7 +154,9 @@ routes! {
         access: KeyOrUser(Grant::SEND, Sender),
         audit: BatchCreated,
         body: NewBatch,
+        read_with: read_new_batch,
         returns: BatchDetail,
+        message: "Batch created successfully",
         reference: "Batches" [201 = "The new batch."],
     }
 
@@ -172,9 +183,12 @@ routes! {
         access: KeyOrUser(Grant::SEND, Sender),
         class: NoTimeout,
         audit: BatchRetried,
-        path: [id: u64 = (about::BATCH)],
+        path: [id: BatchId],
         body: NewRetry,
+        body_kind: OptionalJson,
+        read_with: read_retry,
         returns: BatchDetail,
+        message: "Batch created successfully",
         reference: "Batches" [201 = "The new batch."],
     }
 
@@ -186,8 +200,10 @@ routes! {
         access: KeyOrUser(Grant::SEND, Sender),
         class: NoTimeout,
         no_audit: ChangesNothing,
-        path: [id: u64 = (about::BATCH)],
+        path: [id: BatchId],
         body: NewRetry,
+        body_kind: OptionalJson,
+        read_with: read_retry,
         returns: RetryPreview,
         reference: "Batches" [200 = "The preview."],
     }
@@ -201,9 +217,11 @@ routes! {
         access: KeyOrUser(Grant::SEND, Sender),
         class: AcceptsMessages,
         no_audit: Message,
-        path: [id: u64 = (about::BATCH)],
+        path: [id: BatchId],
         body: BatchTest,
+        read_with: read_strictly,
         returns: Vec<TestMessage>,
+        message: "Test messages queued",
         reference: "Batches" [201 = "The messages are stored durably."],
     }
 
@@ -214,9 +232,11 @@ routes! {
         update_batch: PATCH "/batches/{id}",
         access: KeyOrUser(Grant::SEND, Sender),
         audit: BatchUpdated,
-        path: [id: u64 = (about::BATCH)],
+        path: [id: BatchId],
         body: BatchChange,
+        read_with: read_batch_change,
         returns: BatchDetail,
+        message: "Batch updated successfully",
         reference: "Batches" [200 = "The batch is changed.", 202 = (about::BATCH_UNCONFIRMED)],
     }
 
@@ -230,15 +250,15 @@ routes! {
         class: NoTimeout,
         repeatable: true,
         audit: BatchRowsAdded,
-        path: [id: u64 = (about::BATCH)],
+        path: [id: BatchId],
         query: [
-            from_row: u64 = "Number of the first row in the body, from 0",
-            recipient_column: String = "Column with the phone numbers. Default: the batch's \
+            from_row: RowNumber = "Number of the first row in the body, from 0",
+            recipient_column: ListName = "Column with the phone numbers. Default: the batch's \
                 column, else the only one with a usual name",
-            worksheet: String = (about::WORKSHEET),
-            country: String = "Country (ISO 3166) of phone numbers without a country code. \
+            worksheet: ListName = (about::WORKSHEET),
+            country: Country = "Country (ISO 3166) of phone numbers without a country code. \
                 Default: the batch's country",
-            hidden_rows: HiddenRows = "What happens to hidden and filtered rows of \
+            hidden_rows: IncludesHiddenRows = "What happens to hidden and filtered rows of \
                 a workbook. Default: skip",
         ],
         upload: [
@@ -256,10 +276,10 @@ routes! {
         list_batch_messages: GET "/batches/{id}/messages",
         access: KeyOrUser(Grant::SEND, Viewer),
         audit: BatchDownloaded,
-        path: [id: u64 = (about::BATCH)],
+        path: [id: BatchId],
         query: [
             status: Status = "Only messages with this status",
-            cursor: String = "The next_cursor of a list of messages, to get only older ones",
+            cursor: MessageCursor = "The next_cursor of a list of messages, to get only older ones",
         ],
         returns: Vec<MessageSummary>,
         reference: "Batches" [200 = "All messages of the batch."],
@@ -272,14 +292,17 @@ routes! {
         get_batch_report: GET "/batches/{id}/report.csv",
         access: KeyOrUser(Grant::SEND, Viewer),
         audit: BatchDownloaded,
-        path: [id: u64 = (about::BATCH)],
+        path: [id: BatchId],
         query: [
-            format: String = "`excel` for a file that spreadsheets show correctly",
+            format: ForExcel = "`excel` for a file that spreadsheets show correctly",
             status: Status = "Only messages with this status",
-            order: String = "`list` for the order of the list. Default: newest first",
-            columns: String = "`list` to add the columns of the list, and to use its order",
-            time_zone: String = "An IANA zone, for local times that spreadsheets understand",
+            order: AsInList = "`list` for the order of the list. Default: newest first",
+            columns: AsInList = "`list` to add the columns of the list, and to use its order",
+            time_zone: Zone = "An IANA zone, for local times that spreadsheets understand",
         ],
+        query_rule: |_, form| {
+            form.ignore_unknown(&["format", "status", "order", "columns", "time_zone"]);
+        },
         returns: File,
         reference: "Batches" [200 as (Content::file("text/csv")) = "The report."],
     }
@@ -291,8 +314,9 @@ routes! {
         get_batch_refusals: GET "/batches/{id}/refused.csv",
         access: KeyOrUser(Grant::SEND, Viewer),
         audit: BatchDownloaded,
-        path: [id: u64 = (about::BATCH)],
-        query: [format: String = "`excel` for a file that spreadsheets show correctly"],
+        path: [id: BatchId],
+        query: [format: ForExcel = "`excel` for a file that spreadsheets show correctly"],
+        query_rule: |_, form| form.ignore_unknown(&["format"]),
         returns: File,
         reference: "Batches" [200 as (Content::file("text/csv")) = "The refused rows."],
     }

@@ -1,21 +1,21 @@
 //! Request bodies for channel templates.
 
 use serde_json::{Map, Value};
-use utoipa::ToSchema;
+use utoipa::openapi::{Array, Object, RefOr, Schema};
 use zajil_model::channel_template::{MAX_COMPONENTS, MAX_NAME, TemplateCategory, TemplateSlots};
 use zajil_model::problem::{self, Problem};
 
 use super::{MAX_STOP_BUTTONS, StopButtonChoice};
 use crate::json::JsonValue;
+use crate::schema;
 use crate::sends::Parameters;
-use crate::validate::ValidationReport;
 use crate::validate::field;
-use crate::validate::typed::{FromValue, Items, request_body};
+use crate::validate::typed::{FromMember, FromValue, Items};
 use crate::validate::values::{IdOrName, Text};
+use crate::validate::{ValidationReport, request_body};
 
 request_body! {
     /// A template that WhatsApp approved, for all messages of the request.
-    #[derive(utoipa::ToSchema)]
     pub struct BatchTemplate {
         /// Name of the template.
         #[schema(example = "order_update")]
@@ -25,11 +25,9 @@ request_body! {
         language: Option<String>,
         /// Values by the names of the template variables. `{{column}}` inserts the value of a
         /// column. A variable without a value here takes the column of its own name.
-        #[schema(value_type = Option<std::collections::BTreeMap<String, String>>)]
         parameters: Option<Parameters>,
         /// Parameters in Meta's own format, in place of `parameters`: for carousels, limited-time
         /// offers and products. `{{column}}` in a string inserts the value of a column.
-        #[schema(value_type = Option<Vec<Object>>)]
         components: Option<Components>,
         /// Whether line breaks, tabs and runs of spaces in a row's value become one space. WhatsApp
         /// allows none in templates, so by default such a row is refused.
@@ -39,24 +37,21 @@ request_body! {
 
 request_body! {
     /// The instance whose templates to read again.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "instance": "my-instance" }))]
     pub struct SyncTemplates {
         /// Id or name of the instance.
-        #[schema(value_type = String, format = "InstanceIdOrName", example = "my-instance")]
+        #[schema(example = "my-instance")]
         instance: IdOrName,
     }
 }
 
 request_body! {
     /// One language of a template.
-    #[derive(ToSchema)]
     pub struct NamedChannelTemplate {
         /// Id or name of an instance of the business account.
-        #[schema(value_type = String, format = "InstanceIdOrName", example = "my-instance")]
+        #[schema(example = "my-instance")]
         instance: IdOrName,
         /// Name of the template.
-        #[schema(value_type = String)]
         name: Text<1, MAX_NAME>,
         /// Language of the template. May be left out if the template has only one.
         language: Option<String>,
@@ -65,7 +60,6 @@ request_body! {
 
 request_body! {
     /// A template for WhatsApp to review.
-    #[derive(ToSchema)]
     #[schema(example = json!({
         "instance": "my-instance",
         "name": "spring_sale",
@@ -76,54 +70,45 @@ request_body! {
     }))]
     pub struct NewChannelTemplate {
         /// Id or name of an instance of the business account.
-        #[schema(value_type = String, format = "InstanceIdOrName", example = "my-instance")]
+        #[schema(example = "my-instance")]
         instance: IdOrName,
         /// Name of the template: lower-case letters, digits and `_`.
         name: String,
         /// Meta's code of the language, such as `ar` or `en_US`.
         language: String,
         /// `marketing`, `utility` or `authentication`. The review may assign another.
-        #[schema(value_type = String, format = "TemplateCategory")]
+        #[schema(required)]
         category: Option<TemplateCategory>,
         /// Parts of the template in Meta's own format. A header with a picture, video or document
         /// takes the id of a stored file as `media_id`, which is its example for the review.
         /// Required, except with `library_template_name`.
-        #[schema(value_type = Option<Vec<Object>>)]
         components: Option<Components>,
         /// An example of each variable, by the names that `parameters` of a message has. Not needed
         /// for parts that have an `example` in Meta's format.
-        #[schema(value_type = Option<std::collections::BTreeMap<String, String>>)]
         examples: Option<Parameters>,
         /// Up to 20 quick replies of `components` that opt out. Earlier declarations stay.
-        #[schema(value_type = Option<Vec<StopButtonChoice>>)]
         stop_buttons: Items<StopButtonChoice, MAX_STOP_BUTTONS>,
         /// Seconds for which Meta tries to deliver a message: 30 to 900 for authentication, 30 to
         /// 43,200 for utility (for both, -1 means 30 days), 43,200 to 2,592,000 for marketing.
         message_send_ttl_seconds: Option<i64>,
         /// Meta's word for a special kind, such as `ORDER_STATUS`. Up to 512 characters.
-        #[schema(value_type = Option<String>)]
         sub_category: Option<Text<1, MAX_NAME>>,
         /// Meta's word for a special layout, such as `ORDER_DETAILS`. Up to 512 characters.
-        #[schema(value_type = Option<String>)]
         display_format: Option<Text<1, MAX_NAME>>,
         /// What Meta may alter in pictures and texts, in its own format. Up to 32 KiB.
-        #[schema(value_type = Option<Object>)]
         degrees_of_freedom_spec: Option<ChannelValue>,
         /// The template of Meta's library that has the content. Up to 512 characters.
-        #[schema(value_type = Option<String>)]
         library_template_name: Option<Text<1, MAX_NAME>>,
         /// Links and numbers for the buttons of a library template, in Meta's format. Up to 32 KiB.
-        #[schema(value_type = Option<Vec<Object>>)]
+        #[schema(like = Option::<Components>::describe())]
         library_template_button_inputs: Option<ChannelValue>,
         /// Optional sentences of a library template, in Meta's format. Up to 32 KiB.
-        #[schema(value_type = Option<Object>)]
         library_template_body_inputs: Option<ChannelValue>,
     }
 }
 
 request_body! {
     /// The new content of a template.
-    #[derive(ToSchema)]
     #[schema(example = json!({
         "instance": "my-instance",
         "name": "order_update",
@@ -133,24 +118,19 @@ request_body! {
     #[schema(as = EditChannelTemplate)]
     pub struct ChannelTemplateEdit {
         /// Id or name of an instance of the business account.
-        #[schema(value_type = String, format = "InstanceIdOrName", example = "my-instance")]
+        #[schema(example = "my-instance")]
         instance: IdOrName,
         /// Name of the template.
-        #[schema(value_type = String)]
         name: Text<1, MAX_NAME>,
         /// Language of the template. May be left out if the template has only one.
         language: Option<String>,
         /// Another category, for a template that is rejected or paused.
-        #[schema(value_type = Option<String>, format = "TemplateCategory")]
         category: Option<TemplateCategory>,
         /// All parts, as for a new template. They replace the present ones.
-        #[schema(value_type = Vec<Object>)]
         components: Components,
         /// An example of each variable, as for a new template.
-        #[schema(value_type = Option<std::collections::BTreeMap<String, String>>)]
         examples: Option<Parameters>,
         /// Up to 20 quick replies of `components` that opt out. Earlier declarations stay.
-        #[schema(value_type = Option<Vec<StopButtonChoice>>)]
         stop_buttons: Items<StopButtonChoice, MAX_STOP_BUTTONS>,
         /// Seconds for which Meta tries to deliver a message: 30 to 900 for authentication, 30 to
         /// 43,200 for utility (for both, -1 means 30 days), 43,200 to 2,592,000 for marketing.
@@ -205,6 +185,10 @@ impl FromValue for ChannelValue {
             .map(Self)
             .map_err(|_| problem::nested_too_deeply())
     }
+
+    fn value_schema() -> RefOr<Schema> {
+        Object::new().into()
+    }
 }
 
 impl FromValue for TemplateCategory {
@@ -215,6 +199,10 @@ impl FromValue for TemplateCategory {
             .into_iter()
             .find(|category| category.label() == word);
         found.ok_or(problem::not_a_category())
+    }
+
+    fn value_schema() -> RefOr<Schema> {
+        schema::text("TemplateCategory")
     }
 }
 
@@ -242,5 +230,9 @@ impl FromValue for Components {
             return Err(problem::too_many_bytes(MAX_COMPONENTS));
         }
         Ok(Self(json.into()))
+    }
+
+    fn value_schema() -> RefOr<Schema> {
+        Array::new(Object::new()).into()
     }
 }

@@ -8,6 +8,7 @@ use super::{
 };
 use crate::route::Access::KeyOrUser;
 use crate::route::{Grant, Nothing, about, routes};
+use crate::validate::typed::read_strictly;
 
 routes! {
     /// Lists the templates of the channels, with their status.
@@ -58,6 +59,7 @@ routes! {
         body: NamedChannelTemplate
             (example r#"{"instance": "my-instance", "name": "spring_sale"}"#),
         returns: Nothing,
+        message: "Template deleted successfully",
         reference: "Templates" [200 = "The template is deleted."],
     }
 
@@ -105,6 +107,7 @@ routes! {
         repeatable: true,
         audit: StopButtonDeclared,
         body: NewStopButton,
+        read_with: read_strictly,
         returns: DeclaredStopButton,
         reference: "Templates" [200 = "The declaration."],
     }
@@ -118,6 +121,7 @@ routes! {
         audit: StopButtonRemoved,
         body: NamedStopButton,
         returns: Nothing,
+        message: "Stop button removed",
         reference: "Templates" [200 = "The declaration is removed."],
     }
 }

@@ -6,7 +6,7 @@ use zajil_model::channel_template::MAX_NAME;
 use zajil_model::opt_out::button::MAX_LABEL;
 use zajil_model::suppression::OptOutScope;
 
-use crate::validate::typed::request_body;
+use crate::validate::request_body;
 use crate::validate::values::{IdOrName, Text};
 use crate::words;
 
@@ -37,49 +37,39 @@ pub struct DeclaredStopButton {
 
 request_body! {
     /// A quick reply of the submitted template that opts out.
-    #[derive(ToSchema)]
     pub struct StopButtonChoice {
         /// Label of the quick reply.
-        #[schema(value_type = String)]
         label: Text<1, MAX_LABEL>,
         /// What a tap stops: `marketing` or `all` messages. Default: as before, else `marketing`.
-        #[schema(value_type = Option<String>, format = "OptOutScope")]
         scope: Option<OptOutScope>,
     }
 }
 
 request_body! {
     /// A quick reply of an existing template that opts out.
-    #[derive(ToSchema)]
     #[schema(example = json!({
         "instance": "my-instance", "name": "autumn_offer", "label": "Stop offers",
     }))]
     pub struct NewStopButton {
         /// Id or name of an instance that has the template.
-        #[schema(value_type = String, format = "InstanceIdOrName", example = "my-instance")]
+        #[schema(example = "my-instance")]
         instance: IdOrName,
         /// Name of the template.
-        #[schema(value_type = String)]
         name: Text<1, MAX_NAME>,
         /// Label of the quick reply.
-        #[schema(value_type = String)]
         label: Text<1, MAX_LABEL>,
         /// What a tap stops: `marketing` or `all` messages. Default: as before, else `marketing`.
-        #[schema(value_type = Option<String>, format = "OptOutScope")]
         scope: Option<OptOutScope>,
     }
 }
 
 request_body! {
     /// A declared stop button.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "name": "autumn_offer", "label": "Stop offers" }))]
     pub struct NamedStopButton {
         /// Name of the template.
-        #[schema(value_type = String)]
         name: Text<1, MAX_NAME>,
         /// Label of the quick reply.
-        #[schema(value_type = String)]
         label: Text<1, MAX_LABEL>,
     }
 }

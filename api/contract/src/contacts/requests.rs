@@ -1,11 +1,10 @@
 //! Request bodies for contacts.
 
-use utoipa::ToSchema;
 use zajil_model::id::ContactId;
 use zajil_model::phone::Country;
 
+use crate::validate::request_body;
 use crate::validate::short_list::ShortList;
-use crate::validate::typed::request_body;
 use crate::validate::values::{Text, WrittenAddress};
 
 /// Maximum length of a name or label.
@@ -16,21 +15,17 @@ pub type Words = Text<0, MAX_WORDS>;
 
 request_body! {
     /// A contact to create.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "phone_number": "+966501234567", "name": "John Doe", "group_id": 5 }))]
     pub struct NewContact {
         /// Country (ISO 3166) of a `phone_number` without a country code. Default: the account's
         /// country.
-        #[schema(value_type = Option<String>, example = "SA")]
         country: Option<Country>,
         /// Phone number. Unique in the account.
-        #[schema(value_type = String, example = "+966501234567")]
+        #[schema(example = "+966501234567")]
         phone_number: WrittenAddress,
         /// Name of the person.
-        #[schema(value_type = Option<String>)]
         name: Option<Words>,
         /// Free-text label.
-        #[schema(value_type = Option<String>)]
         label: Option<Words>,
         /// Your own number for a group of contacts.
         group_id: Option<i64>,
@@ -39,53 +34,41 @@ request_body! {
 
 request_body! {
     /// Fields of a contact to change. `null` clears `name`, `label` or `group_id`.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "name": "Jane Doe", "label": null }))]
     pub struct ContactChange {
         /// Country (ISO 3166) of a `phone_number` without a country code. Default: the account's
         /// country.
-        #[schema(value_type = Option<String>, example = "SA")]
         country: Option<Country>,
         /// Phone number. Unique in the account.
-        #[schema(value_type = Option<String>)]
         phone_number: Option<WrittenAddress>,
         /// Name of the person.
-        #[schema(value_type = Option<String>)]
         name: Option<Option<Words>>,
         /// Free-text label.
-        #[schema(value_type = Option<String>)]
         label: Option<Option<Words>>,
         /// Replaces the first group of the contact, and keeps its others. `null` removes it from all.
-        #[schema(value_type = Option<i64>)]
         group_id: Option<Option<i64>>,
     }
 }
 
 request_body! {
     /// The name of a group.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "name": "Regulars" }))]
     pub struct ContactGroupName {
         /// Unique in the account, and not a number.
-        #[schema(value_type = String)]
         name: Text<1, MAX_WORDS>,
     }
 }
 
 request_body! {
     /// Contacts, by their ids or phone numbers.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "phone_numbers": ["+966501234567"] }))]
     pub struct ContactSelection {
         /// At most 1,000 ids.
-        #[schema(value_type = Option<Vec<u64>>)]
         contact_ids: Option<ShortList<ContactId>>,
         /// At most 1,000 phone numbers.
-        #[schema(value_type = Option<Vec<String>>)]
         phone_numbers: Option<ShortList<WrittenAddress>>,
         /// Country (ISO 3166) of phone numbers without a country code. Default: the account's
         /// country.
-        #[schema(value_type = Option<String>, example = "SA")]
         country: Option<Country>,
     }
 }

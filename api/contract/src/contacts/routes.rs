@@ -1,27 +1,29 @@
 //! Routes for contacts.
 
 use zajil_model::access::Role::{Sender, Viewer};
+use zajil_model::id::ContactId;
+use zajil_model::phone::Country;
 
 use super::{
-    Contact, ContactChange, ContactGroup, ContactGroupName, ContactSelection, MembersChanged,
-    NewContact,
+    Contact, ContactChange, ContactGroup, ContactGroupName, ContactSelection, MAX_WORDS,
+    MembersChanged, NewContact,
 };
-use crate::lists::Imported;
+use crate::lists::{Imported, IncludesHiddenRows, ListName};
 use crate::page::Paged;
 use crate::route::Access::KeyOrUser;
 use crate::route::{Content, Grant, Nothing, about, routes};
-use crate::words::HiddenRows;
+use crate::validate::typed::read_strictly;
+use crate::validate::values::Text;
 
 routes! {
     /// Lists contacts, newest first.
     ListContacts {
         list_contacts: GET "/contacts",
         access: KeyOrUser(Grant::CONTACTS, Viewer),
+        paged_by: ContactId,
         query: [
-            page: u64 = (about::PAGE),
-            per_page: u64 = (about::PER_PAGE),
-            cursor: String = (about::CURSOR),
-            search: String = "Only contacts with this text in their name, phone number or label",
+            search: Text<1, MAX_WORDS> = "Only contacts with this text in their name, phone \
+                number or label",
             group_id: i64 = "Only contacts in this group",
         ],
         returns: Paged<Contact>,
@@ -37,6 +39,7 @@ routes! {
         no_audit: Routine,
         body: NewContact,
         returns: Contact,
+        message: "Contact created successfully",
         reference: "Contacts" [201 = "The new contact."],
     }
 
@@ -44,7 +47,7 @@ routes! {
     GetContact {
         get_contact: GET "/contacts/{id}",
         access: KeyOrUser(Grant::CONTACTS, Viewer),
-        path: [id: u64 = "The id of the contact"],
+        path: [id: ContactId],
         returns: Contact,
         reference: "Contacts" [200 = "The contact."],
     }
@@ -56,9 +59,10 @@ routes! {
         replace_contact: PUT "/contacts/{id}",
         access: KeyOrUser(Grant::CONTACTS, Sender),
         no_audit: Routine,
-        path: [id: u64 = "The id of the contact"],
+        path: [id: ContactId],
         body: ContactChange,
         returns: Contact,
+        message: "Contact updated successfully",
         reference: "Contacts" [200 = "The contact."],
     }
 
@@ -69,9 +73,10 @@ routes! {
         update_contact: PATCH "/contacts/{id}",
         access: KeyOrUser(Grant::CONTACTS, Sender),
         no_audit: Routine,
-        path: [id: u64 = "The id of the contact"],
+        path: [id: ContactId],
         body: ContactChange,
         returns: Contact,
+        message: "Contact updated successfully",
         reference: "Contacts" [200 = "The contact."],
     }
 
@@ -80,8 +85,9 @@ routes! {
         delete_contact: DELETE "/contacts/{id}",
         access: KeyOrUser(Grant::CONTACTS, Sender),
         audit: ContactDeleted,
-        path: [id: u64 = "The id of the contact"],
+        path: [id: ContactId],
         returns: Nothing,
+        message: "Contact deleted successfully",
         reference: "Contacts" [200 = "The contact is deleted."],
     }
 
@@ -102,6 +108,7 @@ routes! {
         audit: ContactGroupCreated,
         body: ContactGroupName,
         returns: ContactGroup,
+        message: "Group created successfully",
         reference: "Contacts" [201 = "The new group."],
     }
 
@@ -110,10 +117,11 @@ routes! {
         name_contact_group: PUT "/contact-groups/{id}",
         access: KeyOrUser(Grant::CONTACTS, Sender),
         audit: ContactGroupNamed,
-        path: [id: i64 = "The id of the group" (example "5")],
+        path: [id: i64 (example "5")],
         body: ContactGroupName
             (example r#"{"name": "Newsletter"}"#),
         returns: ContactGroup,
+        message: "Group updated successfully",
         reference: "Contacts" [200 = "The group."],
     }
 
@@ -124,8 +132,9 @@ routes! {
         delete_contact_group: DELETE "/contact-groups/{id}",
         access: KeyOrUser(Grant::CONTACTS, Sender),
         audit: ContactGroupDeleted,
-        path: [id: i64 = "The id of the group" (example "5")],
+        path: [id: i64 (example "5")],
         returns: Nothing,
+        message: "Group deleted successfully",
         reference: "Contacts" [200 = "The name is deleted."],
     }
 
@@ -138,9 +147,11 @@ routes! {
         class: NoTimeout,
         repeatable: true,
         audit: ContactGroupJoined,
-        path: [id: i64 = "The id of the group" (example "5")],
+        path: [id: i64 (example "5")],
         body: ContactSelection,
+        read_with: read_strictly,
         returns: MembersChanged,
+        message: "Group updated successfully",
         reference: "Contacts" [200 = "The number of changes, and the size of the group."],
     }
 
@@ -153,9 +164,11 @@ routes! {
         class: NoTimeout,
         repeatable: true,
         audit: ContactGroupLeft,
-        path: [id: i64 = "The id of the group" (example "5")],
+        path: [id: i64 (example "5")],
         body: ContactSelection,
+        read_with: read_strictly,
         returns: MembersChanged,
+        message: "Group updated successfully",
         reference: "Contacts" [200 = "The number of changes, and the size of the group."],
     }
 
@@ -168,8 +181,9 @@ routes! {
         class: NoTimeout,
         repeatable: true,
         audit: ContactGroupCleared,
-        path: [id: i64 = "The id of the group" (example "5")],
+        path: [id: i64 (example "5")],
         returns: MembersChanged,
+        message: "Group updated successfully",
         reference: "Contacts" [200 = "The number of changes, and the size of the group."],
     }
 
@@ -186,10 +200,10 @@ routes! {
         audit: ContactImported,
         query: [
             group_id: i64 = "Group of the rows that name none",
-            recipient_column: String = (about::LIST_COLUMN),
-            worksheet: String = (about::WORKSHEET),
-            country: String = (about::COUNTRY),
-            hidden_rows: HiddenRows = "What happens to hidden and filtered rows of \
+            recipient_column: ListName = (about::LIST_COLUMN),
+            worksheet: ListName = (about::WORKSHEET),
+            country: Country = (about::COUNTRY),
+            hidden_rows: IncludesHiddenRows = "What happens to hidden and filtered rows of \
                 a workbook. Default: skip",
             update_names: bool = "Whether existing contacts get the names of the list. \
                 Default: false",
@@ -201,6 +215,7 @@ routes! {
             Content::file(about::WORKBOOK),
         ] = about::LIST,
         returns: Imported,
+        message: "Contacts imported",
         reference: "Contacts" [201 = "The contacts are stored."],
     }
 
@@ -213,10 +228,10 @@ routes! {
         no_audit: ChangesNothing,
         query: [
             group_id: i64 = "Group of the rows that name none",
-            recipient_column: String = (about::LIST_COLUMN),
-            worksheet: String = (about::WORKSHEET),
-            country: String = (about::COUNTRY),
-            hidden_rows: HiddenRows = "What happens to hidden and filtered rows of \
+            recipient_column: ListName = (about::LIST_COLUMN),
+            worksheet: ListName = (about::WORKSHEET),
+            country: Country = (about::COUNTRY),
+            hidden_rows: IncludesHiddenRows = "What happens to hidden and filtered rows of \
                 a workbook. Default: skip",
             update_names: bool = "Whether existing contacts get the names of the list. \
                 Default: false",

@@ -1,26 +1,26 @@
 //! Routes for inbound messages.
 
 use zajil_model::access::Role::{Sender, Viewer};
+use zajil_model::id::MessageId;
+use zajil_model::time::Day;
 
 use super::{Inbound, Votes};
-use crate::page::Paged;
+use crate::page::{Paged, Position};
 use crate::route::Access::KeyOrUser;
 use crate::route::{Grant, Nothing, about, routes};
-use crate::time::ApiDay;
 
 routes! {
     /// Lists messages that people wrote to you, newest first.
     ListInbound {
         list_inbound: GET "/messages/inbound",
         access: KeyOrUser(Grant::READ, Viewer),
+        paged_by: Position,
         query: [
-            page: u64 = (about::PAGE),
-            per_page: u64 = (about::PER_PAGE),
-            cursor: String = (about::CURSOR),
             instance: String = (about::ONE_INSTANCE),
-            from: ApiDay = "Received on this UTC day or later. Default: 7 days ago",
-            to: ApiDay = "Received before this UTC day",
+            from: Day = "Received on this UTC day or later. Default: 7 days ago",
+            to: Day = "Received before this UTC day",
         ],
+        query_rule: |query, form| form.check_period(query.from, query.to),
         returns: Paged<Inbound>,
         reference: "Messages" [200 = "A page of messages."],
     }
@@ -29,7 +29,7 @@ routes! {
     GetInbound {
         get_inbound: GET "/messages/inbound/{id}",
         access: KeyOrUser(Grant::READ, Viewer),
-        path: [id: u64 = (about::MESSAGE)],
+        path: [id: MessageId],
         returns: Inbound,
         reference: "Messages" [200 = "The message."],
     }
@@ -39,8 +39,9 @@ routes! {
         read_inbound: POST "/messages/inbound/{id}/read",
         access: KeyOrUser(Grant::SEND, Sender),
         no_audit: Message,
-        path: [id: u64 = (about::MESSAGE)],
+        path: [id: MessageId],
         returns: Nothing,
+        message: "Message marked as read",
         reference: "Messages" [200 = "The message is marked as read."],
     }
 
@@ -48,7 +49,7 @@ routes! {
     GetMessageVotes {
         get_message_votes: GET "/messages/{id}/votes",
         access: KeyOrUser(Grant::READ, Viewer),
-        path: [id: u64 = "The id of the poll"],
+        path: [id: MessageId = "The id of the poll"],
         returns: Votes,
         reference: "Messages" [200 = "The votes so far."],
     }

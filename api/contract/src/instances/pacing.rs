@@ -1,17 +1,17 @@
 //! The pacing of an instance, in requests and responses.
 
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::openapi::{RefOr, Schema};
 use zajil_model::batch::rate::BatchRate;
 use zajil_model::pace::{MAX_SINGLES_PERCENT, PaceSpec, Per};
 use zajil_model::problem::Problem;
 
 use crate::json::JsonValue;
-use crate::schema::same_schema;
-use crate::validate::ValidationReport;
+use crate::schema::{self, same_schema};
 use crate::validate::field;
-use crate::validate::typed::{FromValue, request_body};
+use crate::validate::typed::FromValue;
 use crate::validate::values::{Text, Whole};
+use crate::validate::{ValidationReport, request_body};
 use crate::words::RateUnit;
 
 /// Maximum length of the name of a time zone: three times the longest one.
@@ -47,7 +47,6 @@ same_schema!(Rate, RateFields);
 
 request_body! {
     /// How fast an instance may send.
-    #[derive(ToSchema)]
     #[schema(example = json!({
         "rate": { "count": 5, "per": "second" },
         "burst": 2,
@@ -59,40 +58,38 @@ request_body! {
     #[schema(as = Pacing)]
     pub struct PacingFields {
         /// Average rate.
-        #[schema(value_type = Rate)]
+        #[schema(required)]
         rate: Option<RateFields>,
         /// Maximum number of messages that are sent at once after a pause. Default: a tenth of the
         /// messages per second, at least 1.
-        #[schema(value_type = Option<u32>)]
-        burst: Option<Option<Whole<1, MAX_BURST>>>,
+        burst: Option<Option<Whole<u32, 1, MAX_BURST>>>,
         /// Random variation of the time between messages, as a fraction of it: 0 to 0.5.
-        #[schema(value_type = f64)]
+        #[schema(required)]
         jitter: Option<f64>,
         /// Maximum number of messages per day.
-        #[schema(value_type = Option<u64>)]
-        daily_cap: Option<Option<Whole<1, { i64::MAX }>>>,
+        daily_cap: Option<Option<Whole<u64, 1, { i64::MAX }>>>,
         /// IANA time zone in which a day begins. Default: UTC.
-        #[schema(value_type = Option<String>, example = "Asia/Riyadh")]
+        #[schema(example = "Asia/Riyadh")]
         time_zone: Option<Option<Text<1, MAX_ZONE>>>,
         /// Whether to use the rate that the channel states for the number. Setting `rate` turns this
         /// off.
-        #[schema(value_type = bool, required = false)]
+        #[schema(not_null)]
         follows_channel: Option<bool>,
         /// Percent of the channel's daily limit of people that batches leave to single messages: 0
         /// (default) to 90.
-        #[schema(value_type = u8, required = false)]
-        singles_percent: Option<Whole<0, MAX_SINGLES>>,
+        #[schema(not_null)]
+        singles_percent: Option<Whole<u8, 0, MAX_SINGLES>>,
     }
 }
 
 request_body! {
     /// Messages per unit of time.
-    #[derive(ToSchema)]
+    #[schema(as = Rate)]
     pub struct RateFields {
         /// Number of messages. Fractions are allowed.
         count: f64,
         /// `second`, `minute` or `hour`.
-        #[schema(value_type = String, format = "RateUnit", example = "second")]
+        #[schema(example = "second")]
         per: Unit,
     }
 }
@@ -118,13 +115,13 @@ impl PacingFields {
         spec.follows_channel = self.follows_channel.unwrap_or(spec.follows_channel);
         spec.jitter = self.jitter.unwrap_or(spec.jitter);
         if let Some(percent) = self.singles_percent {
-            spec.singles_percent = percent.0 as u8;
+            spec.singles_percent = percent.0;
         }
         if let Some(burst) = self.burst {
-            spec.burst = burst.and_then(|burst| u32::try_from(burst.0).ok());
+            spec.burst = burst.map(|burst| burst.0);
         }
         if let Some(cap) = self.daily_cap {
-            spec.daily_cap = cap.map(|cap| cap.0.unsigned_abs());
+            spec.daily_cap = cap.map(|cap| cap.0);
         }
         if let Some(zone) = self.time_zone {
             spec.time_zone = zone.map(|zone| zone.0);
@@ -156,6 +153,10 @@ impl Default for Unit {
 impl FromValue for Unit {
     fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::choice(RateUnit::CHOICES)(value).map(Self)
+    }
+
+    fn value_schema() -> RefOr<Schema> {
+        schema::text("RateUnit")
     }
 }
 

@@ -1,13 +1,14 @@
 //! Request bodies for instances.
 
-use utoipa::ToSchema;
 use zajil_model::problem::{self, Problem};
 
-use super::{Pacing, PacingFields, TransportSettings};
+use super::{PacingFields, TransportSettings};
 use crate::json::JsonValue;
-use crate::validate::typed::{FromValue, request_body};
+use crate::sends::Parameters;
+use crate::validate::typed::{FromMember, FromValue};
 use crate::validate::unread::Unread;
 use crate::validate::values::Text;
+use crate::validate::{FieldSchema, request_body};
 
 const MAX_NAME: usize = 100;
 
@@ -15,24 +16,21 @@ const PIN_DIGITS: usize = 6;
 
 request_body! {
     /// An instance to create.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "instance_name": "sales" }))]
     pub struct NewInstance<'a> {
         /// Name of the instance. Unique in the account, with at least one character that is not a
         /// digit.
-        #[schema(value_type = String)]
         instance_name: Text<1, MAX_NAME>,
         /// Channel of the instance: `simulator` (default), `cloud` or `web`.
         #[schema(example = "simulator")]
         transport: Option<String>,
         /// Settings of the channel.
-        #[schema(value_type = Option<TransportSettings>)]
+        #[schema(like = FieldSchema::object::<TransportSettings>().optional())]
         transport_settings: Unread<'a>,
         /// Tokens and passwords of the channel, by name. They are encrypted and never returned.
-        #[schema(value_type = Option<BTreeMap<String, String>>)]
+        #[schema(like = Option::<Parameters>::describe())]
         secrets: Unread<'a>,
         /// How fast the instance may send.
-        #[schema(value_type = Option<Pacing>)]
         pacing: Option<PacingFields>,
         /// Whether messages are accepted while the instance is logged out or banned.
         queue_while_disconnected: Option<bool>,
@@ -41,20 +39,17 @@ request_body! {
 
 request_body! {
     /// Fields of an instance to change.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "queue_while_disconnected": true }))]
     pub struct InstanceChange<'a> {
         /// Secrets to replace. The others remain.
-        #[schema(value_type = Option<BTreeMap<String, String>>)]
+        #[schema(like = Option::<Parameters>::describe())]
         secrets: Unread<'a>,
         /// Name of the instance.
-        #[schema(value_type = Option<String>)]
         instance_name: Option<Text<1, MAX_NAME>>,
         /// Settings of the channel.
-        #[schema(value_type = Option<TransportSettings>)]
+        #[schema(like = FieldSchema::object::<TransportSettings>().optional())]
         transport_settings: Unread<'a>,
         /// How fast the instance may send.
-        #[schema(value_type = Option<Pacing>)]
         pacing: Option<PacingFields>,
         /// Whether messages are accepted while the instance is logged out or banned.
         queue_while_disconnected: Option<bool>,
@@ -63,12 +58,11 @@ request_body! {
 
 request_body! {
     /// What the channel needs to register a number.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "pin": "123456" }))]
     pub struct Registration {
         /// Six digits: the PIN of the number's two-step verification. If the number has none, this
         /// becomes its PIN. Zajil does not store it.
-        #[schema(value_type = String, example = "123456")]
+        #[schema(example = "123456")]
         pin: Pin,
     }
 }

@@ -9,6 +9,7 @@ use super::{
 use crate::envelope::Done;
 use crate::route::Access::{KeyOrUser, User};
 use crate::route::{Content, Grant, about, routes};
+use crate::validate::values::IdOrName;
 
 routes! {
     /// Creates an instance.
@@ -16,8 +17,9 @@ routes! {
         create_instance: POST "/instances",
         access: User(Admin),
         audit: InstanceCreated,
-        body: NewInstance<'static>,
+        body: NewInstance<'a>,
         returns: InstanceDetail,
+        message: "Instance created successfully",
         reference: "Instances" [201 = "The new instance."],
     }
 
@@ -28,9 +30,10 @@ routes! {
         update_instance: PATCH "/instances/{instance}",
         access: User(Admin),
         audit: InstanceUpdated,
-        path: [instance: String = (about::INSTANCE) (example "my-instance")],
-        body: InstanceChange<'static>,
+        path: [instance: IdOrName (example "my-instance")],
+        body: InstanceChange<'a>,
         returns: InstanceDetail,
+        message: "Instance updated successfully",
         reference: "Instances" [200 = "The change is active.", 202 = (about::INSTANCE_UNCONFIRMED)],
     }
 
@@ -39,8 +42,9 @@ routes! {
         delete_instance: DELETE "/instances/{instance}",
         access: User(Admin),
         audit: InstanceDeleted,
-        path: [instance: String = (about::INSTANCE)],
+        path: [instance: IdOrName],
         returns: Option<Unconfirmed>,
+        message: "Instance deleted successfully",
         reference: "Instances" [
             200 as (Content::json::<Done>()) = "The instance is deleted.",
             202 as (Content::data::<Unconfirmed>()) = "The instance is deleted, but has not \
@@ -55,8 +59,9 @@ routes! {
         connect_instance: POST "/instances/{instance}/connect",
         access: User(Admin),
         audit: InstanceConnected,
-        path: [instance: String = (about::INSTANCE) (example "my-instance")],
+        path: [instance: IdOrName (example "my-instance")],
         returns: InstanceDetail,
+        message: "Instance connecting",
         reference: "Instances" [
             200 = "The instance is connecting.",
             202 = (about::INSTANCE_UNCONFIRMED),
@@ -70,8 +75,9 @@ routes! {
         disconnect_instance: POST "/instances/{instance}/disconnect",
         access: User(Admin),
         audit: InstanceDisconnected,
-        path: [instance: String = (about::INSTANCE) (example "my-instance")],
+        path: [instance: IdOrName (example "my-instance")],
         returns: InstanceDetail,
+        message: "Instance disconnected",
         reference: "Instances" [
             200 = "The instance is disconnecting.",
             202 = (about::INSTANCE_UNCONFIRMED),
@@ -85,8 +91,9 @@ routes! {
         logout_instance: POST "/instances/{instance}/logout",
         access: User(Admin),
         audit: InstanceLoggedOut,
-        path: [instance: String = (about::INSTANCE)],
+        path: [instance: IdOrName],
         returns: InstanceDetail,
+        message: "Instance logged out",
         reference: "Instances" [
             200 = "The instance is logged out.",
             202 = (about::INSTANCE_UNCONFIRMED),
@@ -101,7 +108,7 @@ routes! {
         check_instance: POST "/instances/{instance}/check",
         access: User(Admin),
         no_audit: ChangesNothing,
-        path: [instance: String = (about::INSTANCE) (example "my-instance")],
+        path: [instance: IdOrName (example "my-instance")],
         returns: InstanceChecks,
         reference: "Instances" [200 = "The results of all checks, passed or not."],
     }
@@ -115,9 +122,10 @@ routes! {
         register_instance: POST "/instances/{instance}/register",
         access: User(Admin),
         audit: InstanceRegistered,
-        path: [instance: String = (about::INSTANCE) (example "my-instance")],
+        path: [instance: IdOrName (example "my-instance")],
         body: Registration,
         returns: InstanceDetail,
+        message: "Number registered",
         reference: "Instances" [
             200 = "The number is registered.",
             202 = "The number is registered, but the instance has not confirmed it yet.",
@@ -128,7 +136,7 @@ routes! {
     GetPacing {
         get_pacing: GET "/instances/{instance}/pacing",
         access: User(Viewer),
-        path: [instance: String = (about::INSTANCE) (example "my-instance")],
+        path: [instance: IdOrName (example "my-instance")],
         returns: Pacing,
         reference: "Instances" [200 = "The pacing of the instance."],
     }
@@ -140,9 +148,10 @@ routes! {
         set_pacing: PUT "/instances/{instance}/pacing",
         access: User(Admin),
         audit: InstancePaced,
-        path: [instance: String = (about::INSTANCE) (example "my-instance")],
+        path: [instance: IdOrName (example "my-instance")],
         body: PacingFields,
         returns: PacingSet,
+        message: "Pacing updated successfully",
         reference: "Instances" [
             200 as (Content::data::<Pacing>()) = "The change is active.",
             202 = (about::INSTANCE_UNCONFIRMED),
@@ -161,7 +170,7 @@ routes! {
     GetInstance {
         get_instance: GET "/instances/{instance}",
         access: KeyOrUser(Grant::INSTANCES, Viewer),
-        path: [instance: String = (about::INSTANCE) (example "my-instance")],
+        path: [instance: IdOrName (example "my-instance")],
         returns: InstanceDetail,
         reference: "Instances" [200 = "The instance."],
     }
@@ -170,7 +179,7 @@ routes! {
     GetInstanceStatus {
         get_instance_status: GET "/instances/{instance}/status",
         access: KeyOrUser(Grant::INSTANCES, Viewer),
-        path: [instance: String = (about::INSTANCE) (example "my-instance")],
+        path: [instance: IdOrName (example "my-instance")],
         returns: InstanceStatus,
         reference: "Instances" [200 = "The connection of the instance."],
     }
@@ -182,8 +191,9 @@ routes! {
         pause_instance: POST "/instances/{instance}/pause",
         access: KeyOrUser(Grant::INSTANCES, Admin),
         audit: InstancePaused,
-        path: [instance: String = (about::INSTANCE) (example "my-instance")],
+        path: [instance: IdOrName (example "my-instance")],
         returns: InstanceDetail,
+        message: "Instance paused",
         reference: "Instances" [
             200 = "The instance is paused.",
             202 = "The pause is stored, but the instance has not confirmed it yet.",
@@ -198,8 +208,9 @@ routes! {
         resume_instance: POST "/instances/{instance}/resume",
         access: KeyOrUser(Grant::INSTANCES, Admin),
         audit: InstanceResumed,
-        path: [instance: String = (about::INSTANCE) (example "my-instance")],
+        path: [instance: IdOrName (example "my-instance")],
         returns: InstanceDetail,
+        message: "Instance resumed",
         reference: "Instances" [
             200 = "The instance sends again.",
             202 = (about::INSTANCE_UNCONFIRMED),
@@ -211,8 +222,9 @@ routes! {
         purge_instance: POST "/instances/{instance}/purge",
         access: KeyOrUser(Grant::INSTANCES, Admin),
         audit: InstancePurged,
-        path: [instance: String = (about::INSTANCE)],
+        path: [instance: IdOrName],
         returns: InstanceDetail,
+        message: "Unsent messages cancelled",
         reference: "Instances" [
             200 = "The unsent messages are cancelled.",
             202 = "The cancellation is stored, but the instance has not confirmed it yet.",

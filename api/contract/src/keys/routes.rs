@@ -1,6 +1,7 @@
 //! Routes for API keys.
 
 use zajil_model::access::Role::Admin;
+use zajil_model::id::KeyId;
 
 use super::{Me, NewApiKey, PingResponse, Rotation, ShownKey};
 use crate::route::Access::{Key, User};
@@ -24,6 +25,7 @@ routes! {
         audit: KeyCreated,
         body: NewApiKey,
         returns: ShownKey,
+        message: "API key created successfully. It is shown only once.",
         reference: "API keys" [201 = "The new API key."],
     }
 
@@ -34,8 +36,9 @@ routes! {
         revoke_api_key: DELETE "/api-keys/{id}",
         access: User(Admin),
         audit: KeyRevoked,
-        path: [id: u64 = "The id of the key"],
+        path: [id: KeyId],
         returns: ShownKey,
+        message: "API key revoked",
         reference: "API keys" [200 = "The revoked API key."],
     }
 
@@ -46,9 +49,11 @@ routes! {
         rotate_api_key: POST "/api-keys/{id}/rotate",
         access: User(Admin),
         audit: KeyRotated,
-        path: [id: u64 = "The id of the key"],
+        path: [id: KeyId],
         body: Rotation,
+        body_kind: OptionalJson,
         returns: ShownKey,
+        message: "API key rotated. The new key is shown only once.",
         reference: "API keys" [200 = "The API key with its new secret."],
     }
 

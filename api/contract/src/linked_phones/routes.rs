@@ -4,7 +4,8 @@ use zajil_model::access::Role::{Admin, Sender, Viewer};
 
 use super::{CheckedNumber, Group, NewPairing, NumbersToCheck, PairingShown, TypingNotice};
 use crate::route::Access::{KeyOrUser, User};
-use crate::route::{Grant, Nothing, about, routes};
+use crate::route::{Grant, Nothing, routes};
+use crate::validate::values::IdOrName;
 
 routes! {
     /// Starts to link a phone.
@@ -16,8 +17,9 @@ routes! {
         start_pairing: POST "/instances/{instance}/pairing",
         access: User(Admin),
         audit: InstancePairingStarted,
-        path: [instance: String = (about::INSTANCE)],
+        path: [instance: IdOrName],
         body: NewPairing,
+        body_kind: OptionalJson,
         returns: PairingShown,
         reference: "Instances" [
             201 = "The new pairing.",
@@ -31,7 +33,7 @@ routes! {
     GetPairing {
         get_pairing: GET "/instances/{instance}/pairing",
         access: User(Admin),
-        path: [instance: String = (about::INSTANCE)],
+        path: [instance: IdOrName],
         returns: PairingShown,
         reference: "Instances" [200 = "The pairing."],
     }
@@ -43,7 +45,7 @@ routes! {
         cancel_pairing: DELETE "/instances/{instance}/pairing",
         access: User(Admin),
         audit: InstancePairingCancelled,
-        path: [instance: String = (about::INSTANCE)],
+        path: [instance: IdOrName],
         returns: PairingShown,
         reference: "Instances" [200 = "The pairing, which has ended."],
     }
@@ -54,7 +56,7 @@ routes! {
     ListGroups {
         list_groups: GET "/instances/{instance}/groups",
         access: KeyOrUser(Grant::READ, Viewer),
-        path: [instance: String = (about::INSTANCE)],
+        path: [instance: IdOrName],
         returns: Vec<Group>,
         reference: "Instances" [200 = "All groups."],
     }
@@ -65,7 +67,7 @@ routes! {
     GetGroup {
         get_group: GET "/instances/{instance}/groups/{group}",
         access: KeyOrUser(Grant::READ, Viewer),
-        path: [instance: String = (about::INSTANCE), group: String = "Id of the group"],
+        path: [instance: IdOrName, group: String = "Id of the group"],
         returns: Group,
         reference: "Instances" [200 = "The group."],
     }
@@ -79,7 +81,7 @@ routes! {
         check_numbers: POST "/instances/{instance}/check-numbers",
         access: KeyOrUser(Grant::SEND, Sender),
         no_audit: ChangesNothing,
-        path: [instance: String = (about::INSTANCE)],
+        path: [instance: IdOrName],
         body: NumbersToCheck,
         returns: Vec<CheckedNumber>,
         reference: "Instances" [200 = "The numbers in the order of the request."],
@@ -94,9 +96,10 @@ routes! {
         send_typing: POST "/instances/{instance}/typing",
         access: KeyOrUser(Grant::SEND, Sender),
         no_audit: Message,
-        path: [instance: String = (about::INSTANCE)],
+        path: [instance: IdOrName],
         body: TypingNotice,
         returns: Nothing,
+        message: "Notice sent",
         reference: "Instances" [200 = "The notice was passed to WhatsApp."],
     }
 }

@@ -1,10 +1,9 @@
 //! The key by which WhatsApp identifies a message, in requests and responses.
 
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
 use crate::schema::same_schema;
-use crate::validate::typed::request_body;
+use crate::validate::request_body;
 use crate::validate::values::TextOrEmpty;
 
 /// Key by which WhatsApp identifies a message. [`MessageKeyFields`] describes the fields.
@@ -20,15 +19,14 @@ same_schema!(MessageKey, MessageKeyFields);
 
 request_body! {
     /// Key by which WhatsApp identifies a message.
-    #[derive(ToSchema)]
+    #[schema(as = MessageKey)]
     pub struct MessageKeyFields {
         /// Chat that contains the message: `DIGITS@s.whatsapp.net`, a hidden id or a group.
-        #[schema(value_type = String, example = "966501234567@s.whatsapp.net")]
+        #[schema(example = "966501234567@s.whatsapp.net")]
         remote_jid as "remoteJid": TextOrEmpty,
         /// Whether your instance sent the message.
         from_me as "fromMe": bool,
         /// WhatsApp's id of the message.
-        #[schema(value_type = String)]
         id: TextOrEmpty,
     }
 }

@@ -1,5 +1,7 @@
 //! Request bodies for the operations API.
 
+use utoipa::PartialSchema;
+use utoipa::openapi::{RefOr, Schema};
 use zajil_model::access::Role;
 use zajil_model::access::password::MAX_PASSWORD;
 use zajil_model::message::OnAmbiguous;
@@ -10,9 +12,9 @@ use zajil_model::suppression::OptOutScope;
 
 use crate::json::JsonValue;
 use crate::keys::HIGHEST_RATE_LIMIT;
-use crate::validate::field;
-use crate::validate::typed::{FromValue, request_body};
+use crate::validate::typed::FromValue;
 use crate::validate::values::{IdOrName, Text, Whole};
+use crate::validate::{field, request_body};
 
 /// Maximum length of a state, a name, an email address or a password.
 pub const MAX_WORDS: usize = 255;
@@ -44,7 +46,7 @@ request_body! {
         opt_out_confirmation: Option<Text<0, { confirmation::MAX_TEXT }>>,
         country: Option<CountryChange>,
         /// 0 removes it.
-        max_rate_limit: Option<Whole<0, HIGHEST_RATE_LIMIT>>,
+        max_rate_limit: Option<Whole<u64, 0, HIGHEST_RATE_LIMIT>>,
     }
 }
 
@@ -62,6 +64,10 @@ impl FromValue for StopWords {
         let words = words.collect::<Result<Vec<_>, _>>()?;
         opt_out::check_words(&words)?;
         Ok(Self(words))
+    }
+
+    fn value_schema() -> RefOr<Schema> {
+        Vec::<String>::schema()
     }
 }
 

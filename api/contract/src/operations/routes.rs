@@ -1,15 +1,21 @@
 //! Routes of the operations API.
 
+use zajil_model::id::InstanceId;
 use zajil_model::restore::Waiting;
 
 use super::{
     AccountChange, AccountDetail, Backup, BatchConfirmation, CarriedOver, CarryOverRequests,
-    ClusterReport, FormerStates, LogLevel, NewAccount, NewAccountUser, NewBackup, NewLevel, Noted,
-    Readiness, Release, Released, RestorePreview, Source, Suspension, WaitingQuery,
+    ClusterReport, FormerStates, LogLevel, MAX_WORDS, NewAccount, NewAccountUser, NewBackup,
+    NewLevel, Noted, Readiness, Release, Released, RestorePreview, Source, Suspension,
+    WaitingQuery,
 };
 use crate::route::Access::{Operator, Probe};
 use crate::route::{File, Nothing, routes};
 use crate::users::AccountUser;
+use crate::validate::values::{Text, Whole};
+
+/// Maximum number of instances in a response of `/metrics/instances`.
+pub const MAX_INSTANCE_METRICS: i64 = 1_000;
 
 routes! {
     /// Responds as long as the event loop runs.
@@ -17,6 +23,7 @@ routes! {
         livez: GET "/livez",
         access: Probe,
         returns: Nothing,
+        message: "alive",
     }
 
     /// The same as `/livez`.
@@ -24,6 +31,7 @@ routes! {
         healthz: GET "/healthz",
         access: Probe,
         returns: Nothing,
+        message: "alive",
     }
 
     /// Responds with 200 if the node should get requests, else with 503. Both have the checks.
@@ -45,9 +53,9 @@ routes! {
         get_instance_metrics: GET "/metrics/instances",
         access: Probe,
         query: [
-            instance: u64 = "Only this instance",
-            state: String = "Only instances in this state",
-            limit: u64 = "Maximum number of instances",
+            instance: InstanceId = "Only this instance",
+            state: Text<1, MAX_WORDS> = "Only instances in this state",
+            limit: Whole<u64, 1, MAX_INSTANCE_METRICS> = "Maximum number of instances",
         ],
         returns: File,
     }
@@ -80,6 +88,8 @@ routes! {
         class: NoTimeout,
         no_audit: Node,
         returns: Nothing,
+        status: 202,
+        message: "Draining",
     }
 
     /// Lists all accounts, oldest first.
@@ -96,6 +106,8 @@ routes! {
         audit: AccountCreated,
         body: NewAccount,
         returns: AccountDetail,
+        status: 201,
+        message: "Account created successfully",
     }
 
     /// Changes the defaults for messages of an account, and its stop words.
@@ -105,6 +117,7 @@ routes! {
         audit: AccountUpdated,
         body: AccountChange,
         returns: AccountDetail,
+        message: "Account updated successfully",
     }
 
     /// Suspends an account, or ends that. A repetition completes an interrupted request.
@@ -132,6 +145,8 @@ routes! {
         audit: UserCreated,
         body: NewAccountUser,
         returns: AccountUser,
+        status: 201,
+        message: "User created successfully",
     }
 
     /// Writes a consistent copy of the store to a new file.
@@ -142,6 +157,7 @@ routes! {
         no_audit: Node,
         body: NewBackup,
         returns: Backup,
+        message: "Backup written",
     }
 
     /// Shows what the same release would do. After the hold, lists the unconfirmed batches.
@@ -151,6 +167,7 @@ routes! {
         class: NoTimeout,
         no_audit: ChangesNothing,
         body: Release,
+        body_kind: OptionalJson,
         returns: RestorePreview,
     }
 
@@ -170,6 +187,7 @@ routes! {
         class: NoTimeout,
         audit: RestoreCarriedOver,
         body: CarryOverRequests,
+        read_with: serde,
         returns: CarriedOver,
     }
 
@@ -180,6 +198,7 @@ routes! {
         class: NoTimeout,
         no_audit: ChangesNothing,
         body: WaitingQuery,
+        read_with: serde,
         returns: Waiting,
     }
 
@@ -190,6 +209,7 @@ routes! {
         class: NoTimeout,
         no_audit: Message,
         body: FormerStates,
+        read_with: serde,
         returns: CarriedOver,
     }
 
@@ -200,7 +220,9 @@ routes! {
         class: NoTimeout,
         audit: RestoreConfirmed,
         body: BatchConfirmation,
+        read_with: serde,
         returns: Noted,
+        message: "Confirmed",
     }
 
     /// Ends the restore hold. After a restore or import, the node sends nothing until this request.
@@ -210,7 +232,9 @@ routes! {
         class: NoTimeout,
         audit: RestoreReleased,
         body: Release,
+        body_kind: OptionalJson,
         returns: Released,
+        message: "Released",
     }
 
     /// Shows the level of the log.

@@ -11,9 +11,10 @@ use zajil_model::suppression::OptOutScope;
 
 use crate::page::Paged;
 use crate::route::Access::KeyOrUser;
-use crate::route::{Grant, about, routes};
+use crate::route::{Grant, routes};
 use crate::time::ApiTime;
-use crate::validate::typed::request_body;
+use crate::validate::request_body;
+use crate::validate::typed::read_strictly;
 use crate::validate::values::WrittenAddress;
 
 routes! {
@@ -24,11 +25,7 @@ routes! {
     ListPossibleOptOuts {
         list_possible_opt_outs: GET "/possible-opt-outs",
         access: KeyOrUser(Grant::CONTACTS.and(Permission::ReadMessages), Viewer),
-        query: [
-            page: u64 = (about::PAGE),
-            per_page: u64 = (about::PER_PAGE),
-            cursor: String = (about::CURSOR),
-        ],
+        paged_by: Address,
         returns: Paged<PossibleOptOut>,
         reference: "Suppressions" [200 = "A page of possible opt-outs."],
     }
@@ -42,6 +39,7 @@ routes! {
         access: KeyOrUser(Grant::CONTACTS, Sender),
         audit: SuppressionConfirmed,
         body: ConfirmedOptOut,
+        read_with: read_strictly,
         returns: OptOutDecision,
         reference: "Suppressions" [
             200 = "The opt-out is active.",
@@ -59,6 +57,7 @@ routes! {
         access: KeyOrUser(Grant::CONTACTS, Sender),
         audit: SuppressionDismissed,
         body: DismissedOptOut,
+        read_with: read_strictly,
         returns: OptOutDecision,
         reference: "Suppressions" [
             200 = "The possible opt-out is dismissed.",
@@ -97,33 +96,29 @@ pub struct OptOutDecision {
 
 request_body! {
     /// A person whose reply does ask to stop.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "phone_number": "+966507654321" }))]
     pub struct ConfirmedOptOut {
         /// Country (ISO 3166) of a `phone_number` without a country code. Default: the account's
         /// country.
-        #[schema(value_type = Option<String>, example = "SA")]
         country: Option<Country>,
         /// Phone number or user id.
-        #[schema(value_type = String, example = "+966507654321")]
+        #[schema(example = "+966507654321")]
         phone_number: WrittenAddress,
         /// What the person opts out of: `all` messages (default) or `marketing` only.
-        #[schema(value_type = Option<String>, format = "OptOutScope", example = "all")]
+        #[schema(example = "all")]
         scope: Option<OptOutScope>,
     }
 }
 
 request_body! {
     /// A person whose reply does not ask to stop.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "phone_number": "+966507654321" }))]
     pub struct DismissedOptOut {
         /// Country (ISO 3166) of a `phone_number` without a country code. Default: the account's
         /// country.
-        #[schema(value_type = Option<String>, example = "SA")]
         country: Option<Country>,
         /// Phone number or user id.
-        #[schema(value_type = String, example = "+966507654321")]
+        #[schema(example = "+966507654321")]
         phone_number: WrittenAddress,
     }
 }

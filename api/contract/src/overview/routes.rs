@@ -1,11 +1,24 @@
 //! Routes for the overview.
 
 use zajil_model::access::Role::Viewer;
+use zajil_model::batch::BatchState;
+use zajil_model::id::{BatchId, InstanceId};
+use zajil_model::message::limits::MAX_CALLBACK_DATA;
+use zajil_model::refusal::Reason;
+use zajil_model::time::Day;
 
-use super::{CountedBatches, CountedInstances, Overview, SentMessages};
+use super::{CountedBatches, CountedInstances, Figure, Overview, SentMessages};
+use crate::page::{IdCursor, PageSize, PairsCursor};
 use crate::route::Access::User;
 use crate::route::{about, routes};
-use crate::time::ApiDay;
+use crate::validate::values::{Text, Whole, choice};
+use crate::words;
+
+/// No name of an instance is longer.
+const MAX_SEARCH: usize = 255;
+
+/// The error codes of channels have 32 bits.
+const MAX_CODE: i64 = u32::MAX as i64;
 
 routes! {
     /// Shows the figures and problems of the account.
@@ -25,9 +38,9 @@ routes! {
         list_batch_progress: GET "/overview/batches",
         access: User(Viewer),
         query: [
-            state: String = "Only batches in this state, such as running",
-            per_page: u64 = (about::PER_PAGE),
-            cursor: String = (about::CURSOR),
+            state: BatchState = "Only batches in this state, such as running",
+            per_page: PageSize = (about::PER_PAGE),
+            cursor: IdCursor<BatchId> = (about::CURSOR),
         ],
         returns: CountedBatches,
         reference: "Batches" [200 = "A page of batches."],
@@ -42,19 +55,27 @@ routes! {
         list_sent_messages: GET "/overview/messages",
         access: User(Viewer),
         query: [
-            status: String = "A status, or accepted (sent, delivered, read), reached (delivered, \
+            status: Figure = "A status, or accepted (sent, delivered, read), reached (delivered, \
                 read), not_read or waiting. With batch_id also replied, opted_out or tapped",
-            batch_id: u64 = "Only rows of this batch",
+            batch_id: BatchId = "Only rows of this batch",
             button: String = "With tapped: the label of the button",
-            reason: String = "With batch_id: only rows that failed for this reason",
-            code: u64 = "With reason: the error code of the channel, if it gave one",
+            reason: Reason = "With batch_id: only rows that failed for this reason",
+            code: Whole<u64, 0, MAX_CODE> = "With reason: the error code of the channel, if it \
+                gave one",
             instance: String = (about::ONE_INSTANCE),
-            from: ApiDay = "Sent on this UTC day or later",
-            to: ApiDay = "Sent before this UTC day",
-            client_ref: String = "Only messages with this client_ref",
-            per_page: u64 = (about::PER_PAGE),
-            cursor: String = (about::CURSOR),
+            from: Day = "Sent on this UTC day or later",
+            to: Day = "Sent before this UTC day",
+            client_ref: Text<1, MAX_CALLBACK_DATA> = "Only messages with this client_ref",
+            per_page: PageSize = (about::PER_PAGE),
+            cursor: PairsCursor = (about::CURSOR),
         ],
+        query_rule: |query, form| {
+            form.check_period(query.from, query.to);
+            let is_of_batch = matches!(query.status, Some(Figure::Result(_) | Figure::Taps));
+            if (is_of_batch || query.reason.is_some()) && query.batch_id.is_none() {
+                form.require("batch_id");
+            }
+        },
         returns: SentMessages,
         reference: "Messages" [200 = "A page of messages."],
     }
@@ -64,12 +85,15 @@ routes! {
         list_instance_states: GET "/overview/instances",
         access: User(Viewer),
         query: [
-            search: String = "A part of the name or of the phone number",
+            search: Text<1, MAX_SEARCH> = "A part of the name or of the phone number",
             attention: bool = "Only instances with a problem or a warning",
-            per_page: u64 = (about::PER_PAGE),
-            cursor: String = (about::CURSOR),
+            per_page: PageSize = (about::PER_PAGE),
+            cursor: IdCursor<InstanceId> = (about::CURSOR),
         ],
         returns: CountedInstances,
         reference: "Instances" [200 = "A page of instances."],
     }
 }
+
+choice!(BatchState, "BatchState", words::BatchState::CHOICES);
+choice!(Reason, "FailureReason", words::FailureReason::CHOICES);

@@ -2,8 +2,10 @@
 
 use zajil_model::access::Permission;
 use zajil_model::access::Role::{Admin, Viewer};
+use zajil_model::phone::Country;
 
 use super::{Erasure, PersonDetail, PersonExport};
+use crate::page::PageSize;
 use crate::route::Access::KeyOrUser;
 use crate::route::{Grant, about, routes};
 
@@ -17,8 +19,8 @@ routes! {
         access: KeyOrUser(Grant::READ, Viewer),
         path: [address: String = (about::ADDRESS) (example "+966501234567")],
         query: [
-            country: String = (about::COUNTRY),
-            per_page: u64 = "Messages on a page: 50 by default, at most 200",
+            country: Country = (about::COUNTRY),
+            per_page: PageSize = "Messages on a page: 50 by default, at most 200",
             cursor: String = (about::CURSOR),
             by_sending: bool = "Orders messages by the time of sending, and leaves out the rows of \
                 batches that never started. A page may then be short or empty",
@@ -36,8 +38,9 @@ routes! {
         access: KeyOrUser(Grant::CONTACTS.for_all_instances(), Admin),
         audit: PersonErased,
         path: [address: String = (about::ADDRESS) (example "+966509876543")],
-        query: [country: String = (about::COUNTRY)],
+        query: [country: Country = (about::COUNTRY)],
         returns: Erasure,
+        message: "Person erased",
         reference: "People" [
             200 = "No node shows the person any more.",
             202 = "The erasure is stored. `missing` has the instances and nodes that have not \
@@ -54,7 +57,7 @@ routes! {
         class: NoTimeout,
         audit: PersonExported,
         path: [address: String = (about::ADDRESS) (example "+966509876543")],
-        query: [country: String = (about::COUNTRY)],
+        query: [country: Country = (about::COUNTRY)],
         returns: PersonExport,
         reference: "People" [200 = "The data of the person."],
     }

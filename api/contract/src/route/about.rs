@@ -14,11 +14,9 @@ pub(crate) const LIST: &str = "Rows as JSON objects (one per line), as CSV with 
     as a workbook (.xlsx, .xls, .ods)";
 pub(crate) const LIST_COLUMN: &str =
     "Column with the phone numbers. Default: the only one with a usual name";
-pub(crate) const MESSAGE: &str = "The id of the message";
 pub(crate) const ONE_INSTANCE: &str = "Id or name of an instance. Default: all instances";
 pub(crate) const PAGE: &str = "Page number, from 1";
 pub(crate) const PER_PAGE: &str = "Entries on a page: 50 by default, at most 200";
-pub(crate) const WEBHOOK: &str = "The id of the webhook";
 pub(crate) const WORKBOOK: &str =
     "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
 pub(crate) const WORKSHEET: &str = "Name of the worksheet, if several have phone numbers";

@@ -4,7 +4,9 @@ use utoipa::__dev::ComposeSchema;
 use utoipa::openapi::{Ref, RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
+use super::{PathId, about};
 use crate::envelope::Data;
+use crate::validate::typed::FromValue;
 
 /// Named schemas, to which others refer.
 pub type Schemas = Vec<(String, RefOr<Schema>)>;
@@ -15,6 +17,8 @@ pub struct Description {
     pub lines: &'static [&'static str],
     pub tag: &'static str,
     pub path: &'static [Parameter],
+    /// Whether the query begins with the parameters of [`Parameter::PAGING`].
+    pub is_paged: bool,
     pub query: &'static [Parameter],
     /// The forms that the body may have. Empty if the route takes none.
     pub body: &'static [Content],
@@ -55,11 +59,30 @@ pub struct Content {
 }
 
 impl Parameter {
-    pub(crate) const fn of<T: PartialSchema>(name: &'static str, about: &'static str) -> Self {
+    pub const PAGING: &[Self] = &[
+        Self::new("page", about::PAGE, u64::schema),
+        Self::new("per_page", about::PER_PAGE, u64::schema),
+        Self::new("cursor", about::CURSOR, String::schema),
+    ];
+
+    pub(crate) const fn in_path<T: PathId>(name: &'static str) -> Self {
+        Self::new(name, T::ABOUT, T::path_schema)
+    }
+
+    pub(crate) const fn in_query<T: FromValue>(name: &'static str, about: &'static str) -> Self {
+        Self::new(name, about, T::value_schema)
+    }
+
+    pub(crate) const fn about(mut self, about: &'static str) -> Self {
+        self.about = about;
+        self
+    }
+
+    const fn new(name: &'static str, about: &'static str, schema: fn() -> RefOr<Schema>) -> Self {
         Self {
             name,
             about,
-            schema: T::schema,
+            schema,
             example: None,
             is_required: false,
         }

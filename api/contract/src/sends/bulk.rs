@@ -11,10 +11,10 @@ use crate::channel_templates::BatchTemplate;
 use crate::json::JsonValue;
 use crate::media::MediaChoice;
 use crate::sends::options::send_request;
-use crate::validate::FieldErrors;
-use crate::validate::field;
-use crate::validate::typed::FromValue;
+use crate::validate::typed::{FromMember, FromValue};
 use crate::validate::unread::Unread;
+use crate::validate::values::choice;
+use crate::validate::{FieldErrors, FieldSchema};
 use crate::words::Status;
 
 pub const ON_INVALID: &[(&str, OnInvalid)] =
@@ -87,11 +87,10 @@ send_request! {
     #[schema(as = SendBulk)]
     pub struct BulkRequest<'a> {
         /// Country (ISO 3166) of recipients without a country code. Default: the account's country.
-        #[schema(value_type = Option<String>, example = "SA")]
         country: Option<Country>,
         /// What to do if some messages are invalid: `skip` (default) accepts the others, `reject`
         /// refuses all.
-        #[schema(value_type = Option<String>, format = "OnInvalid", example = "skip")]
+        #[schema(example = "skip")]
         on_invalid: Option<OnInvalid>,
         /// A file for all messages. The text becomes its caption, and may be left out.
         media: Option<MediaChoice>,
@@ -99,18 +98,20 @@ send_request! {
         /// inserts the value of `name` from the `template_variables` of each message.
         channel_template: Option<BatchTemplate>,
         /// Id of a template, in place of `content`.
-        #[schema(value_type = Option<u64>)]
         template_id: Option<TemplateId>,
         /// Default values for the template variables. A message can override them.
-        #[schema(value_type = Option<BTreeMap<String, String>>)]
         template_variables: Option<Parameters>,
         /// Default text for messages that have no `content` of their own.
-        #[schema(value_type = Option<String>, max_length = 4096)]
+        #[schema(max_length = 4096)]
         content: Option<Content>,
         /// Whether the first link of each text gets a preview. Not for linked phones.
         link_preview: Option<bool>,
         /// The messages, each for one recipient.
-        #[schema(value_type = Vec<BulkMessage<'a>>, min_items = 1, max_items = 100)]
+        #[schema(
+            like = FieldSchema::object::<BulkMessage<'_>>().list(),
+            min_items = 1,
+            max_items = 100
+        )]
         messages: Unread<'a>,
     }
 }
@@ -120,24 +121,20 @@ send_request! {
     /// A message of a bulk request.
     pub struct BulkMessage<'a> {
         /// Country (ISO 3166) of a `recipient` without a country code. Default: the account's country.
-        #[schema(value_type = Option<String>, example = "SA")]
         country: Option<Country>,
         /// Phone number or user id. Set either `recipient` or `contact_id`.
-        #[schema(value_type = Option<String>, example = "+966501234567")]
+        #[schema(like = Option::<String>::describe(), example = "+966501234567")]
         recipient: Unread<'a>,
         /// Id of a contact to send to.
-        #[schema(value_type = Option<u64>)]
         contact_id: Option<ContactId>,
         /// Id of a template for this message alone.
-        #[schema(value_type = Option<u64>)]
         template_id: Option<TemplateId>,
         /// Values for the template variables of this message.
-        #[schema(value_type = Option<BTreeMap<String, String>>)]
         template_variables: Option<Parameters>,
         /// Message text. Defaults to the bulk's `content`.
-        #[schema(value_type = Option<String>, max_length = 4096)]
+        #[schema(max_length = 4096)]
         content: Option<Content>,
-        #[schema(ignore, value_type = Option<String>)]
+        #[schema(ignore)]
         priority: Option<OwnPriority>,
     }
 }
@@ -152,8 +149,4 @@ impl FromValue for OwnPriority {
     }
 }
 
-impl FromValue for OnInvalid {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
-        field::choice(ON_INVALID)(value)
-    }
-}
+choice!(OnInvalid, "OnInvalid", ON_INVALID);

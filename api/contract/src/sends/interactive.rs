@@ -1,13 +1,9 @@
 //! Requests that send a poll, a list, buttons, a location or contacts.
 
-use utoipa::ToSchema;
-use zajil_model::problem::Problem;
-
-use crate::json::JsonValue;
 use crate::sends::options::send_request;
-use crate::validate::ObjectReader;
-use crate::validate::typed::{FromMember, ListOrEmpty, from_parts, read_values, request_body};
-use crate::validate::values::{Scalar, TextOrEmpty};
+use crate::validate::typed::{FromMember, ListOrEmpty, read_values};
+use crate::validate::values::{Scalar, TextOrEmpty, Whole};
+use crate::validate::{FieldSchema, ObjectReader, request_body};
 
 send_request! {
     /// A menu from which the recipient chooses a row.
@@ -28,47 +24,43 @@ send_request! {
     #[schema(as = SendList)]
     pub struct ListRequest {
         /// Title above the description.
-        #[schema(value_type = String, max_length = 255)]
+        #[schema(max_length = 255)]
         title: TextOrEmpty,
         /// Text of the message.
-        #[schema(value_type = String, max_length = 1024)]
+        #[schema(max_length = 1024)]
         description: TextOrEmpty,
         /// Label of the button that opens the menu.
-        #[schema(value_type = String, max_length = 20)]
+        #[schema(max_length = 20)]
         button_text: TextOrEmpty,
         /// Text at the end of the message.
         #[schema(max_length = 60)]
         footer_text: Option<String>,
         /// Groups of rows.
-        #[schema(value_type = Vec<ListSection>, min_items = 1)]
+        #[schema(min_items = 1)]
         sections: ListOrEmpty<ListSection>,
     }
 }
 
 request_body! {
     /// A group of rows with a title.
-    #[derive(ToSchema)]
     pub struct ListSection {
         /// Title above the rows.
-        #[schema(value_type = String)]
         title: TextOrEmpty,
         /// Rows to choose from.
-        #[schema(value_type = Vec<ListRow>, min_items = 1)]
+        #[schema(min_items = 1)]
         rows: ListOrEmpty<ListRow>,
     }
 }
 
 request_body! {
     /// A row that the recipient can choose.
-    #[derive(ToSchema)]
     pub struct ListRow {
         /// Text of the row.
-        #[schema(value_type = String)]
         title: TextOrEmpty,
         /// Text below the title.
         description: Option<String>,
         /// Returned when the recipient chooses the row. Unique in the list.
-        #[schema(value_type = String)]
+        #[schema(required)]
         row_id as "rowId": Option<Scalar>,
     }
 }
@@ -85,13 +77,13 @@ send_request! {
     #[schema(as = SendPoll)]
     pub struct PollRequest {
         /// Question of the poll.
-        #[schema(value_type = String, max_length = 255, example = "What's your favorite color?")]
+        #[schema(max_length = 255, example = "What's your favorite color?")]
         name: TextOrEmpty,
         /// 2 to 12 different options of 1 to 100 characters.
-        #[schema(value_type = Vec<String>, min_items = 2, max_items = 12)]
+        #[schema(min_items = 2, max_items = 12)]
         values: PollOptions,
         /// Maximum number of options that a person may choose. 0 means any number.
-        #[schema(value_type = Option<u8>, example = 1)]
+        #[schema(like = Option::<Whole<u8, 0, 255>>::describe(), example = 1)]
         selectable_count: Option<i64>,
     }
 }
@@ -102,13 +94,13 @@ send_request! {
 pub struct PollOptions(pub Vec<String>);
 
 impl FromMember for PollOptions {
-    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, Problem> {
-        from_parts(value)
-    }
-
     fn take(form: &mut ObjectReader<'_, '_>, name: &str) -> Self {
         let options = read_values::<Scalar>(form, name).into_iter().flatten();
         Self(options.map(|option| option.unwrap_or_default().0).collect())
+    }
+
+    fn describe() -> FieldSchema {
+        String::describe().list()
     }
 }
 
@@ -139,7 +131,6 @@ send_request! {
 
 request_body! {
     /// A button: with an `id` for replies, or with a `url` that it opens.
-    #[derive(utoipa::ToSchema)]
     pub struct ButtonBody {
         /// Label of the button.
         #[schema(max_length = 20)]
@@ -193,7 +184,6 @@ send_request! {
 
 request_body! {
     /// A contact that the recipient can save.
-    #[derive(utoipa::ToSchema)]
     pub struct ContactBody {
         /// Name of the person.
         name: String,

@@ -14,29 +14,29 @@ use crate::validate::values::{IdOrName, WrittenAddress};
 /// has the groups `sender`, `recipient`, `quote` and `reference` as well. Others name their groups
 /// after `with`.
 macro_rules! send_request {
-    ($(#[$about:meta])* pub struct $name:ident { $($own:tt)* }) => {
+    ($(#[$($about:tt)*])* pub struct $name:ident { $($own:tt)* }) => {
         $crate::sends::options::send_request! {
             with sender recipient quote reference;
-            $(#[$about])* pub struct $name { $($own)* }
+            $(#[$($about)*])* pub struct $name { $($own)* }
         }
     };
     (
         with $($group:ident)+;
-        $(#[$about:meta])* pub struct $name:ident $(<$body:lifetime>)? { $($own:tt)* }
+        $(#[$($about:tt)*])* pub struct $name:ident $(<$body:lifetime>)? { $($own:tt)* }
     ) => {
         $crate::sends::options::send_request! {
-            @add [$($group)+] [$(#[$about])*] $name [$($body)?] [$($own)*] []
+            @add [$($group)+] [$(#[$($about)*])*] $name [$($body)?] [$($own)*] []
         }
     };
     (@add [sender $($rest:ident)*] $about:tt $name:ident $body:tt [$($fields:tt)*] [$($taken:ident)*]) => {
         $crate::sends::options::send_request! {
             @add [$($rest)*] $about $name $body [
                 /// Id or name of the instance that sends the message.
-                #[schema(value_type = String, format = "InstanceIdOrName", example = "my-instance")]
+                #[schema(example = "my-instance")]
                 instance: $crate::validate::values::IdOrName,
                 $($fields)*
                 /// `normal` (default) or `high`.
-                #[schema(value_type = Option<String>, format = "Priority", example = "normal")]
+                #[schema(example = "normal")]
                 priority: Option<zajil_model::message::Lane>,
             ] [$($taken)* instance priority]
         }
@@ -45,14 +45,12 @@ macro_rules! send_request {
         $crate::sends::options::send_request! {
             @add [$($rest)*] $about $name $body [
                 /// Phone number, user id or group. Set either `recipient` or `contact_id`.
-                #[schema(value_type = Option<String>, example = "+966501234567")]
+                #[schema(example = "+966501234567")]
                 recipient: Option<$crate::validate::values::WrittenAddress>,
                 /// Country (ISO 3166) of a `recipient` without a country code. Default: the
                 /// account's country.
-                #[schema(value_type = Option<String>, example = "SA")]
                 country: Option<zajil_model::phone::Country>,
                 /// Id of a contact to send to.
-                #[schema(value_type = Option<u64>)]
                 contact_id: Option<zajil_model::id::ContactId>,
                 $($fields)*
             ] [$($taken)* recipient country contact_id]
@@ -63,7 +61,6 @@ macro_rules! send_request {
             @add [$($rest)*] $about $name $body [
                 $($fields)*
                 /// The `message_key` of the message to quote, or the `id` in it.
-                #[schema(value_type = Option<String>)]
                 reply_to: Option<$crate::sends::ReplyTo>,
             ] [$($taken)* reply_to]
         }
@@ -73,30 +70,28 @@ macro_rules! send_request {
             @add [$($rest)*] $about $name $body [
                 $($fields)*
                 /// Your reference for this message. Returned in every response about it.
-                #[schema(value_type = Option<String>, max_length = 128)]
+                #[schema(max_length = 128)]
                 client_ref: Option<$crate::sends::ClientRef>,
             ] [$($taken)* client_ref]
         }
     };
-    (@add [] [$(#[$about:meta])*] $name:ident [$($body:lifetime)?] [$($fields:tt)*] [$($taken:ident)*]) => {
-        $crate::validate::typed::request_body! {
-            #[derive(utoipa::ToSchema)]
-            $(#[$about])*
+    (@add [] [$(#[$($about:tt)*])*] $name:ident [$($body:lifetime)?] [$($fields:tt)*] [$($taken:ident)*]) => {
+        $crate::validate::request_body! {
+            $(#[$($about)*])*
             pub struct $name $(<$body>)? {
                 $($fields)*
                 /// Earliest time at which the message is sent (RFC 3339), at most 30 days ahead.
-                #[schema(value_type = Option<String>, format = DateTime)]
                 send_at: Option<zajil_model::time::Timestamp>,
                 /// Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.
-                #[schema(value_type = Option<u32>, minimum = 60, maximum = 604_800, example = 86_400)]
+                #[schema(minimum = 60, maximum = 604_800, example = 86_400)]
                 ttl: Option<$crate::sends::Ttl>,
                 /// What to do when the outcome of a send is unknown: `unknown` stops, `resend`
                 /// sends again and may duplicate.
-                #[schema(value_type = Option<String>, format = "OnAmbiguous", example = "unknown")]
+                #[schema(example = "unknown")]
                 on_ambiguous: Option<zajil_model::message::OnAmbiguous>,
                 /// What the message is for: `service` (default) or `marketing`, which recipients
                 /// can opt out of. A marketing template is always `marketing`.
-                #[schema(value_type = Option<String>, format = "Purpose", example = "service")]
+                #[schema(example = "service")]
                 purpose: Option<zajil_model::message::Purpose>,
             }
         }

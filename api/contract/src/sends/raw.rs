@@ -1,8 +1,10 @@
 //! The request that sends content in the format of Meta's Cloud API.
 
+use utoipa::openapi::{RefOr, Schema};
 use zajil_model::problem::Problem;
 
 use crate::json::JsonValue;
+use crate::schema;
 use crate::sends::options::send_request;
 use crate::validate::typed::FromValue;
 
@@ -24,7 +26,6 @@ send_request! {
         r#type: String,
         /// What Meta expects in the field that is named after the type, at most 64 KiB. The `id`
         /// of a file in it is that of a stored file.
-        #[schema(value_type = Value)]
         content: AnyJson,
     }
 }
@@ -35,5 +36,9 @@ pub struct AnyJson(pub String);
 impl FromValue for AnyJson {
     fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         Ok(Self(value.to_json()))
+    }
+
+    fn value_schema() -> RefOr<Schema> {
+        schema::any_value()
     }
 }

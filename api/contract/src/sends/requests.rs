@@ -1,6 +1,5 @@
 //! Request bodies for sends.
 
-use utoipa::ToSchema;
 use zajil_egress::Target;
 use zajil_model::id::{MediaId, TemplateId};
 use zajil_model::message::MediaKind;
@@ -10,19 +9,18 @@ use zajil_model::problem::{self, Problem};
 use super::{Content, Parameters};
 use crate::channel_templates::Components;
 use crate::json::JsonValue;
-use crate::messages::{MessageKey, MessageKeyFields};
+use crate::messages::MessageKeyFields;
 use crate::sends::options::send_request;
-use crate::validate::field;
-use crate::validate::typed::{FromValue, request_body};
+use crate::validate::typed::FromValue;
 use crate::validate::values::Text;
+use crate::validate::{field, request_body};
 
 request_body! {
     /// The new text of a message.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "content": "Your order arrives on Monday." }))]
     pub struct MessageEdit {
         /// Message text, 1 to 4,096 characters.
-        #[schema(value_type = String, max_length = 4096)]
+        #[schema(max_length = 4096)]
         content: Text<1, MAX_CONTENT>,
     }
 }
@@ -39,16 +37,14 @@ send_request! {
     pub struct MediaRequest {
         /// How WhatsApp shows the file: `image`, `video`, `audio`, `document` or `sticker`.
         /// Default: by the type of the file.
-        #[schema(value_type = Option<String>, format = "MediaKind", example = "image")]
+        #[schema(example = "image")]
         r#type: Option<MediaKind>,
         /// Id of a stored file. Set either `media_id` or `link`.
-        #[schema(value_type = Option<u64>)]
         media_id: Option<MediaId>,
         /// URL of a file. Zajil downloads it before it responds.
-        #[schema(value_type = Option<String>, example = "https://shop.example/menu.pdf")]
         link: Option<Target>,
         /// Text below the file. Audio and stickers have none.
-        #[schema(value_type = Option<String>, max_length = 1024)]
+        #[schema(max_length = 1024)]
         caption: Option<Text<0, MAX_CAPTION>>,
         /// Name that recipients of a document see. Default: the name of the file.
         #[schema(max_length = 255)]
@@ -71,7 +67,7 @@ send_request! {
     #[schema(as = SendReaction)]
     pub struct ReactionRequest {
         /// The message to react to.
-        #[schema(value_type = MessageKey)]
+        #[schema(required)]
         message_key: Option<MessageKeyFields>,
         /// One emoji. An empty text removes the reaction.
         #[schema(max_length = 10)]
@@ -100,10 +96,8 @@ send_request! {
         /// `header` for that of the header, or for its file: the id of a stored one, or a URL.
         /// `header.filename` names a document. `button.0` is the URL, code or payload of the first
         /// button.
-        #[schema(value_type = Option<std::collections::BTreeMap<String, String>>)]
         parameters: Option<Parameters>,
         /// Parameters in Meta's own format, in place of `parameters`.
-        #[schema(value_type = Option<Vec<Object>>)]
         components: Option<Components>,
     }
 }
@@ -118,17 +112,15 @@ send_request! {
     #[schema(as = SendMessage)]
     pub struct TextRequest {
         /// `text`. Other types have routes of their own, such as `/messages/send-media`.
-        #[schema(value_type = Option<String>, example = "text")]
+        #[schema(example = "text")]
         message_type: Option<TextKind>,
         /// Id of the template that contains the text.
-        #[schema(value_type = Option<u64>)]
         template_id: Option<TemplateId>,
         /// Values for the template variables. If this field is absent, `{{name}}` in `content` is sent
         /// as it is.
-        #[schema(value_type = Option<BTreeMap<String, String>>)]
         template_variables: Option<Parameters>,
         /// Message text, 1 to 4,096 characters. Set either `content` or `template_id`.
-        #[schema(value_type = Option<String>, example = "Hello from our API!", max_length = 4096)]
+        #[schema(example = "Hello from our API!", max_length = 4096)]
         content: Option<Content>,
         /// Whether the first link of the text gets a preview. Not for linked phones.
         link_preview: Option<bool>,

@@ -1,14 +1,16 @@
 //! Routes for sends.
 
 use zajil_model::access::Role::Sender;
+use zajil_model::id::MessageId;
 
+use super::readers::{read_bulk, read_send, read_send_to_one, read_text};
 use super::{
     BulkRequest, BulkSent, ButtonsRequest, ContactRequest, ListRequest, LocationRequest,
     MediaRequest, MessageEdit, PollRequest, RawRequest, ReactionRequest, Sent, SentPoll,
     SentReaction, SentShort, TemplateRequest, TextRequest,
 };
 use crate::route::Access::KeyOrUser;
-use crate::route::{Grant, about, routes};
+use crate::route::{Grant, routes};
 
 routes! {
     /// Sends up to 100 messages.
@@ -22,8 +24,11 @@ routes! {
         access: KeyOrUser(Grant::SEND, Sender),
         class: AcceptsMessages,
         no_audit: Message,
-        body: BulkRequest<'static>,
+        body: BulkRequest<'a>,
+        body_kind: BulkJson,
+        read_with: read_bulk,
         returns: BulkSent,
+        message: "Bulk messages queued for sending",
         reference: "Messages" [200 = "The valid messages are stored durably."],
     }
 
@@ -36,9 +41,10 @@ routes! {
         access: KeyOrUser(Grant::SEND, Sender),
         class: AcceptsMessages,
         no_audit: Message,
-        path: [id: u64 = (about::MESSAGE)],
+        path: [id: MessageId],
         body: MessageEdit,
         returns: SentShort,
+        message: "Message queued successfully",
         reference: "Messages" [201 = "A new message of type `edit` is stored durably."],
     }
 
@@ -52,8 +58,9 @@ routes! {
         access: KeyOrUser(Grant::SEND, Sender),
         class: AcceptsMessages,
         no_audit: Message,
-        path: [id: u64 = (about::MESSAGE)],
+        path: [id: MessageId],
         returns: SentShort,
+        message: "Message queued successfully",
         reference: "Messages" [201 = "A new message of type `delete` is stored durably."],
     }
 
@@ -66,7 +73,9 @@ routes! {
         class: AcceptsMessages,
         no_audit: Message,
         body: ListRequest,
+        read_with: read_send_to_one,
         returns: SentShort,
+        message: "List message queued successfully",
         reference: "Messages" [201 = "The list is stored durably."],
     }
 
@@ -80,7 +89,9 @@ routes! {
         class: AcceptsMessages,
         no_audit: Message,
         body: MediaRequest,
+        read_with: read_send,
         returns: SentShort,
+        message: "Message queued successfully",
         reference: "Messages" [201 = "The message is stored durably."],
     }
 
@@ -93,7 +104,9 @@ routes! {
         class: AcceptsMessages,
         no_audit: Message,
         body: PollRequest,
+        read_with: read_send_to_one,
         returns: SentPoll,
+        message: "Poll message queued successfully",
         reference: "Messages" [201 = "The poll is stored durably."],
     }
 
@@ -107,7 +120,9 @@ routes! {
         class: AcceptsMessages,
         no_audit: Message,
         body: ReactionRequest,
+        read_with: read_send,
         returns: SentReaction,
+        message: "Reaction queued successfully",
         reference: "Messages" [201 = "The reaction is stored durably."],
     }
 
@@ -120,7 +135,9 @@ routes! {
         class: AcceptsMessages,
         no_audit: Message,
         body: ButtonsRequest,
+        read_with: read_send,
         returns: SentShort,
+        message: "Message queued successfully",
         reference: "Messages" [201 = "The message is stored durably."],
     }
 
@@ -133,7 +150,9 @@ routes! {
         class: AcceptsMessages,
         no_audit: Message,
         body: LocationRequest,
+        read_with: read_send,
         returns: SentShort,
+        message: "Message queued successfully",
         reference: "Messages" [201 = "The message is stored durably."],
     }
 
@@ -146,7 +165,9 @@ routes! {
         class: AcceptsMessages,
         no_audit: Message,
         body: ContactRequest,
+        read_with: read_send,
         returns: SentShort,
+        message: "Message queued successfully",
         reference: "Messages" [201 = "The message is stored durably."],
     }
 
@@ -160,7 +181,9 @@ routes! {
         class: AcceptsMessages,
         no_audit: Message,
         body: RawRequest,
+        read_with: read_send,
         returns: SentShort,
+        message: "Message queued successfully",
         reference: "Messages" [201 = "The message is stored durably."],
     }
 
@@ -174,7 +197,9 @@ routes! {
         class: AcceptsMessages,
         no_audit: Message,
         body: TemplateRequest,
+        read_with: read_send,
         returns: SentShort,
+        message: "Message queued successfully",
         reference: "Messages" [201 = "The message is stored durably."],
     }
 
@@ -187,7 +212,9 @@ routes! {
         class: AcceptsMessages,
         no_audit: Message,
         body: TextRequest,
+        read_with: read_text,
         returns: Sent,
+        message: "Message queued for sending",
         reference: "Messages" [201 = "The message is stored durably."],
     }
 }

@@ -1,12 +1,16 @@
 //! Value types for the fields of requests that send messages. Each type checks its input.
 
-use zajil_model::id::{ContactId, TemplateId};
+use std::collections::BTreeMap;
+
+use utoipa::PartialSchema;
+use utoipa::openapi::{RefOr, Schema};
 use zajil_model::message::{Lane, OnAmbiguous, Purpose, limits};
 use zajil_model::problem::{self, Problem};
 
 use crate::json::JsonValue;
 use crate::validate::field;
 use crate::validate::typed::FromValue;
+use crate::validate::values::{Whole, choice};
 use crate::words;
 
 pub const PRIORITIES: &[(&str, Lane)] = &[("high", Lane::High), ("normal", Lane::Normal)];
@@ -17,8 +21,7 @@ pub const PURPOSES: &[(&str, Purpose)] = &[
 ];
 
 /// Time to live in seconds.
-#[derive(Clone, Copy, Debug)]
-pub struct Ttl(pub u32);
+pub type Ttl = Whole<u32, { limits::MIN_TTL_SECONDS as i64 }, { limits::MAX_TTL_SECONDS as i64 }>;
 
 /// Text of a message.
 #[derive(Debug)]
@@ -35,17 +38,6 @@ pub struct ReplyTo(pub Box<str>);
 #[derive(Debug)]
 pub struct ClientRef(pub Box<str>);
 
-impl FromValue for Ttl {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
-        let bounds = (
-            limits::MIN_TTL_SECONDS.into(),
-            limits::MAX_TTL_SECONDS.into(),
-        );
-        let seconds = field::whole(bounds.0, bounds.1)(value)?;
-        Ok(Self(u32::try_from(seconds).unwrap_or_default()))
-    }
-}
-
 impl FromValue for Content {
     fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         let text = field::text(0, limits::MAX_CONTENT)(value)?;
@@ -59,6 +51,10 @@ impl FromValue for Content {
 impl FromValue for Parameters {
     fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::pairs(value).map(Self)
+    }
+
+    fn value_schema() -> RefOr<Schema> {
+        BTreeMap::<String, String>::schema()
     }
 }
 
@@ -94,32 +90,8 @@ impl FromValue for ClientRef {
     }
 }
 
-impl FromValue for ContactId {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
-        field::id(value)
-    }
-}
+choice!(Lane, "Priority", PRIORITIES);
 
-impl FromValue for TemplateId {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
-        field::id(value)
-    }
-}
+choice!(OnAmbiguous, "OnAmbiguous", words::OnAmbiguous::CHOICES);
 
-impl FromValue for Lane {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
-        field::choice(PRIORITIES)(value)
-    }
-}
-
-impl FromValue for OnAmbiguous {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
-        field::choice(words::OnAmbiguous::CHOICES)(value)
-    }
-}
-
-impl FromValue for Purpose {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
-        field::choice(PURPOSES)(value)
-    }
-}
+choice!(Purpose, "Purpose", PURPOSES);

@@ -1,10 +1,12 @@
 //! Routes for users and sessions.
 
 use zajil_model::access::Role::{Admin, Viewer};
+use zajil_model::id::UserId;
 
 use super::{AccountUser, Credentials, NewUser, PasswordChange, Session, SignedIn, UserChange};
 use crate::route::Access::{self, User};
 use crate::route::{Nothing, routes};
+use crate::validate::typed::read_strictly;
 
 routes! {
     /// Signs a user in.
@@ -16,6 +18,7 @@ routes! {
         audit: UserLogin,
         body: Credentials,
         returns: Session,
+        message: "Signed in",
         reference: "Session" [200 = "The new session."],
     }
 
@@ -28,6 +31,7 @@ routes! {
         audit: UserPasswordChanged,
         body: PasswordChange,
         returns: Session,
+        message: "Password changed",
         reference: "Session" [200 = "The new session."],
     }
 
@@ -37,6 +41,7 @@ routes! {
         access: User(Viewer),
         audit: UserLogout,
         returns: Nothing,
+        message: "Signed out",
         reference: "Session" [200 = "The token is no longer valid."],
     }
 
@@ -62,7 +67,9 @@ routes! {
         access: User(Admin),
         audit: UserCreated,
         body: NewUser,
+        read_with: read_strictly,
         returns: AccountUser,
+        message: "User created successfully",
         reference: "Users" [201 = "The new user."],
     }
 
@@ -73,9 +80,11 @@ routes! {
         update_user: PATCH "/users/{id}",
         access: User(Admin),
         audit: UserUpdated,
-        path: [id: u64 = "The id of the user"],
+        path: [id: UserId],
         body: UserChange,
+        read_with: read_strictly,
         returns: AccountUser,
+        message: "User updated successfully",
         reference: "Users" [200 = "The user."],
     }
 
@@ -86,8 +95,9 @@ routes! {
         delete_user: DELETE "/users/{id}",
         access: User(Admin),
         audit: UserRemoved,
-        path: [id: u64 = "The id of the user"],
+        path: [id: UserId],
         returns: Nothing,
+        message: "User removed",
         reference: "Users" [200 = "The user is removed."],
     }
 }

@@ -1,10 +1,9 @@
 //! Lists of values in request bodies, with a limit for their length.
 
-use zajil_model::problem::{self, Problem};
+use zajil_model::problem;
 
-use crate::json::JsonValue;
-use crate::validate::ObjectReader;
-use crate::validate::typed::{FromMember, FromValue, from_parts, read_values};
+use crate::validate::typed::{FromMember, FromValue, read_values};
+use crate::validate::{FieldSchema, ObjectReader};
 
 /// Maximum number of items. Instances are looked up one by one, and an account rarely has more than
 /// 1,000.
@@ -21,15 +20,15 @@ impl<T> Default for ShortList<T> {
 }
 
 impl<T: FromValue> FromMember for Option<ShortList<T>> {
-    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, Problem> {
-        from_parts(value)
-    }
-
     fn take(form: &mut ObjectReader<'_, '_>, name: &str) -> Self {
         let items = read_values(form, name)?;
         if items.len() > MAX_ITEMS {
             form.error(name, problem::too_many(MAX_ITEMS));
         }
         Some(ShortList(items.into_iter().flatten().collect()))
+    }
+
+    fn describe() -> FieldSchema {
+        Option::<T>::describe().list()
     }
 }

@@ -3,29 +3,41 @@
 use std::cell::RefCell;
 
 use crate::json::JsonValue;
-use crate::validate::ObjectReader;
+use crate::schema;
 use crate::validate::typed::FromMember;
 use crate::validate::{FieldPath, ValidationReport};
+use crate::validate::{FieldSchema, ObjectReader};
 
 /// A field as the client wrote it, or `None` if it is absent or blank. It borrows from the body, so
 /// keeping it for later copies nothing.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Unread<'a>(pub Option<JsonValue<'a>>);
 
 /// A field of an object that borrows from the body: [`Unread`], or any other field.
 pub trait FromBorrowed<'a> {
     fn take(form: &mut ObjectReader<'_, 'a>, name: &str) -> Self;
+
+    fn describe() -> FieldSchema;
 }
 
 impl<'a, T: FromMember> FromBorrowed<'a> for T {
     fn take(form: &mut ObjectReader<'_, 'a>, name: &str) -> Self {
         FromMember::take(form, name)
     }
+
+    fn describe() -> FieldSchema {
+        <T as FromMember>::describe()
+    }
 }
 
 impl<'a> FromBorrowed<'a> for Unread<'a> {
     fn take(form: &mut ObjectReader<'_, 'a>, name: &str) -> Self {
         Self(form.take(name))
+    }
+
+    /// Any value. `#[schema(like = …)]` on the field says what it must be.
+    fn describe() -> FieldSchema {
+        FieldSchema::new(schema::any_value())
     }
 }
 

@@ -1,18 +1,16 @@
 //! Request bodies for webhooks.
 
-use utoipa::ToSchema;
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{EventKind, StatusEvents, WebhookFormat};
 
 use super::{EventsPerPost, Headers, ReceiverUrl};
+use crate::validate::request_body;
 use crate::validate::short_list::ShortList;
-use crate::validate::typed::request_body;
 use crate::validate::values::IdOrName;
 
 request_body! {
     /// A webhook to create.
     // The example is disabled, so that trying it sends no events to a URL of somebody else.
-    #[derive(ToSchema)]
     #[schema(example = json!({
         "url": "https://example.com/hook",
         "events": ["message.received", "message.failed"],
@@ -21,24 +19,22 @@ request_body! {
     pub struct NewWebhook {
         /// URL to which events are posted, with `https` or `http`. An address in a private network
         /// needs the setting `webhooks.allow_networks` of the node.
-        #[schema(value_type = String, example = "https://example.com/hook")]
+        #[schema(required, example = "https://example.com/hook")]
         url: Option<ReceiverUrl>,
         /// `zajil` (default), or `meta` for inbound messages and statuses as the Cloud API posts
         /// them. It cannot be changed later.
-        #[schema(value_type = Option<String>, format = "WebhookFormat", example = "zajil")]
+        #[schema(example = "zajil")]
         format: Option<WebhookFormat>,
         /// Types of the events. Default: all.
-        #[schema(value_type = Option<Vec<String>>, format = "EventType", example = json!(["message.received", "message.failed"]))]
+        #[schema(example = ["message.received", "message.failed"])]
         events: Option<ShortList<EventKind>>,
         /// Ids or names of the instances whose events are sent. Default: all.
-        #[schema(value_type = Option<Vec<String>>, format = "InstanceIdOrName")]
         instances: Option<ShortList<IdOrName>>,
         /// Headers that every post gets, such as `Authorization`. They are encrypted and never
         /// returned.
-        #[schema(value_type = Option<std::collections::BTreeMap<String, String>>)]
         headers: Option<Headers>,
         /// Statuses of messages that are sent: `each` (default), `final` (all but `sent`) or `none`.
-        #[schema(value_type = Option<String>, format = "StatusEvents", example = "each")]
+        #[schema(example = "each")]
         statuses: Option<StatusEvents>,
         /// Whether the statuses of the messages of batches are left out.
         skip_batch_statuses: Option<bool>,
@@ -47,7 +43,7 @@ request_body! {
         verify_token: Option<String>,
         /// Maximum number of events in a post, from 1 to 100. Default: 1. With more than 1, every
         /// body has the type `events`, and `data.events` is a list of events.
-        #[schema(value_type = Option<u64>, minimum = 1, maximum = 100)]
+        #[schema(minimum = 1, maximum = 100)]
         events_per_post: Option<EventsPerPost>,
         /// Whether 302 and 303 count as delivered, as Google Apps Script answers. They are not
         /// followed.
@@ -60,47 +56,38 @@ request_body! {
 
 request_body! {
     /// The events to send again. Set one of the fields.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "since": "2026-08-21T08:00:00Z" }))]
     pub struct WebhookResend {
         /// Id of a delivery: sends its event again.
         delivery_id: Option<String>,
         /// Sends everything since this time again (RFC 3339), at most the last 7 days.
-        #[schema(value_type = Option<String>, format = DateTime)]
         since: Option<Timestamp>,
     }
 }
 
 request_body! {
     /// The event to send.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "event": "message.received" }))]
     pub struct WebhookTest {
         /// Type of the event. Default: `endpoint.test`.
-        #[schema(value_type = Option<String>, format = "EventType", example = "message.received")]
+        #[schema(example = "message.received")]
         event: Option<EventKind>,
     }
 }
 
 request_body! {
     /// Fields of a webhook to change.
-    #[derive(ToSchema)]
     #[schema(example = json!({ "statuses": "final" }))]
     pub struct WebhookChange {
         /// URL to which events are posted.
-        #[schema(value_type = Option<String>)]
         url: Option<ReceiverUrl>,
         /// Types of the events. An empty list means all.
-        #[schema(value_type = Option<Vec<String>>, format = "EventType")]
         events: Option<ShortList<EventKind>>,
         /// Ids or names of the instances whose events are sent. An empty list means all.
-        #[schema(value_type = Option<Vec<String>>, format = "InstanceIdOrName")]
         instances: Option<ShortList<IdOrName>>,
         /// Headers that every post gets. They replace all earlier ones.
-        #[schema(value_type = Option<std::collections::BTreeMap<String, String>>)]
         headers: Option<Headers>,
         /// Statuses of messages that are sent: `each`, `final` (all but `sent`) or `none`.
-        #[schema(value_type = Option<String>, format = "StatusEvents")]
         statuses: Option<StatusEvents>,
         /// Whether the statuses of the messages of batches are left out.
         skip_batch_statuses: Option<bool>,
@@ -109,7 +96,7 @@ request_body! {
         verify_token: Option<String>,
         /// Maximum number of events in a post, from 1 to 100. With more than 1, every
         /// body has the type `events`, and `data.events` is a list of events.
-        #[schema(value_type = Option<u64>, minimum = 1, maximum = 100)]
+        #[schema(minimum = 1, maximum = 100)]
         events_per_post: Option<EventsPerPost>,
         /// Whether 302 and 303 count as delivered, as Google Apps Script answers. They are not
         /// followed.

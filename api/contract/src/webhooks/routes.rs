@@ -1,26 +1,23 @@
 //! Routes for webhooks.
 
 use zajil_model::access::Role::Admin;
+use zajil_model::id::EndpointId;
+use zajil_model::time::Timestamp;
 
 use super::{
     NewWebhook, ReceiverAnswer, ShownDelivery, ShownEndpoint, WebhookChange, WebhookResend,
     WebhookTest,
 };
-use crate::page::Paged;
+use crate::page::{Paged, Position};
 use crate::route::Access::KeyOrUser;
-use crate::route::{Grant, Nothing, about, routes};
-use crate::time::ApiTime;
+use crate::route::{Grant, Nothing, routes};
 
 routes! {
     /// Lists webhooks, newest first.
     ListWebhooks {
         list_webhooks: GET "/webhooks",
         access: KeyOrUser(Grant::WEBHOOKS, Admin),
-        query: [
-            page: u64 = (about::PAGE),
-            per_page: u64 = (about::PER_PAGE),
-            cursor: String = (about::CURSOR),
-        ],
+        paged_by: Position,
         returns: Paged<ShownEndpoint>,
         reference: "Webhooks" [200 = "A page of webhooks."],
     }
@@ -29,7 +26,7 @@ routes! {
     GetWebhook {
         get_webhook: GET "/webhooks/{id}",
         access: KeyOrUser(Grant::WEBHOOKS, Admin),
-        path: [id: u64 = (about::WEBHOOK)],
+        path: [id: EndpointId],
         returns: ShownEndpoint,
         reference: "Webhooks" [200 = "The webhook."],
     }
@@ -39,8 +36,9 @@ routes! {
         delete_webhook: DELETE "/webhooks/{id}",
         access: KeyOrUser(Grant::WEBHOOKS, Admin),
         audit: WebhookDeleted,
-        path: [id: u64 = (about::WEBHOOK)],
+        path: [id: EndpointId],
         returns: Nothing,
+        message: "Webhook deleted successfully",
         reference: "Webhooks" [200 = "The webhook is deleted."],
     }
 
@@ -54,6 +52,7 @@ routes! {
         audit: WebhookCreated,
         body: NewWebhook,
         returns: ShownEndpoint,
+        message: "Webhook created successfully. Its secret is shown only once.",
         reference: "Webhooks" [201 = "The new webhook."],
     }
 
@@ -64,12 +63,10 @@ routes! {
     ListWebhookDeliveries {
         list_webhook_deliveries: GET "/webhooks/{id}/deliveries",
         access: KeyOrUser(Grant::WEBHOOKS, Admin),
-        path: [id: u64 = (about::WEBHOOK)],
+        path: [id: EndpointId],
+        paged_by: Position,
         query: [
-            page: u64 = (about::PAGE),
-            per_page: u64 = (about::PER_PAGE),
-            cursor: String = (about::CURSOR),
-            before: ApiTime = "Only attempts before this time (RFC 3339)",
+            before: Timestamp = "Only attempts before this time (RFC 3339)",
         ],
         returns: Paged<ShownDelivery>,
         reference: "Webhooks" [200 = "A page of deliveries."],
@@ -83,7 +80,7 @@ routes! {
         resend_webhook_events: POST "/webhooks/{id}/resend",
         access: KeyOrUser(Grant::WEBHOOKS, Admin),
         audit: WebhookResent,
-        path: [id: u64 = (about::WEBHOOK)],
+        path: [id: EndpointId],
         body: WebhookResend,
         returns: Nothing,
         reference: "Webhooks" [200 = "The events are being sent again."],
@@ -98,8 +95,9 @@ routes! {
         rotate_webhook_secret: POST "/webhooks/{id}/rotate-secret",
         access: KeyOrUser(Grant::WEBHOOKS, Admin),
         audit: WebhookSecretRotated,
-        path: [id: u64 = (about::WEBHOOK)],
+        path: [id: EndpointId],
         returns: ShownEndpoint,
+        message: "Secret rotated. The new secret is shown only once.",
         reference: "Webhooks" [200 = "The webhook with its new secret."],
     }
 
@@ -111,8 +109,9 @@ routes! {
         test_webhook: POST "/webhooks/{id}/test",
         access: KeyOrUser(Grant::WEBHOOKS, Admin),
         no_audit: Message,
-        path: [id: u64 = (about::WEBHOOK)],
+        path: [id: EndpointId],
         body: WebhookTest,
+        body_kind: OptionalJson,
         returns: ReceiverAnswer,
         reference: "Webhooks" [200 = "The answer of the URL."],
     }
@@ -122,9 +121,10 @@ routes! {
         update_webhook: PATCH "/webhooks/{id}",
         access: KeyOrUser(Grant::WEBHOOKS, Admin),
         audit: WebhookUpdated,
-        path: [id: u64 = (about::WEBHOOK)],
+        path: [id: EndpointId],
         body: WebhookChange,
         returns: ShownEndpoint,
+        message: "Webhook updated successfully",
         reference: "Webhooks" [200 = "The webhook."],
     }
 }

@@ -1,5 +1,9 @@
 //! Value types for the fields of webhook requests. Each type checks its input.
 
+use std::collections::BTreeMap;
+
+use utoipa::PartialSchema;
+use utoipa::openapi::{RefOr, Schema};
 use zajil_egress::Target;
 use zajil_model::problem::{self, Problem};
 use zajil_model::webhook::{EventKind, MAX_EVENTS_PER_POST, StatusEvents, WebhookFormat};
@@ -8,6 +12,7 @@ use zajil_transport::Secrets;
 use crate::json::JsonValue;
 use crate::validate::field;
 use crate::validate::typed::FromValue;
+use crate::validate::values::{Whole, choice};
 use crate::words;
 
 /// Replaces the values of headers in responses, because they are secret.
@@ -22,19 +27,11 @@ pub struct ReceiverUrl(pub Target);
 pub struct Headers(pub Secrets);
 
 /// Maximum number of events in a post.
-#[derive(Debug)]
-pub struct EventsPerPost(pub usize);
+pub type EventsPerPost = Whole<u64, 1, { MAX_EVENTS_PER_POST as i64 }>;
 
 impl FromValue for ReceiverUrl {
     fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
         field::url("https://example.com/hook")(value).map(Self)
-    }
-}
-
-impl FromValue for EventsPerPost {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
-        let count = field::whole(1, MAX_EVENTS_PER_POST as i64)(value)?;
-        Ok(Self(count as usize))
     }
 }
 
@@ -56,26 +53,18 @@ impl FromValue for Headers {
         }
         Ok(Self(headers))
     }
-}
 
-impl FromValue for EventKind {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
-        let word = field::any_text(value)?;
-        Self::parse(&word).ok_or_else(|| {
-            let words = Self::ALL.map(Self::label).join(", ");
-            problem::not_a_choice(words)
-        })
+    fn value_schema() -> RefOr<Schema> {
+        BTreeMap::<String, String>::schema()
     }
 }
 
-impl FromValue for StatusEvents {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
-        field::choice(words::StatusEvents::CHOICES)(value)
-    }
-}
+choice!(EventKind, "EventType", words::EventType::CHOICES);
 
-impl FromValue for WebhookFormat {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
-        field::choice(words::WebhookFormat::CHOICES)(value)
-    }
-}
+choice!(StatusEvents, "StatusEvents", words::StatusEvents::CHOICES);
+
+choice!(
+    WebhookFormat,
+    "WebhookFormat",
+    words::WebhookFormat::CHOICES
+);

@@ -4,7 +4,7 @@ use std::io;
 use std::ops::ControlFlow;
 
 use axum::body::Body;
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use futures_util::TryStreamExt as _;
 use http::header::CONTENT_TYPE;
 use http::{HeaderMap, HeaderValue};
@@ -13,121 +13,97 @@ use zajil_contract::batches::drafts::{
     AddDraftRows, Draft, DraftColumns, GetDraftColumns, UploadDraftList,
 };
 use zajil_contract::lists::UploadResult;
-use zajil_contract::validate::field;
 use zajil_lists::{ListError, ListOptions, is_workbook, read_list};
-use zajil_model::message::limits::MAX_FILE_NAME;
 use zajil_model::problem;
 
 use super::{find, show_draft};
-use crate::auth::{Authorized, Caller};
+use crate::auth::Caller;
 use crate::batches::upload::{UploadQuery, store_rows};
 use crate::body::{self, BodyReader, BufferedBody, MAX_UPLOAD, UPLOAD_RATE};
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
+use crate::call::Call;
+use crate::error::{Answer, ApiError};
 use crate::lists::list_options;
 use crate::lists::rows::ListOrigin;
-use crate::request::{PathParam, RequestUrl};
-use crate::state::ApiState;
-use crate::validate;
 
 /// With this type, the content decides the format, as in a preview.
 const ANY_FORMAT: HeaderValue = HeaderValue::from_static("application/vnd.ms-excel");
 
-pub(super) async fn upload_draft_list(
-    State(api): State<ApiState>,
-    caller: Authorized<UploadDraftList>,
-    PathParam(id): PathParam,
-    url: RequestUrl,
-    request: Request,
-) -> HandlerResult<Draft> {
-    let name = validate::query(url.uri(), |form| {
-        form.optional("filename", field::text(1, MAX_FILE_NAME))
-    })?;
-    let id = find(&api, &caller, &id).await?.id;
-    let ((parts, body), mut failure) = (request.into_parts(), None);
+pub(super) async fn upload_draft_list(call: &Call<UploadDraftList>) -> Answer<Draft> {
+    let id = find(call, call.id).await?.id;
+    let ((parts, body), mut failure) = (call.upload().into_parts(), None);
     let pieces = BodyReader::new(&parts.headers, body, MAX_UPLOAD, UPLOAD_RATE)?.into_pieces();
     let pieces = pieces.map_err(|error| {
         failure = Some(error);
         io::Error::other("the body ended early")
     });
-    let uploaded_at = api.now();
-    let stored = Box::pin(api.engine.media().upload_list(caller.account, pieces)).await;
+    let uploaded_at = call.now();
+    let stored = Box::pin(call.media().upload_list(call.account, pieces)).await;
     let stored = stored.map_err(|error| failure.unwrap_or_else(|| error.into()))?;
     let list = KeptList {
         id: stored.id,
         file: stored.file,
-        name: name.unwrap_or_default(),
+        name: call
+            .query
+            .filename
+            .as_deref()
+            .unwrap_or_default()
+            .to_owned(),
         uploaded_at,
     };
-    let draft = api.engine.drafts().keep_list(caller.account, id, list);
-    envelope::data(show_draft(draft.await?)).answer()
+    let draft = call.drafts().keep_list(call.account, id, list);
+    Ok(show_draft(draft.await?))
 }
 
-pub(super) async fn get_draft_columns(
-    State(api): State<ApiState>,
-    caller: Authorized<GetDraftColumns>,
-    PathParam(id): PathParam,
-    url: RequestUrl,
-) -> HandlerResult<DraftColumns> {
-    let options = validate::query(url.uri(), |form| list_options(form, true))?;
-    let file = read(&api, &caller, &find(&api, &caller, &id).await?).await?;
-    let permit = api.acquire_read_permit().await?;
+pub(super) async fn get_draft_columns(call: &Call<GetDraftColumns>) -> Answer<DraftColumns> {
+    let query = &call.query;
+    let options = list_options(
+        query.recipient_column.as_deref(),
+        query.worksheet.as_deref(),
+        query.hidden_rows.is_none_or(|included| included.0),
+    );
+    let file = read(call, &find(call, call.id).await?).await?;
+    let permit = call.acquire_read_permit().await?;
     let names = tokio::task::spawn_blocking(move || {
         let _permit = permit;
         names_in(&file, &options)
     });
-    envelope::data(names.await.map_err(|_| ApiError::INTERNAL)?).answer()
+    names.await.map_err(|_| ApiError::INTERNAL)
 }
 
-pub(super) async fn add_draft_rows(
-    State(api): State<ApiState>,
-    caller: Authorized<AddDraftRows>,
-    PathParam(id): PathParam,
-    url: RequestUrl,
-) -> HandlerResult<UploadResult> {
-    let (batch, query) = validate::query(url.uri(), |form| {
-        (
-            form.optional("batch_id", field::any_text),
-            UploadQuery::read(form),
-        )
-    })?;
-    let draft = find(&api, &caller, &id).await?;
-    let batch = batch.ok_or_else(|| ApiError::field("batch_id", problem::required()))?;
-    let origin = origin(&api, &caller, &draft).await?;
-    let mut request = Request::new(open(&api, &caller, &draft).await?);
+pub(super) async fn add_draft_rows(call: &Call<AddDraftRows>) -> Answer<UploadResult> {
+    let query = &call.query;
+    let upload = UploadQuery {
+        from_row: query.from_row,
+        country: query.country,
+        options: list_options(
+            query.recipient_column.as_deref(),
+            query.worksheet.as_deref(),
+            query.hidden_rows.is_some_and(|included| included.0),
+        ),
+    };
+    let draft = find(call, call.id).await?;
+    let batch = query.batch_id.ok_or(ApiError::INTERNAL)?;
+    let origin = origin(call, &draft).await?;
+    let mut request = Request::new(open(call, &draft).await?);
     request.headers_mut().insert(CONTENT_TYPE, ANY_FORMAT);
-    Box::pin(store_rows(&api, &caller, &batch, query, origin, request)).await
+    Box::pin(store_rows(call, batch, upload, origin, request)).await
 }
 
-pub(super) async fn copy(
-    api: &ApiState,
-    caller: &Caller,
-    list: KeptList,
-    to: DraftId,
-) -> Result<DraftRecord, ApiError> {
-    let (media, account) = (api.engine.media(), caller.account);
+pub(super) async fn copy(caller: &Caller, list: KeptList, to: DraftId) -> Answer<DraftRecord> {
+    let (media, account) = (caller.media(), caller.account);
     let bytes = media.download(account, &list.file).await?;
     let id = Box::pin(media.upload_list(account, bytes)).await?.id;
     let list = KeptList { id, ..list };
-    Ok(api.engine.drafts().keep_list(account, to, list).await?)
+    Ok(caller.drafts().keep_list(account, to, list).await?)
 }
 
-pub(super) async fn read(
-    api: &ApiState,
-    caller: &Caller,
-    draft: &DraftRecord,
-) -> Result<BufferedBody, ApiError> {
-    let file = open(api, caller, draft).await?;
-    body::read_all(&HeaderMap::new(), file, MAX_UPLOAD, &api.bodies).await
+pub(super) async fn read(caller: &Caller, draft: &DraftRecord) -> Answer<BufferedBody> {
+    let file = open(caller, draft).await?;
+    body::read_all(&HeaderMap::new(), file, MAX_UPLOAD, &caller.bodies).await
 }
 
-pub(super) async fn origin(
-    api: &ApiState,
-    caller: &Caller,
-    draft: &DraftRecord,
-) -> Result<Option<ListOrigin>, ApiError> {
-    let opt_outs = api
-        .engine
+pub(super) async fn origin(caller: &Caller, draft: &DraftRecord) -> Answer<Option<ListOrigin>> {
+    let opt_outs = caller
         .opt_outs()
         .list()
         .suppressions(caller.account)
@@ -136,10 +112,10 @@ pub(super) async fn origin(
     Ok(at.map(|at| ListOrigin { at, opt_outs }))
 }
 
-async fn open(api: &ApiState, caller: &Caller, draft: &DraftRecord) -> Result<Body, ApiError> {
+async fn open(caller: &Caller, draft: &DraftRecord) -> Answer<Body> {
     let missing = || ApiError::field("file", problem::required());
     let list = draft.list.as_ref().ok_or_else(missing)?;
-    let bytes = api.engine.media().read(caller.account, &list.file).await?;
+    let bytes = caller.media().read(caller.account, &list.file).await?;
     bytes.map(Body::from_stream).ok_or_else(missing)
 }
 

@@ -2,11 +2,10 @@
 
 use std::cmp::Reverse;
 
-use axum::extract::{Request, State};
 use zajil_actors::drafts::DraftRecord;
 use zajil_contract::batches::TestMessage;
 use zajil_contract::batches::drafts::{
-    DraftPreview, DraftTrial, EqualRefusals, PreviewDraft, TestDraft, read_draft_trial,
+    DraftPreview, DraftTrial, EqualRefusals, PreviewDraft, TestDraft,
 };
 use zajil_contract::causes::Cause;
 use zajil_contract::validate::ValidationReport;
@@ -15,28 +14,19 @@ use zajil_model::batch::MAX_BATCH_AGE;
 use zajil_model::problem;
 
 use super::{find, list};
-use crate::auth::{Authorized, Caller};
+use crate::auth::Caller;
 use crate::batches::audience::try_audience;
 use crate::batches::create::complete_batch;
 use crate::batches::preview::{Extent, Reading, Trial, try_list};
 use crate::batches::test_send::{read_recipients, send_test};
-use crate::body::MAX_BODY;
-use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
+use crate::call::{Call, IdempotencyCheck, Reply};
+use crate::error::Answer;
 use crate::lists::show_refused_row;
-use crate::request::{IdempotencyCheck, PathParam, WriteRequest};
-use crate::state::ApiState;
 
-pub(super) async fn preview_draft(
-    State(api): State<ApiState>,
-    caller: Authorized<PreviewDraft>,
-    PathParam(id): PathParam,
-    request: Request,
-) -> HandlerResult<DraftPreview> {
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let draft = find(&api, &caller, &id).await?;
-    let (body, report) = read_draft_trial(&request.body, api.now())?;
-    let mut trial = Box::pin(try_draft(&api, &caller, &draft, body, report)).await?;
+pub(super) async fn preview_draft(call: &Call<PreviewDraft>) -> Answer<DraftPreview> {
+    let draft = find(call, call.id).await?;
+    let (body, report) = call.body_and_report()?;
+    let mut trial = Box::pin(try_draft(call, &draft, body, report)).await?;
     let kinds = std::mem::take(&mut trial.preview.refusals).into_groups();
     let mut refusals = Vec::from_iter(kinds.map(|(rows, first)| EqualRefusals {
         rows,
@@ -48,45 +38,37 @@ pub(super) async fn preview_draft(
         trial.is_partial,
         Box::pin(trial.preview.daily_limit()).await?,
     );
-    let (preview, warnings) = Box::pin(trial.show(&api)).await?;
-    envelope::data(DraftPreview {
+    let preview = Box::pin(trial.show(call)).await?;
+    Ok(DraftPreview {
         preview,
         partial,
         daily_limit,
         refusals,
     })
-    .warnings(warnings)
-    .answer()
 }
 
-pub(super) async fn test_draft(
-    State(api): State<ApiState>,
-    caller: Authorized<TestDraft>,
-    PathParam(id): PathParam,
-    request: Request,
-) -> HandlerResult<Vec<TestMessage>> {
-    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let draft = find(&api, &caller, &id).await?;
-    let ticket = match request.check_idempotency(&api, &caller).await? {
-        IdempotencyCheck::Replay(response) => return Ok(response),
+pub(super) async fn test_draft(call: &Call<TestDraft>) -> Answer<Reply<Vec<TestMessage>>> {
+    let draft = find(call, call.id).await?;
+    let ticket = match call.check_idempotency().await? {
+        IdempotencyCheck::Replay(response) => return Ok(Reply::unchecked(response)),
         IdempotencyCheck::New(ticket) => ticket,
     };
-    let (mut body, mut report) = read_draft_trial(&request.body, api.now())?;
+    let (mut body, mut report) = call.body_and_report()?;
     let written = body.recipients.as_ref().map(|written| written.0.clone());
     if written.is_none() && !report.has("recipients") {
         report.add_error("recipients", problem::required());
     }
     body.quick = Some(true);
-    let preview = Box::pin(try_draft(&api, &caller, &draft, body, report))
+    let preview = Box::pin(try_draft(call, &draft, body, report))
         .await?
         .preview;
     let (record, written) = (preview.record(), written.unwrap_or_default());
-    let recipients = read_recipients(&api, record, &written, ValidationReport::default()).await?;
+    let recipients = read_recipients(call, record, &written, ValidationReport::default()).await?;
     let Some(((_, message), sender)) = preview.samples.first().zip(record.senders.first()) else {
         return Err(problem::audience_empty().into());
     };
     Box::pin(send_test(
-        &api,
+        call,
         ticket,
         record,
         &recipients,
@@ -97,20 +79,13 @@ pub(super) async fn test_draft(
 }
 
 async fn try_draft(
-    api: &ApiState,
     caller: &Caller,
     draft: &DraftRecord,
     body: DraftTrial,
     report: ValidationReport,
-) -> Result<Trial, ApiError> {
-    let last_attempt = body.recipients.map(|_| api.now() + MAX_BATCH_AGE);
-    let new = complete_batch(
-        body.batch.unwrap_or_default(),
-        api,
-        caller,
-        report,
-        last_attempt,
-    );
+) -> Answer<Trial> {
+    let last_attempt = body.recipients.map(|_| caller.now() + MAX_BATCH_AGE);
+    let new = complete_batch(caller, body.batch.unwrap_or_default(), report, last_attempt);
     let (new, warnings) = Box::pin(new).await?;
     let extent = if body.quick == Some(true) {
         Extent::Samples
@@ -118,18 +93,18 @@ async fn try_draft(
         Extent::All
     };
     if let Some(audience) = body.audience {
-        return Box::pin(try_audience(api, caller, new, warnings, audience, extent)).await;
+        return Box::pin(try_audience(caller, new, warnings, audience, extent)).await;
     }
     let options = ListOptions {
         worksheet: body.worksheet.map(|name| name.0),
         includes_hidden_rows: body.with_hidden_rows == Some(true),
         ..ListOptions::default()
     };
-    let file = list::read(api, caller, draft).await?;
+    let file = list::read(caller, draft).await?;
     let reading = Reading {
         options,
         extent,
-        origin: list::origin(api, caller, draft).await?,
+        origin: list::origin(caller, draft).await?,
     };
-    Box::pin(try_list(api, caller, new, warnings, file, reading)).await
+    Box::pin(try_list(caller, new, warnings, file, reading)).await
 }

@@ -8,7 +8,7 @@ use zajil_model::problem;
 
 use crate::body::form::{malformed, read_form};
 use crate::body::{MAX_BODY, MAX_UPLOAD, MIN_BODY_RATE};
-use crate::error::ApiError;
+use crate::error::{Answer, ApiError};
 use crate::limits::BodyPermit;
 use crate::state::ApiState;
 
@@ -33,7 +33,7 @@ impl Deref for PreviewForm {
 
 impl PreviewForm {
     /// Reads a form of at most [`MAX_UPLOAD`] bytes. Its fields may come in any order.
-    pub(super) async fn read(api: &ApiState, request: Request) -> Result<Self, ApiError> {
+    pub(super) async fn read(api: &ApiState, request: Request) -> Answer<Self> {
         let (parts, body) = request.into_parts();
         let mut fields = read_form(&parts.headers, body, MAX_UPLOAD, MIN_BODY_RATE)?;
         let (mut form, mut worksheet, mut bytes) = (Self::default(), Vec::new(), 0);
@@ -69,7 +69,7 @@ impl PreviewForm {
                 .iter()
                 .find(|(word, _)| word.as_bytes() == hidden_rows);
             let unknown = || ApiError::field("hidden_rows", problem::not_skip_or_include());
-            form.includes_hidden_rows = choice.ok_or_else(unknown)?.1;
+            form.includes_hidden_rows = choice.ok_or_else(unknown)?.1.0;
         }
         Ok(form)
     }

@@ -5,12 +5,12 @@
 
 use futures_util::future::try_join_all;
 use zajil_actors::engine::{DayFilter, ListFilter, ListPage, ListRequest};
+use zajil_contract::page::PairsCursor;
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::time::Day;
 
 use super::{Found, Listing, time_of};
-use crate::error::ApiError;
-use crate::page::pairs_text;
+use crate::error::Answer;
 
 /// Lists that are read together. Each older batch of a day joins when one of them has ended.
 const MAX_MERGED: usize = 8;
@@ -29,7 +29,7 @@ struct Position {
 
 impl Listing<'_> {
     /// The cursor has the key of the list that began last, then the positions. 0 stands for none.
-    pub(super) async fn by_day(&self) -> Result<Found, ApiError> {
+    pub(super) async fn by_day(&self) -> Answer<Found> {
         let (mut last, mut open) = self.read_cursor();
         let (mut unread, mut found) = (self.lists_after(last), Vec::new());
         for _ in 0..MAX_ROUNDS {
@@ -72,7 +72,7 @@ impl Listing<'_> {
         let positions = open
             .iter()
             .map(|at| [number(at.batch), at.before.map_or(0, MessageId::get)]);
-        let cursor = pairs_text(
+        let cursor = PairsCursor::text(
             [[last.0.0 as u64, number(last.1)]]
                 .into_iter()
                 .chain(positions),
@@ -120,12 +120,7 @@ impl Listing<'_> {
         filter
     }
 
-    async fn read(
-        &self,
-        day: Day,
-        position: &Position,
-        limit: usize,
-    ) -> Result<ListPage, ApiError> {
+    async fn read(&self, day: Day, position: &Position, limit: usize) -> Answer<ListPage> {
         let (key, is_hidden) = ((day, position.batch), self.hides(position.batch).await?);
         let Some(totals) = self.totals.days.get(&key).filter(|_| !is_hidden) else {
             return Ok(ListPage::default());
@@ -137,6 +132,6 @@ impl Listing<'_> {
             ..ListFilter::default()
         };
         let request = ListRequest::new(filter, position.before, limit);
-        Ok(self.api.engine.queries().list(request).await?)
+        Ok(self.api.queries().list(request).await?)
     }
 }

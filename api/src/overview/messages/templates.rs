@@ -7,15 +7,12 @@ use zajil_actors::engine::MessageRecord;
 use zajil_contract::overview::FilledTemplate;
 use zajil_model::message::Payload;
 
-use crate::error::ApiError;
+use crate::error::Answer;
 use crate::messages::payload::payload_json;
 use crate::state::ApiState;
 
-pub(super) async fn of(
-    api: &ApiState,
-    messages: &[MessageRecord],
-) -> Result<Vec<FilledTemplate>, ApiError> {
-    let directory = api.engine.directory();
+pub(super) async fn of(api: &ApiState, messages: &[MessageRecord]) -> Answer<Vec<FilledTemplate>> {
+    let directory = api.directory();
     let (mut known, mut filled) = (BTreeMap::new(), Vec::new());
     for record in messages {
         let (instance, payload) = (record.chunk.instance, &record.message().payload);

@@ -3,11 +3,10 @@
 use zajil_actors::runtime::ids::ReservedIds;
 use zajil_contract::sends::{BulkResult, BulkSent};
 use zajil_model::address::Address;
-use zajil_model::problem::Problem;
 use zajil_model::time::Timestamp;
 
 use super::BulkItem;
-use crate::envelope::{self, Json};
+use crate::call::{Context, Json};
 use crate::outgoing::first_status;
 
 /// Approximate size of the result of an accepted message, in bytes.
@@ -29,11 +28,7 @@ pub(crate) enum ItemResult {
     },
 }
 
-pub(super) fn answer(
-    reserved: &ReservedIds,
-    items: &[BulkItem],
-    warnings: Vec<Problem>,
-) -> Json<BulkSent> {
+pub(super) fn answer(call: &Context, reserved: &ReservedIds, items: &[BulkItem]) -> Json<BulkSent> {
     let mut ids = reserved.ids();
     let results = items
         .iter()
@@ -68,9 +63,5 @@ pub(super) fn answer(
         batch_id: reserved.batch.map(|batch| batch.get()),
         results,
     };
-    let size = OTHER_BYTES + items.len() * RESULT_BYTES;
-    envelope::data(body)
-        .message("Bulk messages queued for sending")
-        .warnings(warnings)
-        .into_json(size)
+    call.json(body, OTHER_BYTES + items.len() * RESULT_BYTES)
 }

@@ -3,8 +3,8 @@
 use std::cell::RefCell;
 
 use zajil_contract::json::JsonValue;
-use zajil_contract::sends::SendBody;
-use zajil_contract::sends::{BulkMessage, BulkRequest, OnInvalid};
+use zajil_contract::sends::OnInvalid;
+use zajil_contract::sends::{SendBody, SendBulk, read_bulk_message};
 use zajil_contract::validate::unread::Unread;
 use zajil_contract::validate::{FieldPath, ValidationReport};
 use zajil_contract::validate::{ObjectReader, field};
@@ -16,21 +16,18 @@ use zajil_model::problem;
 
 use super::answer::ItemResult;
 use super::{BulkDraft, BulkItem, ItemText};
-use crate::error::ApiError;
+use crate::call::Call;
+use crate::error::Answer;
 use crate::outgoing::{RecipientRef, SendContext};
-use crate::request::WriteRequest;
 use crate::sends::request::take_delivery;
-use crate::sends::request::{self, allow_one_text, require_one_recipient, text_source};
+use crate::sends::request::text_source;
 
 /// Returns a bulk and the report of its own fields. Each message has a report of its own.
 pub(super) fn read(
-    request: &WriteRequest,
+    call: &Call<SendBulk>,
     context: SendContext,
-) -> Result<(BulkDraft, ValidationReport), ApiError> {
-    let (mut body, mut report) = request.read(|form| {
-        allow_one_content(form);
-        request::read(form, BulkRequest::read)
-    })?;
+) -> Answer<(BulkDraft, ValidationReport)> {
+    let (mut body, mut report) = call.body_and_report()?;
     let mut options = body.take_options();
     let mut delivery = take_delivery(&mut options, context, &mut report);
     delivery.link_preview = body.link_preview.unwrap_or(false);
@@ -53,16 +50,6 @@ pub(super) fn read(
     Ok((bulk, report))
 }
 
-fn allow_one_content(form: &ObjectReader<'_, '_>) {
-    let (has_text, has_template) = (allow_one_text(form), form.has("channel_template"));
-    if has_template && has_text {
-        form.error(
-            "channel_template",
-            problem::beside("content or template id"),
-        );
-    }
-}
-
 fn items(list: Unread<'_>, context: SendContext, report: &mut ValidationReport) -> Vec<BulkItem> {
     let list = list.0.ok_or(problem::required());
     let Some(values) = report.check("messages", list.and_then(field::list)) else {
@@ -82,12 +69,7 @@ fn item(value: JsonValue<'_>, context: SendContext) -> BulkItem {
     let report = RefCell::new(ValidationReport::default());
     let is_object = matches!(value, JsonValue::Object(_));
     let mut form = ObjectReader::new(value, FieldPath::Root, &report);
-    if is_object {
-        require_one_recipient(&form);
-    }
-    // A value that is not an object has one error, and gets no second one for a missing text.
-    let has_own_text = !is_object || allow_one_text(&form);
-    let mut body = request::read(&mut form, BulkMessage::read);
+    let (mut body, has_own_text) = read_bulk_message(&mut form, is_object);
     let mut options = body.take_options();
     form.finish();
     let mut report = report.into_inner();

@@ -13,10 +13,9 @@ use zajil_model::template::Template;
 use zajil_model::time::Timestamp;
 
 use crate::auth::Caller;
-use crate::error::ApiError;
+use crate::error::Answer;
 use crate::media::choice::FileChoice;
 use crate::outgoing::{TextSource, fill_content, render_template};
-use crate::state::ApiState;
 
 /// Text for the messages of a bulk that have no text of their own.
 #[derive(Debug)]
@@ -32,18 +31,17 @@ pub(crate) enum DefaultText {
 
 impl DefaultText {
     pub(super) async fn find(
-        api: &ApiState,
         caller: &Caller,
         text: Option<TextSource>,
         report: &mut ValidationReport,
-    ) -> Result<Self, ApiError> {
+    ) -> Answer<Self> {
         let faulty = ["content", "template_id", "template_variables", "media"];
         match text {
             None if faulty.iter().any(|name| report.has(name)) => Ok(Self::Faulty),
             None => Ok(Self::None),
             Some(TextSource::Content(content, variables)) => Ok(Self::Content(content, variables)),
             Some(TextSource::Template(id, variables)) => {
-                match find_template(api, caller, id, report).await? {
+                match find_template(caller, id, report).await? {
                     Some(template) => Ok(Self::Template(template, variables)),
                     None => Ok(Self::Faulty),
                 }
@@ -96,12 +94,11 @@ fn with_shared(own: Vec<(String, String)>, shared: &[(String, String)]) -> Vec<(
 }
 
 async fn find_template(
-    api: &ApiState,
     caller: &Caller,
     id: TemplateId,
     report: &mut ValidationReport,
-) -> Result<Option<Template>, ApiError> {
-    let template = api.engine.directory().template(caller.account, id).await?;
+) -> Answer<Option<Template>> {
+    let template = caller.directory().template(caller.account, id).await?;
     if template.is_none() {
         report.add_error("template_id", problem::unknown_stored_template());
     }
@@ -112,21 +109,20 @@ async fn find_template(
 ///
 /// If `report` has errors, returns `None` without downloading a file.
 pub(super) async fn find_file(
-    api: &ApiState,
     caller: &Caller,
     choice: Option<FileChoice>,
     instance: Option<&Arc<Instance>>,
     last_attempt: Timestamp,
     report: &mut ValidationReport,
-) -> Result<Option<MediaMessage>, ApiError> {
+) -> Answer<Option<MediaMessage>> {
     let Some(choice) = choice else {
         return Ok(None);
     };
-    let file = choice.find(api, caller, report).await?;
+    let file = choice.find(caller, report).await?;
     let (Some(file), Some(instance), true) = (file, instance, report.is_clean()) else {
         return Ok(None);
     };
     // Boxed, so that requests without a file do not reserve memory for a download.
-    let file = Box::pin(file.take(api, caller, from_ref(instance), Some(last_attempt)));
+    let file = Box::pin(file.take(caller, from_ref(instance), Some(last_attempt)));
     file.await.map(Some)
 }

@@ -6,8 +6,7 @@ use zajil_model::phone::Phone;
 use zajil_model::time::Timestamp;
 
 use crate::auth::Caller;
-use crate::error::ApiError;
-use crate::state::ApiState;
+use crate::error::{Answer, ApiError};
 
 /// Fields whose texts Zajil has chosen, besides times. Typed clients need them to read a response.
 const IMPERSONAL: [&str; 7] = [
@@ -22,12 +21,11 @@ const IMPERSONAL: [&str; 7] = [
 
 /// Empties the texts about erased people in the response that an `Idempotency-Key` repeats.
 pub(super) async fn without_erased(
-    api: &ApiState,
     caller: &Caller,
     body: Vec<u8>,
     stored_at: Timestamp,
-) -> Result<Vec<u8>, ApiError> {
-    let set = api
+) -> Answer<Vec<u8>> {
+    let set = caller
         .engine
         .opt_outs()
         .list()

@@ -1,0 +1,39 @@
+//! The parameter `status` of a list of sent messages, which can name any figure of a batch.
+
+use zajil_model::lifecycle::Status::{self, Delivered, Pending, Processing, Read, Scheduled, Sent};
+use zajil_model::problem::Problem;
+use zajil_model::results::MessageResult;
+
+use crate::json::JsonValue;
+use crate::validate::field;
+use crate::validate::typed::FromValue;
+
+const FIGURES: &[(&str, Figure)] = &[
+    ("accepted", Figure::Statuses(&[Sent, Delivered, Read])),
+    ("reached", Figure::Statuses(&[Delivered, Read])),
+    ("not_read", Figure::Statuses(&[Sent, Delivered])),
+    (
+        "waiting",
+        Figure::Statuses(&[Scheduled, Pending, Processing]),
+    ),
+    ("replied", Figure::Result(MessageResult::Replied)),
+    ("opted_out", Figure::Result(MessageResult::OptedOut)),
+    ("tapped", Figure::Taps),
+];
+
+/// The messages that are counted in one figure of a batch, such as those that were not read.
+#[derive(Clone, Copy, Debug)]
+pub enum Figure {
+    Status(Status),
+    Statuses(&'static [Status]),
+    Result(MessageResult),
+    /// The messages in which a button was tapped.
+    Taps,
+}
+
+impl FromValue for Figure {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
+        let statuses = Status::ALL.map(|status| (status.label(), Self::Status(status)));
+        field::choice(&[&statuses[..], FIGURES].concat())(value)
+    }
+}

@@ -1,0 +1,101 @@
+//! The body of a call: JSON that is received before the handler runs, or a stream for the handler.
+
+use axum::body::Body;
+use axum::extract::Request;
+use http::request::Parts;
+use parking_lot::Mutex;
+use zajil_contract::route::{BodyKind, INTEGRATION};
+
+use super::idempotency::idempotency_key;
+use super::{Answer, Context};
+use crate::body::{self, BufferedBody, MAX_BODY, MAX_BULK};
+use crate::state::ApiState;
+
+/// Room for the names of all fields that a body may have, in characters.
+const MAX_FIELD_NAMES: usize = 300;
+
+pub(super) enum RequestBody {
+    /// An error waits here until the handler asks for the body.
+    Received(Answer<ReceivedBody>),
+    /// The lock lets the handler take the stream out of a shared call.
+    Unread(Mutex<Body>),
+}
+
+pub(super) struct ReceivedBody {
+    pub(super) bytes: BufferedBody,
+    pub(super) idempotency_key: Option<String>,
+}
+
+impl RequestBody {
+    pub(super) async fn receive(api: &ApiState, head: &Parts, body: Body, kind: BodyKind) -> Self {
+        match kind {
+            BodyKind::Unread => Self::Unread(Mutex::new(body)),
+            _ => Self::Received(ReceivedBody::read(api, head, body, kind).await),
+        }
+    }
+}
+
+impl ReceivedBody {
+    pub(super) async fn read(
+        api: &ApiState,
+        head: &Parts,
+        body: Body,
+        kind: BodyKind,
+    ) -> Answer<Self> {
+        let (headers, budget) = (&head.headers, &api.bodies);
+        let idempotency_key = idempotency_key(headers)?;
+        let limit = if kind == BodyKind::BulkJson {
+            MAX_BULK
+        } else {
+            MAX_BODY
+        };
+        let bytes = if matches!(kind, BodyKind::OptionalJson | BodyKind::Unread) {
+            body::read_all(headers, body, limit, budget).await?
+        } else if head.uri.path().starts_with(INTEGRATION) {
+            body::json_or_form(headers, body, limit, budget).await?
+        } else {
+            body::json(headers, body, limit, budget).await?
+        };
+        Ok(Self {
+            bytes,
+            idempotency_key,
+        })
+    }
+}
+
+impl<C> Context<C> {
+    /// Takes the body of a route with an `upload`, which is still arriving, with its headers.
+    pub(crate) fn upload(&self) -> Request {
+        Request::from_parts(self.head.clone(), self.take_unread())
+    }
+
+    /// Returns the size of a JSON body in bytes.
+    pub(crate) fn body_size(&self) -> usize {
+        self.json_bytes().map_or(0, <[u8]>::len)
+    }
+
+    /// Returns the names of the fields in the body, for the audit log. Values may be secret.
+    pub(crate) fn field_names(&self) -> Option<String> {
+        let fields: serde_json::Map<_, _> = serde_json::from_slice(self.json_bytes().ok()?).ok()?;
+        let names = Vec::from_iter(fields.keys().map(String::as_str)).join(", ");
+        Some(names.chars().take(MAX_FIELD_NAMES).collect())
+    }
+
+    pub(super) fn json_bytes(&self) -> Answer<&[u8]> {
+        let RequestBody::Received(received) = &self.body else {
+            return Ok(&[]);
+        };
+        let bytes: &[u8] = &received.as_ref().map_err(Clone::clone)?.bytes;
+        if bytes.is_empty() && self.route.body == BodyKind::OptionalJson {
+            return Ok(b"{}");
+        }
+        Ok(bytes)
+    }
+
+    pub(super) fn take_unread(&self) -> Body {
+        match &self.body {
+            RequestBody::Unread(body) => std::mem::take(&mut *body.lock()),
+            RequestBody::Received(_) => Body::empty(),
+        }
+    }
+}

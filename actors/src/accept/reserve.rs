@@ -1,30 +1,25 @@
 //! Reserves message ids before the messages are accepted.
 
-use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
 
 use crate::accept::AcceptError;
 use crate::accept::Acceptor;
 use crate::runtime::ids::ReservedIds;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::owner_request;
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct ReserveIds {
-    pub instance: InstanceId,
-    pub count: u32,
-    /// Whether the messages get a `batch_id`.
-    pub bulk: bool,
-}
+owner_request!(
+    /// Asks the owner of an instance for message ids.
+    pub struct ReserveIds {
+        pub instance: InstanceId,
+        pub count: u32,
+        /// Whether the messages get a `batch_id`.
+        pub bulk: bool,
+    }
 
-impl OwnerRequest for ReserveIds {
-    const METHOD: Method = Method(2);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = Result<ReservedIds, AcceptError>;
-    type Owner = Acceptor;
-
-    async fn execute(self, acceptor: &Acceptor) -> Self::Response {
+    #[retry(Always)]
+    #[redirect(Err(AcceptError::Moved))]
+    async fn execute(self, acceptor: &Acceptor) -> Result<ReservedIds, AcceptError> {
         let (shard, count, bulk) = (self.instance.shard(), self.count, self.bulk);
         let ticks = u64::from(count) + u64::from(bulk);
         let (tick, epoch) = acceptor.node.clocks.allocate(shard, ticks).await?;
@@ -35,11 +30,7 @@ impl OwnerRequest for ReserveIds {
         }
         Ok(acceptor.reserved_ids((tick, epoch), shard, count, bulk))
     }
-
-    fn is_redirect(response: &Self::Response) -> bool {
-        matches!(response, Err(AcceptError::Moved))
-    }
-}
+);
 
 impl Acceptor {
     /// Reserves ids for messages. This is for callers that must store the ids before the messages
@@ -60,7 +51,7 @@ impl Acceptor {
         };
         let shard_router = &self.node.shard_router;
         shard_router
-            .follow(instance.id.shard(), request, self)
+            .execute(instance.id.shard(), request, self)
             .await?
     }
 }

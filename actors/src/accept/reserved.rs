@@ -2,30 +2,26 @@
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-use zajil_cluster::link::{Method, TrafficClass};
-
 use super::{AcceptRoute, AdmittedRequest, MAX_ATTEMPTS, MOVING, NotifyMode};
 use crate::accept::Acceptor;
 use crate::accept::{AcceptError, AcceptRequest};
 use crate::idempotency::ReservationOutcome;
 use crate::idempotency::reservation::CheckReservation;
 use crate::runtime::ids::ReservedIds;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy, Routed, traffic_class_of};
+use crate::runtime::shard_router::{OwnerRequest, Routed, owner_request};
 
-#[derive(Debug, Serialize, Deserialize)]
-pub struct AcceptReserved {
-    pub reserved: ReservedIds,
-    pub submission: AcceptRequest,
-}
+owner_request!(
+    /// Passes messages with reserved ids to the owner of their instance.
+    pub struct AcceptReserved {
+        pub reserved: ReservedIds,
+        pub submission: AcceptRequest,
+    }
 
-impl OwnerRequest for AcceptReserved {
-    const METHOD: Method = Method(3);
-    const RETRY: RetryPolicy = RetryPolicy::SameOwner;
-    type Response = Result<ReservedIds, AcceptError>;
-    type Owner = Acceptor;
-
-    async fn execute(self, acceptor: &Acceptor) -> Self::Response {
+    // The owner remembers the id of the request, but its successor would accept the messages again.
+    #[retry(SameOwner)]
+    #[traffic(BySize)]
+    #[redirect(Err(AcceptError::Moved))]
+    async fn execute(self, acceptor: &Acceptor) -> Result<ReservedIds, AcceptError> {
         let (request, owner) = (self.submission.request, acceptor.clone());
         let accept = async move {
             match owner.admit(self.submission)? {
@@ -40,15 +36,7 @@ impl OwnerRequest for AcceptReserved {
             .once(&acceptor.node.tasks, request, accept)
             .await
     }
-
-    fn traffic_class(&self) -> TrafficClass {
-        traffic_class_of(self.submission.bytes)
-    }
-
-    fn is_redirect(response: &Self::Response) -> bool {
-        matches!(response, Err(AcceptError::Moved))
-    }
-}
+);
 
 impl Acceptor {
     /// Accepts messages under reserved ids. They are durable when this returns.

@@ -2,34 +2,31 @@
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::problem;
 
 use super::{AcceptRoute, AdmittedRequest, AppendReply, MAX_ATTEMPTS, MOVING, NotifyMode};
 use crate::accept::Acceptor;
 use crate::accept::{AcceptError, AcceptRequest};
 use crate::runtime::ids::ReservedIds;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy, Routed, traffic_class_of};
+use crate::runtime::shard_router::{Routed, owner_request};
 
 /// Maximum number of attempts to assign ids. An attempt fails if concurrent requests have used up
 /// the ids that the store has reserved for the shard.
 const MAX_ID_ATTEMPTS: usize = 8;
 
-#[derive(Debug, Serialize, Deserialize)]
-pub struct SendMessages {
-    pub submission: AcceptRequest,
-    /// Whether the messages get a `batch_id`.
-    pub bulk: bool,
-}
+owner_request!(
+    /// Passes messages to the owner of their instance, which assigns their ids.
+    pub struct SendMessages {
+        pub submission: AcceptRequest,
+        /// Whether the messages get a `batch_id`.
+        pub bulk: bool,
+    }
 
-impl OwnerRequest for SendMessages {
-    const METHOD: Method = Method(1);
-    const RETRY: RetryPolicy = RetryPolicy::SameOwner;
-    type Response = Result<ReservedIds, AcceptError>;
-    type Owner = Acceptor;
-
-    async fn execute(self, acceptor: &Acceptor) -> Self::Response {
+    // The owner remembers the id of the request, but its successor would accept the messages again.
+    #[retry(SameOwner)]
+    #[traffic(BySize)]
+    #[redirect(Err(AcceptError::Moved))]
+    async fn execute(self, acceptor: &Acceptor) -> Result<ReservedIds, AcceptError> {
         let (request, owner) = (self.submission.request, acceptor.clone());
         let send = async move {
             match owner.admit(self.submission)? {
@@ -42,15 +39,7 @@ impl OwnerRequest for SendMessages {
             .once(&acceptor.node.tasks, request, send)
             .await
     }
-
-    fn traffic_class(&self) -> TrafficClass {
-        traffic_class_of(self.submission.bytes)
-    }
-
-    fn is_redirect(response: &Self::Response) -> bool {
-        matches!(response, Err(AcceptError::Moved))
-    }
-}
+);
 
 impl Acceptor {
     /// Accepts messages. They are durable when this returns. `bulk` assigns a `batch_id` as well.

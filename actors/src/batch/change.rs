@@ -1,21 +1,19 @@
 //! Changes the name, the times and the rules of a batch that has not ended.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::batch::{BatchRules, BatchState, CommandEffect};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::message::limits::check_due;
 use zajil_model::problem;
 use zajil_model::time::Timestamp;
 
-use super::command::RunBatchCommand;
+use super::command::JOB_TIMEOUT;
 use super::create::{check_end, check_not_past};
 use super::job::BatchJob;
 use super::{BatchError, BatchRecord, BatchUpdate, Batches, retry};
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::owner_request;
 
 /// What can change after the creation of a batch. Texts cannot: each row is stored with its own.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -24,15 +22,6 @@ pub struct BatchSettings {
     pub start_at: Option<Timestamp>,
     pub deadline: Option<Timestamp>,
     pub rules: BatchRules,
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct ChangeBatch {
-    account: AccountId,
-    id: BatchId,
-    settings: BatchSettings,
-    /// As in [`RunBatchCommand`].
-    after: u64,
 }
 
 impl Batches {
@@ -60,14 +49,20 @@ impl Batches {
     }
 }
 
-impl OwnerRequest for ChangeBatch {
-    const METHOD: Method = Method(37);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    const TIMEOUT: Duration = RunBatchCommand::TIMEOUT;
-    type Response = Result<BatchUpdate, BatchError>;
-    type Owner = Batches;
+owner_request!(
+    /// Asks the owner of a batch to replace its settings.
+    pub struct ChangeBatch {
+        account: AccountId,
+        id: BatchId,
+        settings: BatchSettings,
+        /// See [`RunBatchCommand::after`](super::command::RunBatchCommand::after).
+        after: u64,
+    }
 
-    async fn execute(self, batches: &Batches) -> Self::Response {
+    #[retry(Always)]
+    #[timeout(JOB_TIMEOUT)]
+    #[redirect(Err(BatchError::Moved))]
+    async fn execute(self, batches: &Batches) -> Result<BatchUpdate, BatchError> {
         let shared = Arc::clone(&batches.find(self.account, self.id).await?.shared);
         let record = shared.record();
         // While this is held, no upload adds the first rows.
@@ -91,11 +86,7 @@ impl OwnerRequest for ChangeBatch {
         drop(no_upload);
         update
     }
-
-    fn is_redirect(response: &Self::Response) -> bool {
-        RunBatchCommand::is_redirect(response)
-    }
-}
+);
 
 impl ChangeBatch {
     pub(super) fn apply(

@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
-use zajil_cluster::link::Method;
 use zajil_model::batch::BatchCommand;
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem;
@@ -12,47 +10,44 @@ use zajil_model::problem;
 use super::actor::BatchMsg;
 use super::job::{BatchJob, BatchReply};
 use super::{BatchError, BatchUpdate, Batches, store};
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::{OwnerRequest, owner_request};
 
 /// How long a caller waits for earlier commands and for the confirmations of all instances.
 /// Instances have 3 s to confirm.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(15);
 
+/// Time limit of a request that passes a job to the actor of a batch. It leaves time for a takeover
+/// of the shard before [`COMMAND_TIMEOUT`] begins.
+pub(super) const JOB_TIMEOUT: Duration = Duration::from_secs(25);
+
 /// Maximum number of attempts to reach the actor of a batch. An attempt fails if the actor is just
 /// stopping.
 const MAX_FIND_ATTEMPTS: usize = 3;
 
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub struct RunBatchCommand {
-    /// Account that must own the batch.
-    pub account: AccountId,
-    pub id: BatchId,
-    pub command: BatchCommand,
-    /// Number of commands that the batch had executed when this one was issued. If the batch has
-    /// executed other commands since, this one cannot start, pause or resume it. So a late copy of
-    /// a command cannot undo a newer command.
-    pub after: u64,
-}
+owner_request!(
+    /// Asks the owner of a batch to execute a command, such as a pause.
+    pub struct RunBatchCommand {
+        /// Account that must own the batch.
+        pub account: AccountId,
+        pub id: BatchId,
+        pub command: BatchCommand,
+        /// Number of commands that the batch had executed when this one was issued. If the batch
+        /// has executed other commands since, this one cannot start, pause or resume it. So a late
+        /// copy of a command cannot undo a newer command.
+        pub after: u64,
+    }
 
-impl OwnerRequest for RunBatchCommand {
-    const METHOD: Method = Method(31);
-    /// A late copy does no harm: see `after`.
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    const TIMEOUT: Duration = Duration::from_secs(25);
-    type Response = Result<BatchUpdate, BatchError>;
-    type Owner = Batches;
-
-    async fn execute(self, batches: &Batches) -> Self::Response {
+    // A late copy does no harm: see `after`.
+    #[retry(Always)]
+    #[timeout(JOB_TIMEOUT)]
+    #[redirect(Err(BatchError::Moved))]
+    async fn execute(self, batches: &Batches) -> Result<BatchUpdate, BatchError> {
         let job = |reply| BatchJob::Command(self.command, self.after, reply);
         batches
             .run_job((self.account, self.id), self.after, job)
             .await
     }
-
-    fn is_redirect(response: &Self::Response) -> bool {
-        matches!(response, Err(BatchError::Moved))
-    }
-}
+);
 
 impl Batches {
     /// Executes a command, and returns when every instance has confirmed or is named as missing.
@@ -129,12 +124,12 @@ impl Batches {
         request: R,
     ) -> Result<BatchUpdate, BatchError>
     where
-        R: OwnerRequest<Owner = Self, Response = Result<BatchUpdate, BatchError>> + Clone,
+        R: OwnerRequest<Owner = Self, Response = Result<BatchUpdate, BatchError>>,
     {
         self.0
             .ports
             .shard_router
-            .follow(id.shard(), request, self)
+            .execute(id.shard(), request, self)
             .await?
     }
 }

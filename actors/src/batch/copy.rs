@@ -1,7 +1,6 @@
 //! Adds copies of messages to the retry of a batch, through the node that owns the retry.
 
 use serde::{Deserialize, Serialize};
-use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::message::Message;
 use zajil_model::problem;
@@ -11,7 +10,7 @@ use super::record::{BatchRecord, Progress};
 use super::row_conversion::ConvertedRows;
 use super::{BatchError, Batches};
 use crate::opt_outs::SuppressionSet;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::owner_request;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct CopiedRow {
@@ -23,37 +22,27 @@ pub struct CopiedRow {
     pub zone: Option<Zone>,
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct CopyRows {
-    pub account: AccountId,
-    pub id: BatchId,
-    /// At most a block, in the order of their sources.
-    pub rows: Vec<CopiedRow>,
-}
+owner_request!(
+    /// Adds copies of failed messages to a retry.
+    pub struct CopyRows {
+        pub account: AccountId,
+        pub id: BatchId,
+        /// At most a block, in the order of their sources.
+        pub rows: Vec<CopiedRow>,
+    }
 
-impl OwnerRequest for CopyRows {
-    const METHOD: Method = Method(36);
-    /// The owner skips rows that it has already copied.
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = Result<(), BatchError>;
-    type Owner = Batches;
-
-    async fn execute(self, batches: &Batches) -> Self::Response {
+    // The owner skips rows that it has already copied.
+    #[retry(Always)]
+    #[traffic(Bulk)]
+    #[redirect(Err(BatchError::Moved))]
+    async fn execute(self, batches: &Batches) -> Result<(), BatchError> {
         match batches.begin_upload(self.account, self.id, 0).await {
             Ok(mut upload) => upload.append_copies(self.rows).await,
             Err(BatchError::RowGap { .. }) => Err(problem::copy_running().into()),
             Err(error) => Err(error),
         }
     }
-
-    fn is_redirect(response: &Self::Response) -> bool {
-        matches!(response, Err(BatchError::Moved))
-    }
-
-    fn traffic_class(&self) -> TrafficClass {
-        TrafficClass::Bulk
-    }
-}
+);
 
 pub(super) fn convert(
     record: &BatchRecord,

@@ -2,8 +2,6 @@
 
 use std::cmp::Reverse;
 
-use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::batch::BatchState;
 use zajil_model::failure_counts::FailureCounts;
 use zajil_model::id::{AccountId, BatchId};
@@ -14,30 +12,23 @@ use super::zones::UnsettledZones;
 use super::{BatchError, BatchFailure, BatchShared, BatchView, Batches, rate};
 use crate::channel::errors;
 use crate::rows::read_all;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::owner_request;
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct GetBatch {
-    /// Account that must own the batch.
-    pub account: AccountId,
-    pub id: BatchId,
-}
+owner_request!(
+    /// Asks the owner of a batch for its current view.
+    pub struct GetBatch {
+        /// Account that must own the batch.
+        pub account: AccountId,
+        pub id: BatchId,
+    }
 
-impl OwnerRequest for GetBatch {
-    const METHOD: Method = Method(30);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = Result<BatchView, BatchError>;
-    type Owner = Batches;
-
-    async fn execute(self, batches: &Batches) -> Self::Response {
+    #[retry(Always)]
+    #[redirect(Err(BatchError::Moved))]
+    async fn execute(self, batches: &Batches) -> Result<BatchView, BatchError> {
         let open = batches.find(self.account, self.id).await?;
         batches.view(&open.shared).await
     }
-
-    fn is_redirect(response: &Self::Response) -> bool {
-        matches!(response, Err(BatchError::Moved))
-    }
-}
+);
 
 impl Batches {
     /// # Errors
@@ -45,7 +36,7 @@ impl Batches {
     pub async fn get(&self, account: AccountId, id: BatchId) -> Result<BatchView, BatchError> {
         let request = GetBatch { account, id };
         let shard_router = &self.0.ports.shard_router;
-        shard_router.follow(id.shard(), request, self).await?
+        shard_router.execute(id.shard(), request, self).await?
     }
 
     pub(super) async fn view(&self, shared: &BatchShared) -> Result<BatchView, BatchError> {

@@ -2,32 +2,20 @@
 //! interrupted, the mark stays, so that the batch is not taken for a whole one.
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::batch::CommandEffect;
 use zajil_model::batch::audience::Audience;
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem;
 
-use super::command::RunBatchCommand;
+use super::command::JOB_TIMEOUT;
 use super::job::BatchJob;
 use super::{BatchError, BatchRecord, BatchUpdate, BatchView, Batches, Duplicates, notify};
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
-
-/// Asks the owner of a batch to set or remove the mark.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct MarkCopy {
-    account: AccountId,
-    id: BatchId,
-    audience: Audience,
-    is_done: bool,
-    /// As in [`RunBatchCommand`].
-    after: u64,
-}
+use crate::runtime::shard_router::owner_request;
 
 impl Batches {
+    /// Marks a batch as incomplete before an audience is copied into it.
+    ///
     /// # Errors
     /// `NotPossible` if the copy of another audience is incomplete.
     pub async fn begin_copy(
@@ -82,14 +70,21 @@ impl BatchRecord {
     }
 }
 
-impl OwnerRequest for MarkCopy {
-    const METHOD: Method = Method(230);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    const TIMEOUT: Duration = RunBatchCommand::TIMEOUT;
-    type Response = Result<BatchUpdate, BatchError>;
-    type Owner = Batches;
+owner_request!(
+    /// Asks the owner of a batch to set or remove the mark.
+    pub struct MarkCopy {
+        account: AccountId,
+        id: BatchId,
+        audience: Audience,
+        is_done: bool,
+        /// See [`RunBatchCommand::after`](super::command::RunBatchCommand::after).
+        after: u64,
+    }
 
-    async fn execute(self, batches: &Batches) -> Self::Response {
+    #[retry(Always)]
+    #[timeout(JOB_TIMEOUT)]
+    #[redirect(Err(BatchError::Moved))]
+    async fn execute(self, batches: &Batches) -> Result<BatchUpdate, BatchError> {
         let shared = Arc::clone(&batches.find(self.account, self.id).await?.shared);
         // The next retry reads the rows of a sealed one, so no block may follow the seal.
         let _no_upload = match shared.record().retry_of {
@@ -102,11 +97,7 @@ impl OwnerRequest for MarkCopy {
             .run_job((self.account, self.id), self.after, job)
             .await
     }
-
-    fn is_redirect(response: &Self::Response) -> bool {
-        RunBatchCommand::is_redirect(response)
-    }
-}
+);
 
 impl MarkCopy {
     pub(super) fn apply(&self, record: &mut BatchRecord) -> Result<CommandEffect, BatchError> {

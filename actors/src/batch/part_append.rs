@@ -10,10 +10,8 @@ use std::sync::Arc;
 
 use futures_util::future::join_all;
 use rustc_hash::FxHashMap;
-use serde::{Deserialize, Serialize};
 use tokio::sync::{Mutex, oneshot};
 use zajil_cluster::ShardLocation;
-use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, BatchId, Epoch, InstanceId, MessageId, Shard};
 use zajil_model::message::Message;
@@ -23,32 +21,29 @@ use super::chunks::{chunk, groups};
 use super::record::BatchRecord;
 use super::zones::RowZones;
 use super::{BatchError, BatchPorts, Batches, store};
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::owner_request;
 
-/// Appends rows of a batch to the part of an instance.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct AppendPartRows {
-    pub account: AccountId,
-    pub batch: BatchId,
-    pub instance: InstanceId,
-    /// The block ends before this row.
-    pub upto: u64,
-    /// The stored progress of the batch covers the rows before this one.
-    pub from: u64,
-    /// Messages with their row numbers, in order.
-    pub rows: Vec<(u64, Message)>,
-    #[serde(default)]
-    pub zones: RowZones,
-}
+owner_request!(
+    /// Appends rows of a batch to the part of an instance.
+    pub struct AppendPartRows {
+        pub account: AccountId,
+        pub batch: BatchId,
+        pub instance: InstanceId,
+        /// The block ends before this row.
+        pub upto: u64,
+        /// The stored progress of the batch covers the rows before this one.
+        pub from: u64,
+        /// Messages with their row numbers, in order.
+        pub rows: Vec<(u64, Message)>,
+        #[serde(default)]
+        pub zones: RowZones,
+    }
 
-impl OwnerRequest for AppendPartRows {
-    const METHOD: Method = Method(35);
-    /// Rows that the part already has are skipped.
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = Result<(), StoreError>;
-    type Owner = Batches;
-
-    async fn execute(self, batches: &Batches) -> Self::Response {
+    // Rows that the part already has are skipped.
+    #[retry(Always)]
+    #[traffic(Bulk)]
+    #[redirect(Err(StoreError::NotOpen(_) | StoreError::Fenced { .. }))]
+    async fn execute(self, batches: &Batches) -> Result<(), StoreError> {
         let inner = &batches.0;
         let (instance, batch) = (self.instance, self.batch);
         let part_lock = inner.parts.of(batch, instance).lock_owned().await;
@@ -65,18 +60,7 @@ impl OwnerRequest for AppendPartRows {
         });
         answer.await.map_err(|_| StoreError::Closed)?
     }
-
-    fn traffic_class(&self) -> TrafficClass {
-        TrafficClass::Bulk
-    }
-
-    fn is_redirect(response: &Self::Response) -> bool {
-        matches!(
-            response,
-            Err(StoreError::NotOpen(_) | StoreError::Fenced { .. })
-        )
-    }
-}
+);
 
 /// Number of locks that all parts share. A node usually appends to fewer parts at the same time, so
 /// an append rarely waits for an append to another part.
@@ -122,7 +106,7 @@ pub(super) async fn append_parts(
             rows,
         };
         let shard_router = &batches.0.ports.shard_router;
-        let appended = shard_router.follow(instance.shard(), request, batches);
+        let appended = shard_router.execute(instance.shard(), request, batches);
         Ok(appended.await??)
     });
     // The handover of the batch waits for this block, which may wait for a part in the same shard.

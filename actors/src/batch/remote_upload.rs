@@ -2,8 +2,6 @@
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem::earlier::{self, FieldSentences};
 use zajil_model::problem::{self, Problem, ProblemCode};
@@ -12,23 +10,7 @@ use super::row_conversion::NewRow;
 use super::source::{RowSource, UploadRow};
 use super::upload::{LocalUpload, UploadProgress};
 use super::{BatchError, Batches, SHOWN_REFUSALS};
-use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct AppendBatchRows {
-    /// Account that must own the batch.
-    pub account: AccountId,
-    pub id: BatchId,
-    /// Number of the first row.
-    pub from: u64,
-    /// Without rows, the request only returns the progress of the upload.
-    pub rows: Vec<Result<NewRow, FieldSentences>>,
-    /// The code of each sentence in `rows`, in their order. A node of 0.4 sends none.
-    #[serde(default)]
-    pub codes: Vec<ProblemCode>,
-    /// Origin of each row.
-    pub sources: Vec<RowSource>,
-}
+use crate::runtime::shard_router::{READ_TIMEOUT, owner_request};
 
 impl AppendBatchRows {
     fn new((account, id): (AccountId, BatchId), from: u64, rows: Vec<UploadRow>) -> Self {
@@ -66,14 +48,28 @@ impl AppendBatchRows {
     }
 }
 
-impl OwnerRequest for AppendBatchRows {
-    const METHOD: Method = Method(32);
-    /// The owner skips rows that it has already processed.
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = Result<UploadProgress, BatchError>;
-    type Owner = Batches;
+owner_request!(
+    /// Passes a block of uploaded rows to the owner of their batch.
+    pub struct AppendBatchRows {
+        /// Account that must own the batch.
+        pub account: AccountId,
+        pub id: BatchId,
+        /// Number of the first row.
+        pub from: u64,
+        /// Without rows, the request only returns the progress of the upload.
+        pub rows: Vec<Result<NewRow, FieldSentences>>,
+        /// The code of each sentence in `rows`, in their order. A node of 0.4 sends none.
+        #[serde(default)]
+        pub codes: Vec<ProblemCode>,
+        /// Origin of each row.
+        pub sources: Vec<RowSource>,
+    }
 
-    async fn execute(self, batches: &Batches) -> Self::Response {
+    // The owner skips rows that it has already processed.
+    #[retry(Always)]
+    #[traffic(Bulk)]
+    #[redirect(Err(BatchError::Moved))]
+    async fn execute(self, batches: &Batches) -> Result<UploadProgress, BatchError> {
         let begun = batches.begin_upload(self.account, self.id, self.from);
         let mut upload = begun.await?;
         let excluded = tokio::time::timeout(READ_TIMEOUT, upload.read_excluded()).await;
@@ -83,15 +79,7 @@ impl OwnerRequest for AppendBatchRows {
         }
         upload.append_rows(self.into_rows()).await
     }
-
-    fn is_redirect(response: &Self::Response) -> bool {
-        matches!(response, Err(BatchError::Moved))
-    }
-
-    fn traffic_class(&self) -> TrafficClass {
-        TrafficClass::Bulk
-    }
-}
+);
 
 impl Batches {
     /// Starts an upload whose first row has the number `from_row`, counted from 0. A batch has one
@@ -130,7 +118,7 @@ impl Batches {
     async fn send_rows(&self, request: AppendBatchRows) -> Result<UploadProgress, BatchError> {
         let (router, shard) = (&self.0.ports.shard_router, request.id.shard());
         loop {
-            match Box::pin(router.follow(shard, request.clone(), self)).await? {
+            match Box::pin(router.execute(shard, request.clone(), self)).await? {
                 // The owner has waited for the excluded people for a while, and wants to be asked again.
                 Err(BatchError::Unavailable(reason)) if earlier::is_still_reading(&reason) => {}
                 answer => return answer,

@@ -1,10 +1,8 @@
 //! Batches of a restored store: they are unconfirmed, until the operator or the old store tells more.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::batch::hours::LocalHours;
 use zajil_model::batch::{BatchCommand, CommandEffect, MAX_BATCH_AGE};
 use zajil_model::id::{AccountId, BatchId};
@@ -14,13 +12,13 @@ use zajil_model::time::Timestamp;
 use zajil_model::zone::Zone;
 use zajil_storage::{RowStore, StoreError, Table};
 
-use super::command::RunBatchCommand;
+use super::command::JOB_TIMEOUT;
 use super::job::BatchJob;
 use super::{BatchError, BatchRecord, BatchUpdate, Batches, store};
 use crate::directory::stored_accounts;
 use crate::drafts;
 use crate::rows::{SCAN_ROWS, TypedTable};
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::owner_request;
 
 /// The time of the restore whose batches are all marked as unconfirmed.
 const MARKED: TypedTable<(), (), Timestamp> =
@@ -36,13 +34,6 @@ pub(crate) enum RestoreStep {
         resend: bool,
     },
     Confirm,
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct RestoreBatch {
-    account: AccountId,
-    id: BatchId,
-    step: RestoreStep,
 }
 
 /// Reads the batches of an account from the store that a restore has replaced.
@@ -167,23 +158,23 @@ impl Batches {
     }
 }
 
-impl OwnerRequest for RestoreBatch {
-    const METHOD: Method = Method(225);
-    /// No step changes a confirmed batch.
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    const TIMEOUT: Duration = RunBatchCommand::TIMEOUT;
-    type Response = Result<BatchUpdate, BatchError>;
-    type Owner = Batches;
+owner_request!(
+    /// Asks the owner of an unconfirmed batch to apply a step of a restore.
+    pub struct RestoreBatch {
+        account: AccountId,
+        id: BatchId,
+        step: RestoreStep,
+    }
 
-    async fn execute(self, batches: &Batches) -> Self::Response {
+    // No step changes a confirmed batch.
+    #[retry(Always)]
+    #[timeout(JOB_TIMEOUT)]
+    #[redirect(Err(BatchError::Moved))]
+    async fn execute(self, batches: &Batches) -> Result<BatchUpdate, BatchError> {
         let job = |reply| BatchJob::Restore(self.step.clone(), reply);
         batches.run_job((self.account, self.id), 0, job).await
     }
-
-    fn is_redirect(response: &Self::Response) -> bool {
-        RunBatchCommand::is_redirect(response)
-    }
-}
+);
 
 impl RestoreStep {
     pub(super) fn apply(&self, record: &mut BatchRecord, now: Timestamp) -> CommandEffect {

@@ -109,7 +109,7 @@ impl Batches {
                 .filter_map(|record| self.copy_of(plan, record))
                 .collect();
             let (router, request) = (&self.0.ports.shard_router, CopyRows { account, id, rows });
-            router.follow(id.shard(), request, self).await??;
+            router.execute(id.shard(), request, self).await??;
         }
         match &retry.copying {
             Some(copying) => self.end_copy(retry, copying).await,

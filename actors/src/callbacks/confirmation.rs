@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use rand::Rng as _;
 use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, InstanceId, RequestId};
 use zajil_model::instance::Instance;
@@ -25,7 +24,7 @@ use super::reply::Reply;
 use crate::accept::AcceptRequest;
 use crate::rows::read_all;
 use crate::runtime::cache::Cache;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::owner_request;
 
 /// Number of remembered opt-outs: those of many seconds. After that, the store shows them.
 const MAX_REMEMBERED: usize = 20_000;
@@ -49,23 +48,19 @@ pub(super) struct NewOptOut {
     since: Timestamp,
 }
 
-/// Asks which of some opt-outs an instance may confirm.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct ClaimConfirmations {
-    account: AccountId,
-    instance: InstanceId,
-    opt_outs: Vec<NewOptOut>,
-}
+owner_request!(
+    /// Asks which of some opt-outs an instance may confirm.
+    pub struct ClaimConfirmations {
+        account: AccountId,
+        instance: InstanceId,
+        opt_outs: Vec<NewOptOut>,
+    }
 
-impl OwnerRequest for ClaimConfirmations {
-    const METHOD: Method = Method(85);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    /// Short, because further replies wait meanwhile.
-    const TIMEOUT: Duration = Duration::from_millis(500);
-    type Response = Vec<bool>;
-    type Owner = Callbacks;
-
-    async fn execute(self, callbacks: &Callbacks) -> Self::Response {
+    /// Returns for each opt-out whether this instance is the first to claim it.
+    #[retry(Always)]
+    // Short, because further replies wait meanwhile.
+    #[timeout(Duration::from_millis(500))]
+    async fn execute(self, callbacks: &Callbacks) -> Vec<bool> {
         let first = |opt_out| {
             callbacks
                 .confirmed
@@ -77,7 +72,7 @@ impl OwnerRequest for ClaimConfirmations {
             .map(|opt_out| first(opt_out) == self.instance)
             .collect()
     }
-}
+);
 
 impl Callbacks {
     /// Returns the confirmations for replies that are not stored yet.

@@ -8,9 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::{join, try_join};
-use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
-use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::instance::Instance;
 use zajil_model::problem;
 use zajil_storage::StoreError;
@@ -21,29 +19,26 @@ use super::reply::Reply;
 use super::warnings::take_warnings;
 use crate::devices::Received;
 use crate::runtime::EngineError;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::owner_request;
 
 /// Time limit for storing the events of a callback. Events are only admitted if they are expected
 /// to take a fraction of it, so that work which has begun ends with a 200.
 pub const STORE_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Stores events that the channel posted to any node.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct ReportEvents {
-    pub instance: Arc<Instance>,
-    /// In the order in which the channel reported them.
-    pub events: Vec<TransportEvent>,
-}
+owner_request!(
+    /// Stores events that the channel posted to any node.
+    pub struct ReportEvents {
+        pub instance: Arc<Instance>,
+        /// In the order in which the channel reported them.
+        pub events: Vec<TransportEvent>,
+    }
 
-impl OwnerRequest for ReportEvents {
-    const METHOD: Method = Method(13);
-    /// Channels may report any event more than once.
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    const TIMEOUT: Duration = STORE_TIMEOUT;
-    type Response = Result<(), EngineError>;
-    type Owner = Callbacks;
-
-    async fn execute(self, callbacks: &Callbacks) -> Self::Response {
+    // Channels may report any event more than once.
+    #[retry(Always)]
+    #[timeout(STORE_TIMEOUT)]
+    #[traffic(Bulk)]
+    #[redirect(Err(EngineError::Store(StoreError::NotOpen(_))))]
+    async fn execute(self, callbacks: &Callbacks) -> Result<(), EngineError> {
         // The owner learns of a deletion before the node that got the post.
         let known = callbacks
             .directory
@@ -59,15 +54,7 @@ impl OwnerRequest for ReportEvents {
                 .and(Err(error))
         })
     }
-
-    fn is_redirect(response: &Self::Response) -> bool {
-        matches!(response, Err(EngineError::Store(StoreError::NotOpen(_))))
-    }
-
-    fn traffic_class(&self) -> TrafficClass {
-        TrafficClass::Bulk
-    }
-}
+);
 
 /// The events of a report, by the way in which they are stored.
 #[derive(Default)]
@@ -124,7 +111,7 @@ impl Callbacks {
         let (router, shard) = (&self.node.shard_router, request.instance.id.shard());
         let standby = self.stand_by(&request.instance, &request.events);
         router
-            .follow(shard, request, self)
+            .execute(shard, request, self)
             .await?
             .map(|()| standby.end())
     }

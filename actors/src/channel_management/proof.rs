@@ -2,8 +2,6 @@
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::instance::Instance;
 use zajil_model::phone::Phone;
 use zajil_model::problem;
@@ -12,26 +10,23 @@ use zajil_transport::proof::{Observation, Probe, ProbeOutcome, ProofRun};
 
 use super::{ChannelError, ChannelManagement};
 use crate::runtime::EngineError;
-use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
+use crate::runtime::shard_router::{READ_TIMEOUT, owner_request};
 
 type Collected = Result<Vec<Observation>, ChannelError>;
 
-#[derive(Debug, Serialize, Deserialize)]
-pub struct CollectObservations {
-    instance: Arc<Instance>,
-    run: ProofRun,
-}
+owner_request!(
+    /// Asks a node what it has recorded for a proof since the last request.
+    pub struct CollectObservations {
+        instance: Arc<Instance>,
+        run: ProofRun,
+    }
 
-impl OwnerRequest for CollectObservations {
-    const METHOD: Method = Method(220);
-    const RETRY: RetryPolicy = RetryPolicy::Never;
-    type Response = Option<Vec<Observation>>;
-    type Owner = ChannelManagement;
-
-    async fn execute(self, management: &ChannelManagement) -> Self::Response {
+    // The node hands out each observation once, so a repetition would miss the lost ones.
+    #[retry(Never)]
+    async fn execute(self, management: &ChannelManagement) -> Option<Vec<Observation>> {
         management.collect_here(&self.instance, self.run).ok()
     }
-}
+);
 
 impl ChannelManagement {
     /// Returns what all nodes have recorded for a proof since the last call.

@@ -1,7 +1,6 @@
 //! Checks that all nodes support a channel, before an instance of this channel is created.
 
 use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::barrier::Confirmations;
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::lease::NodeId;
@@ -9,13 +8,7 @@ use zajil_model::problem::{self, Problem};
 use zajil_transport::SecretsError;
 
 use crate::channel_management::ChannelManagement;
-use crate::runtime::shard_router::CarriesProblem;
-use crate::runtime::shard_router::{OwnerError, OwnerRequest, READ_TIMEOUT, RetryPolicy};
-
-#[derive(Debug, Serialize, Deserialize)]
-pub struct SupportsChannel {
-    pub kind: TransportKind,
-}
+use crate::runtime::shard_router::{CarriesProblem, OwnerError, READ_TIMEOUT, owner_request};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Support {
@@ -24,20 +17,21 @@ pub struct Support {
     pub key: Option<String>,
 }
 
-impl OwnerRequest for SupportsChannel {
-    const METHOD: Method = Method(112);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = Support;
-    type Owner = ChannelManagement;
+owner_request!(
+    /// Asks a node whether it has a channel, and which key for secrets it uses.
+    pub struct SupportsChannel {
+        pub kind: TransportKind,
+    }
 
-    async fn execute(self, management: &ChannelManagement) -> Self::Response {
+    #[retry(Always)]
+    async fn execute(self, management: &ChannelManagement) -> Support {
         let channels = &management.channels;
         Support {
             has_channel: channels.get(self.kind).is_some(),
             key: channels.key_id().map(|id| id.to_string()),
         }
     }
-}
+);
 
 impl ChannelManagement {
     /// Checks that every live node has a channel, and the same key for secrets. Any node may become

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tokio::sync::Mutex;
-use zajil_cluster::link::Method;
 use zajil_model::channel_template::{ChannelTemplate, ReadCause, TemplateChanges, TemplateReads};
 use zajil_model::instance::Instance;
 use zajil_model::problem::Problem;
@@ -15,14 +14,7 @@ use zajil_transport::ManagementError;
 use super::ChannelTemplates;
 use crate::channel_management::ChannelError;
 use crate::runtime::EngineError;
-use crate::runtime::shard_router::CarriesProblem;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
-
-#[derive(Debug, Serialize, Deserialize)]
-pub struct ReadTemplates {
-    pub instance: Arc<Instance>,
-    pub cause: ReadCause,
-}
+use crate::runtime::shard_router::{CarriesProblem, owner_request};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum ReadError {
@@ -60,15 +52,17 @@ impl LastRead {
     }
 }
 
-impl OwnerRequest for ReadTemplates {
-    const METHOD: Method = Method(170);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    /// Meta's maximum of 6,000 templates takes 30 requests.
-    const TIMEOUT: Duration = Duration::from_secs(60);
-    type Response = Result<(), ReadError>;
-    type Owner = ChannelTemplates;
+owner_request!(
+    /// Asks the owner of an instance to read its templates from the channel, if that is due.
+    pub struct ReadTemplates {
+        pub instance: Arc<Instance>,
+        pub cause: ReadCause,
+    }
 
-    async fn execute(self, templates: &ChannelTemplates) -> Self::Response {
+    #[retry(Always)]
+    // Meta's maximum of 6,000 templates takes 30 requests.
+    #[timeout(Duration::from_secs(60))]
+    async fn execute(self, templates: &ChannelTemplates) -> Result<(), ReadError> {
         let (Self { instance, cause }, clock) = (self, &templates.node.clock);
         let (lock, asked_at) = (templates.lock_of(&instance), clock.mono());
         let mut last = lock.lock().await;
@@ -97,7 +91,7 @@ impl OwnerRequest for ReadTemplates {
         last.instance = Some(instance);
         read
     }
-}
+);
 
 impl ChannelTemplates {
     pub(super) async fn read(

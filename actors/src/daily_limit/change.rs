@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::first_contacts::business::{BusinessCount, Contact};
 use zajil_model::first_contacts::{COUNTED_FOR, FirstContactUsage, UNLIMITED};
 use zajil_model::id::{Epoch, MessageId};
@@ -13,28 +12,16 @@ use zajil_storage::{Entry, RowKey};
 use super::stored::{self, Changed};
 use super::{Business, DailyLimits};
 use crate::runtime::EngineError;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy, traffic_class_of};
+use crate::runtime::shard_router::owner_request;
 
 /// Maximum number of rows in one append: more than a group has, and about 150 kB.
 const APPEND_ROWS: usize = 2_000;
 
-/// Approximate size of an encoded change.
-const CHANGE_BYTES: usize = 48;
-
-#[derive(Debug, Serialize, Deserialize)]
-pub struct CountPeople {
-    pub(crate) business: Business,
-    /// The limit, if the channel has stated it to the present actor of the asking instance.
-    pub(crate) stated: Option<u32>,
-    /// The limit or share of an earlier actor. It applies if no other is known.
-    pub(crate) saved: Option<u32>,
-    pub(crate) changes: Vec<Change>,
-}
-
-/// Each has the hash of a person, a message, and the time by which that has to leave.
-#[derive(Debug, Serialize, Deserialize)]
+/// Each change has the hash of a person, a message, and the time by which the message must be sent.
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Change {
-    /// Also has the percent of the limit that the message leaves to others.
+    /// The last value is the percentage of the limit that this message must leave to other
+    /// messages.
     Take(u64, MessageId, Timestamp, u8),
     GiveBack(u64, MessageId, Timestamp),
 }
@@ -54,13 +41,20 @@ pub(super) struct LoadedCount {
     periods: BTreeSet<RowKey>,
 }
 
-impl OwnerRequest for CountPeople {
-    const METHOD: Method = Method(87);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = Result<Counted, EngineError>;
-    type Owner = DailyLimits;
+owner_request!(
+    /// Counts people toward the daily limit of a business, or frees their places.
+    pub struct CountPeople {
+        pub(crate) business: Business,
+        /// The limit, if the channel has stated it to the present actor of the asking instance.
+        pub(crate) stated: Option<u32>,
+        /// The limit or share of an earlier actor. It applies if no other is known.
+        pub(crate) saved: Option<u32>,
+        pub(crate) changes: Vec<Change>,
+    }
 
-    async fn execute(self, limits: &DailyLimits) -> Self::Response {
+    #[retry(Always)]
+    #[traffic(BySize)]
+    async fn execute(self, limits: &DailyLimits) -> Result<Counted, EngineError> {
         let (business, changes, owner) = (self.business, self.changes.len(), limits.clone());
         let store = move |group| owner.clone().store_group(business, group);
         limits
@@ -68,11 +62,7 @@ impl OwnerRequest for CountPeople {
             .submit(&limits.node.tasks, business, changes, self, store)
             .await
     }
-
-    fn traffic_class(&self) -> TrafficClass {
-        traffic_class_of(self.changes.len() * CHANGE_BYTES)
-    }
-}
+);
 
 impl DailyLimits {
     /// Frees the memory of counts that are empty by now, or have another owner.

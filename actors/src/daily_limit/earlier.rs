@@ -3,8 +3,6 @@
 //! Before format 4, each number counted by itself in an equal share of the limit. A node of version
 //! 0.4 continues to do so until it notices that format 4 has begun.
 
-use serde::{Deserialize, Serialize};
-use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::first_contacts::business::{BusinessCount, Contact};
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::problem;
@@ -16,44 +14,31 @@ use super::{Business, DailyLimits, Numbers, counted_people};
 use crate::directory::stored_instances;
 use crate::rows::read_all;
 use crate::runtime::EngineError;
-use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
+use crate::runtime::shard_router::{READ_TIMEOUT, owner_request};
 
-/// Asks whether a node has stopped counting in shares. Only a node of version 0.4 can say no.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct HaveSharesEnded {}
+owner_request!(
+    /// Asks whether a node has stopped counting in shares. Only a node of version 0.4 can say no.
+    pub struct HaveSharesEnded {}
 
-/// Goes to the owner of the instance, because only that is certain to see all its rows.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct GetPeopleOfShare(InstanceId);
-
-impl OwnerRequest for HaveSharesEnded {
-    const METHOD: Method = Method(215);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = bool;
-    type Owner = DailyLimits;
-
+    #[retry(Always)]
     async fn execute(self, _limits: &DailyLimits) -> bool {
         true
     }
-}
+);
 
-impl OwnerRequest for GetPeopleOfShare {
-    const METHOD: Method = Method(88);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    /// At most 2 MB.
-    type Response = Result<Vec<(Timestamp, u64)>, EngineError>;
-    type Owner = DailyLimits;
+owner_request!(
+    /// Goes to the owner of the instance, because only that is certain to see all its rows.
+    pub struct GetPeopleOfShare(InstanceId);
 
-    async fn execute(self, limits: &DailyLimits) -> Self::Response {
+    /// Returns the hash of each counted person with its time: at most 2 MB.
+    #[retry(Always)]
+    #[traffic(Bulk)]
+    async fn execute(self, limits: &DailyLimits) -> Result<Vec<(Timestamp, u64)>, EngineError> {
         let node = &limits.node;
         node.open_epoch(self.0.shard()).await?;
         Ok(counted_people::read(&*node.store, self.0, node.clock.now()).await?)
     }
-
-    fn traffic_class(&self) -> TrafficClass {
-        TrafficClass::Bulk
-    }
-}
+);
 
 impl DailyLimits {
     pub(super) async fn join_shares(

@@ -1,98 +1,103 @@
-//! Table of the requests between nodes.
+//! The number of each request between nodes, and the code that finds a request by its number.
 //!
-//! Each request is a type with a number, a retry policy and the code that executes it. To add a
-//! request, write the type in a file of its own and add its path here. Requests with numbers below
-//! 100 go to the owner of a shard, the others to a given node. New fields need `#[serde(default)]`.
-//! A request that changes its meaning needs a new number. Earlier versions have used numbers that
-//! are missing here, such as 100 to 102, 110 and 140: never use one again.
+//! A request is declared with `owner_request!`, and does not compile until it has a line here. New
+//! fields of a request need `#[serde(default)]`, and a request that changes its meaning needs a new
+//! number. Earlier versions have used numbers that are missing here, such as 100 to 102, 110 and
+//! 140, so give a new request a number above all others.
 
 use bytes::Bytes;
 use zajil_cluster::link::{Method, Reply};
 
 use super::Engine;
-use crate::runtime::shard_router::OwnerRequest;
-use crate::runtime::shard_router::OwnerResponse;
+use crate::runtime::shard_router::{Numbered, OwnerRequest, OwnerResponse};
 
 macro_rules! requests {
-    ($($($path:ident)::+),* $(,)?) => {
-        $(pub use crate::$($path)::+;)*
+    ($($number:literal => $($path:ident)::+,)*) => {
+        $(
+            pub use crate::$($path)::+;
+
+            impl Numbered for crate::$($path)::+ {
+                const METHOD: Method = Method($number);
+            }
+        )*
 
         /// Executes a request of another node.
+        #[deny(unreachable_patterns, reason = "two requests must not have the same number")]
         pub(super) async fn execute(engine: &Engine, method: Method, body: &Bytes) -> Reply {
-            match method {
-                $(
-                    <crate::$($path)::+ as OwnerRequest>::METHOD => {
-                        execute_as::<crate::$($path)::+>(engine, body).await
-                    }
-                )*
+            match method.0 {
+                $($number => execute_as::<crate::$($path)::+>(engine, body).await,)*
                 _ => Reply::Unsupported,
             }
         }
+
+        /// The number and the path of each request.
+        #[cfg(test)]
+        const TABLE: &[(u16, &[&str])] = &[$(($number, &[$(stringify!($path)),+])),*];
     };
 }
 
 requests! {
-    accept::reserve::ReserveIds,
-    accept::reserved::AcceptReserved,
-    accept::send::SendMessages,
-    batch::change::ChangeBatch,
-    batch::command::RunBatchCommand,
-    batch::copy::CopyRows,
-    batch::get::GetBatch,
-    batch::incomplete::MarkCopy,
-    batch::part_append::AppendPartRows,
-    batch::remote_upload::AppendBatchRows,
-    batch::restore::RestoreBatch,
-    callbacks::confirmation::ClaimConfirmations,
-    callbacks::report::ReportEvents,
-    channel_management::proof::CollectObservations,
-    channel_management::support::SupportsChannel,
-    channel_templates::read::ReadTemplates,
-    engine::shards::accept_shard::AcceptShard,
-    engine::upgrade::GetStoredFormat,
-    feed::events::AppendEvents,
-    feed::new_shard::AddFeedShard,
-    feed::new_shard::AdvanceLog,
-    feed::owners::ReadFeed,
-    feed::quiet::FeedChanged,
-    feed::shards::FindFeedShards,
-    idempotency::read::ReadStoredResponses,
-    idempotency::replace::ReplaceStoredResponse,
-    idempotency::reservation::CheckReservation,
-    instance::commands::apply::ApplyInstance,
-    instance::commands::cancel::CancelMessage,
-    instance::commands::connect::ConnectInstance,
-    instance::commands::device_call::CallDevice,
-    instance::commands::erase_in_device::EraseInDevice,
-    instance::commands::pairing::PairInstance,
-    instance::commands::part_appended::PartAppended,
-    instance::commands::part_outlook::GetPartOutlook,
-    instance::commands::part_state::SetPartState,
-    instance::commands::purge::PurgeInstance,
-    instance::commands::remove::RemoveInstance,
-    instance::commands::review_holds::ReviewHolds,
-    instance::commands::session_status::GetSessionStatus,
-    instance::commands::unlink::UnlinkDevice,
-    instance::commands::view::GetInstanceView,
-    instance::commands::wait_reason::GetWaitReason,
-    instance::timeline::GetTimeline,
-    key_quota::check::CheckQuota,
-    daily_limit::change::CountPeople,
-    daily_limit::earlier::GetPeopleOfShare,
-    daily_limit::earlier::HaveSharesEnded,
-    marketing_cap::change::ChangePlaces,
-    marketing_cap::setting::ApplyMarketingCap,
-    media::upload_ahead::UploadAhead,
-    opt_outs::apply::ApplyConsents,
-    runtime::ids::generator::IssueId,
-    runtime::shard_router::routed_store::message::ReadMessage,
-    runtime::shard_router::routed_store::queries::ReadOwnedIds,
-    runtime::shard_router::routed_store::queries::ReadOwnedMessages,
-    runtime::shard_router::routed_store::queries::ReadOwnedTotals,
-    runtime::shard_router::routed_store::recipients::ReadRecipients,
-    webhooks::current_progress::GetProgress,
-    webhooks::refresh::RefreshEndpoint,
-    webhooks::resend::ResendEvents,
+    1 => accept::send::SendMessages,
+    2 => accept::reserve::ReserveIds,
+    3 => accept::reserved::AcceptReserved,
+    4 => instance::commands::cancel::CancelMessage,
+    5 => instance::commands::session::GetSessionStatus,
+    6 => instance::commands::view::GetInstanceView,
+    7 => instance::commands::apply::ApplyInstance,
+    8 => instance::commands::session::ConnectInstance,
+    9 => instance::commands::purge::PurgeInstance,
+    10 => instance::commands::remove::RemoveInstance,
+    11 => instance::commands::wait_reason::GetWaitReason,
+    12 => idempotency::reservation::CheckReservation,
+    13 => callbacks::report::ReportEvents,
+    14 => idempotency::read::ReadStoredResponses,
+    15 => idempotency::replace::ReplaceStoredResponse,
+    16 => instance::commands::parts::GetPartOutlook,
+    17 => instance::commands::pairing::PairInstance,
+    18 => instance::commands::device_call::CallDevice,
+    19 => instance::commands::unlink::UnlinkDevice,
+    20 => key_quota::check::CheckQuota,
+    30 => batch::get::GetBatch,
+    31 => batch::command::RunBatchCommand,
+    32 => batch::remote_upload::AppendBatchRows,
+    33 => instance::commands::parts::PartAppended,
+    34 => instance::commands::parts::SetPartState,
+    35 => batch::part_append::AppendPartRows,
+    36 => batch::copy::CopyRows,
+    37 => batch::change::ChangeBatch,
+    40 => runtime::shard_router::routed_store::reads::ReadMessage,
+    41 => runtime::shard_router::routed_store::reads::ReadRecipients,
+    50 => media::upload_ahead::UploadAhead,
+    60 => webhooks::refresh::RefreshEndpoint,
+    61 => webhooks::resend::ResendEvents,
+    62 => webhooks::current_progress::GetProgress,
+    85 => callbacks::confirmation::ClaimConfirmations,
+    86 => marketing_cap::change::ChangePlaces,
+    87 => daily_limit::change::CountPeople,
+    88 => daily_limit::earlier::GetPeopleOfShare,
+    111 => engine::shards::accept_shard::AcceptShard,
+    112 => channel_management::support::SupportsChannel,
+    113 => engine::upgrade::GetStoredFormat,
+    120 => opt_outs::apply::ApplyConsents,
+    150 => feed::events::AppendEvents,
+    151 => feed::owners::ReadFeed,
+    152 => feed::new_shard::AddFeedShard,
+    153 => feed::new_shard::AdvanceLog,
+    154 => feed::shards::FindFeedShards,
+    155 => feed::quiet::FeedChanged,
+    156 => runtime::shard_router::routed_store::queries::ReadOwnedTotals,
+    157 => runtime::shard_router::routed_store::queries::ReadOwnedMessages,
+    158 => runtime::shard_router::routed_store::queries::ReadOwnedIds,
+    166 => instance::commands::erase_in_device::EraseInDevice,
+    170 => channel_templates::read::ReadTemplates,
+    180 => instance::timeline::GetTimeline,
+    195 => marketing_cap::setting::ApplyMarketingCap,
+    205 => instance::commands::session::ReviewHolds,
+    215 => daily_limit::earlier::HaveSharesEnded,
+    220 => channel_management::proof::CollectObservations,
+    225 => batch::restore::RestoreBatch,
+    230 => batch::incomplete::MarkCopy,
+    247 => runtime::ids::generator::IssueId,
 }
 
 async fn execute_as<Q: OwnerRequest>(engine: &Engine, body: &Bytes) -> Reply
@@ -107,3 +112,6 @@ where
         Err(error) => Reply::Failed(format!("cannot decode the request: {error}")),
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -4,16 +4,15 @@
 //! if no older node is running, so the engine can use format 4 from its first write.
 
 use futures_util::future::join_all;
-use serde::{Deserialize, Serialize};
 use zajil_cluster::OwnershipStoreError;
-use zajil_cluster::link::{HandshakeError, LinkError, Method};
+use zajil_cluster::link::{HandshakeError, LinkError};
 use zajil_model::lease::NodeId;
 use zajil_storage::{StoreError, Table};
 
 use super::Engine;
 use crate::rows::TypedTable;
 use crate::runtime::context::NodeContext;
-use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy, StoredOwnership};
+use crate::runtime::shard_router::{READ_TIMEOUT, StoredOwnership, owner_request};
 
 /// Number of the newest stored format that this version reads.
 const NEWEST_FORMAT: u32 = 4;
@@ -48,20 +47,15 @@ pub enum JoinError {
     Store(#[from] StoreError),
 }
 
-/// Asks a node for the newest stored format that it reads.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct GetStoredFormat {}
+owner_request!(
+    /// Asks a node for the newest stored format that it reads.
+    pub struct GetStoredFormat {}
 
-impl OwnerRequest for GetStoredFormat {
-    const METHOD: Method = Method(113);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = u32;
-    type Owner = NodeContext;
-
-    async fn execute(self, _node: &NodeContext) -> Self::Response {
+    #[retry(Always)]
+    async fn execute(self, _node: &NodeContext) -> u32 {
         NEWEST_FORMAT
     }
-}
+);
 
 impl Engine {
     /// Checks that no node of version 0.3 or older is running, and then marks the store as format 4.

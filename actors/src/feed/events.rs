@@ -7,7 +7,6 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::address::Address;
 use zajil_model::batch::BatchState;
 use zajil_model::batch::auto_pause::PauseCause;
@@ -25,7 +24,7 @@ use super::FeedType;
 use crate::rows;
 use crate::runtime::EngineError;
 use crate::runtime::context::NodeContext;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::owner_request;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -217,13 +216,6 @@ pub(super) fn home_shard(node: &NodeContext, account: AccountId) -> Shard {
     Shard::new(number).unwrap_or_else(|| account.shard())
 }
 
-/// Request to the owner of an account's shard to append events.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct AppendEvents {
-    pub account: AccountId,
-    pub events: Vec<LoggedEvent>,
-}
-
 impl AppendEvents {
     pub(super) async fn send(self, node: &NodeContext) -> Result<(), EngineError> {
         let shard = home_shard(node, self.account);
@@ -231,21 +223,23 @@ impl AppendEvents {
     }
 }
 
-impl OwnerRequest for AppendEvents {
-    const METHOD: Method = Method(150);
-    /// A repeated event has the same time and serial, so its receiver recognizes it.
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = Result<(), EngineError>;
-    type Owner = NodeContext;
+owner_request!(
+    /// Request to the owner of an account's shard to append events.
+    pub struct AppendEvents {
+        pub account: AccountId,
+        pub events: Vec<LoggedEvent>,
+    }
 
-    async fn execute(self, node: &NodeContext) -> Self::Response {
+    // A repeated event has the same time and serial, so its receiver recognizes it.
+    #[retry(Always)]
+    async fn execute(self, node: &NodeContext) -> Result<(), EngineError> {
         let Self { account, events } = self;
         let shard = home_shard(node, account);
         let entries = vec![Entry::Events { account, events }];
         let epoch = node.open_epoch(shard).await?;
         node.append(shard, epoch, entries).await
     }
-}
+);
 
 /// Encodes events with one random serial, which the log stores only once. Their times differ, so
 /// time and serial still identify each.

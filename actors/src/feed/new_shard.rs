@@ -6,8 +6,6 @@
 //! its node says.
 
 use async_trait::async_trait;
-use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::id::{AccountId, Shard};
 use zajil_storage::{Cursor, FeedQuery, FeedStream, StoreError};
 
@@ -17,7 +15,7 @@ use super::owned_shards::OwnedShards;
 use super::owners::{MAX_ATTEMPTS, RETRY_DELAY};
 use crate::directory::InstanceFeeds;
 use crate::runtime::retry::retry_at_most;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::{OwnerRequest, owner_request};
 
 #[async_trait]
 impl InstanceFeeds for Feed {
@@ -45,21 +43,17 @@ impl InstanceFeeds for Feed {
     }
 }
 
-/// Request to the owner of an account's shard to add a shard to its list.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct AddFeedShard {
-    pub account: AccountId,
-    pub shard: Shard,
-}
+owner_request!(
+    /// Request to the owner of an account's shard to add a shard to its list.
+    pub struct AddFeedShard {
+        pub account: AccountId,
+        pub shard: Shard,
+    }
 
-impl OwnerRequest for AddFeedShard {
-    const METHOD: Method = Method(152);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    /// A position that no reader with the former list has passed.
-    type Response = Result<Cursor, StoreError>;
-    type Owner = Feed;
-
-    async fn execute(self, feed: &Feed) -> Self::Response {
+    /// Returns a position that no reader with the former list has passed.
+    #[retry(Always)]
+    #[redirect(Err(StoreError::NotOpen(_)))]
+    async fn execute(self, feed: &Feed) -> Result<Cursor, StoreError> {
         let (node, Self { account, shard }) = (&feed.0.node, self);
         let home = home_shard(node, account);
         let owned = OwnedShards::of(node, &[home])?;
@@ -70,47 +64,35 @@ impl OwnerRequest for AddFeedShard {
         feed.search_once(account).await.ok();
         Ok(position)
     }
+);
 
-    fn is_redirect(response: &Self::Response) -> bool {
-        matches!(response, Err(StoreError::NotOpen(_)))
+owner_request!(
+    /// Request to the owner of a shard to give only higher positions to its next appends.
+    pub struct AdvanceLog {
+        pub account: AccountId,
+        pub shard: Shard,
+        pub record: u64,
     }
-}
 
-/// Request to the owner of a shard to give only higher positions to its next appends.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct AdvanceLog {
-    pub account: AccountId,
-    pub shard: Shard,
-    pub record: u64,
-}
-
-impl OwnerRequest for AdvanceLog {
-    const METHOD: Method = Method(153);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    /// The position below which the log gets no more items.
-    type Response = Result<Cursor, StoreError>;
-    type Owner = Feed;
-
-    async fn execute(self, feed: &Feed) -> Self::Response {
+    /// Returns the position below which the log gets no more items.
+    #[retry(Always)]
+    #[redirect(Err(StoreError::NotOpen(_)))]
+    async fn execute(self, feed: &Feed) -> Result<Cursor, StoreError> {
         let (node, shards) = (&feed.0.node, [self.shard]);
         let owned = OwnedShards::of(node, &shards)?;
         node.store.advance_logs(Some(&shards), self.record).await?;
         let position = feed.log_position(self.account, self.shard).await?;
         owned.confirm(node).map(|()| position)
     }
-
-    fn is_redirect(response: &Self::Response) -> bool {
-        matches!(response, Err(StoreError::NotOpen(_)))
-    }
-}
+);
 
 impl Feed {
     /// Sends a request of the feed to the owner of a shard.
     async fn ask_owner<Q>(&self, shard: Shard, request: Q) -> Result<Cursor, StoreError>
     where
-        Q: OwnerRequest<Owner = Self, Response = Result<Cursor, StoreError>> + Clone,
+        Q: OwnerRequest<Owner = Self, Response = Result<Cursor, StoreError>>,
     {
-        let response = self.0.node.shard_router.follow(shard, request, self).await;
+        let response = self.0.node.shard_router.execute(shard, request, self).await;
         response.unwrap_or(Err(StoreError::NotOpen(shard)))
     }
 

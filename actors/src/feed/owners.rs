@@ -13,7 +13,6 @@ use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 use zajil_cluster::ShardLocation;
-use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::id::Shard;
 use zajil_model::lease::NodeId;
 use zajil_storage::{ChangePage, Cursor, FeedItem, FeedKey, FeedQuery, StoreError};
@@ -23,7 +22,7 @@ use super::events::home_shard;
 use super::owned_shards::OwnedShards;
 use super::quiet::Freshness;
 use crate::runtime::retry::retry;
-use crate::runtime::shard_router::{CALL_TIMEOUT, OwnerRequest, READ_TIMEOUT, RetryPolicy};
+use crate::runtime::shard_router::{CALL_TIMEOUT, OwnerRequest, READ_TIMEOUT, owner_request};
 
 /// Maximum number of attempts to read all shards. All attempts together take as long as a planned
 /// handover.
@@ -31,19 +30,6 @@ pub(super) const MAX_ATTEMPTS: usize = 8;
 
 /// Delay after an attempt that found a shard without an owner.
 pub(super) const RETRY_DELAY: Duration = Duration::from_millis(250);
-
-/// Reads a stream in shards of the called node.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct ReadFeed {
-    pub query: FeedQuery,
-    /// Position to which the logs are advanced first.
-    pub reach: Option<u64>,
-    /// Node that wants to be notified of the next item, if there is none now.
-    pub watcher: Option<NodeId>,
-    /// Always true. Without it, an owner of version 0.4 fails instead of skipping a lost shard.
-    #[serde(default)]
-    pub may_skip: bool,
-}
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct OwnerPage {
@@ -57,13 +43,22 @@ pub struct OwnerPage {
 /// A shard, with its next owner if the former one has named it. The reader learns that later.
 type UnreadShard = (Shard, Option<NodeId>);
 
-impl OwnerRequest for ReadFeed {
-    const METHOD: Method = Method(151);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = Result<OwnerPage, StoreError>;
-    type Owner = Feed;
+owner_request!(
+    /// Reads a stream in shards of the called node.
+    pub struct ReadFeed {
+        pub query: FeedQuery,
+        /// Position to which the logs are advanced first.
+        pub reach: Option<u64>,
+        /// Node that wants to be notified of the next item, if there is none now.
+        pub watcher: Option<NodeId>,
+        /// Always true. Without it, an owner of version 0.4 fails instead of skipping a lost shard.
+        #[serde(default)]
+        pub may_skip: bool,
+    }
 
-    async fn execute(mut self, feed: &Feed) -> Self::Response {
+    #[retry(Always)]
+    #[traffic(Bulk)]
+    async fn execute(mut self, feed: &Feed) -> Result<OwnerPage, StoreError> {
         let (ownership, mut skipped) = (&feed.0.node.ownership, Vec::new());
         loop {
             let lost = match self.read(feed).await {
@@ -79,11 +74,7 @@ impl OwnerRequest for ReadFeed {
             skipped.extend(moved.map(|shard| (shard, feed.owner_of(shard))));
         }
     }
-
-    fn traffic_class(&self) -> TrafficClass {
-        TrafficClass::Bulk
-    }
-}
+);
 
 impl ReadFeed {
     async fn read(&self, feed: &Feed) -> Result<OwnerPage, StoreError> {

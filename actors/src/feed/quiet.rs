@@ -8,10 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
 use tokio::time::sleep;
 use zajil_cluster::ShardLocation;
-use zajil_cluster::link::Method;
 use zajil_model::id::Shard;
 use zajil_model::lease::NodeId;
 use zajil_model::time::Mono;
@@ -21,7 +19,7 @@ use super::Feed;
 use super::owners::{RETRY_DELAY, ask_node};
 use crate::runtime::cache::{Cache, CacheVersion};
 use crate::runtime::retry::retry;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::owner_request;
 
 /// Time after which a reader asks the owners again, and they forget it. It limits the delay if an
 /// owner cannot reach the node of the reader.
@@ -219,22 +217,17 @@ impl Watch {
     }
 }
 
-/// Tells a node that streams are no longer quiet.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct FeedChanged {
-    pub keys: Vec<FeedKey>,
-}
+owner_request!(
+    /// Tells a node that streams are no longer quiet.
+    pub struct FeedChanged {
+        pub keys: Vec<FeedKey>,
+    }
 
-impl OwnerRequest for FeedChanged {
-    const METHOD: Method = Method(155);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = Result<(), StoreError>;
-    type Owner = Feed;
-
-    async fn execute(self, feed: &Feed) -> Self::Response {
+    #[retry(Always)]
+    async fn execute(self, feed: &Feed) -> Result<(), StoreError> {
         for key in &self.keys {
             feed.0.quiet.streams.forget(key);
         }
         Ok(())
     }
-}
+);

@@ -10,8 +10,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::id::{AccountId, Epoch, Shard};
 use zajil_model::lease::NodeId;
 use zajil_storage::transfer::FEED_SHARDS;
@@ -26,7 +24,7 @@ use crate::rows::{SCAN_ROWS, TypedTable};
 use crate::runtime::cache::Cache;
 use crate::runtime::context::NodeContext;
 use crate::runtime::read_cache::{Lifetime, ReadCache};
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::owner_request;
 
 /// Maximum number of cached lists. Most have a few shards, and none has more than 2 KiB.
 const CACHE_CAPACITY: usize = 20_000;
@@ -169,27 +167,22 @@ impl Feed {
     }
 }
 
-/// Asks a node which of its shards have items of an account.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct FindFeedShards {
-    pub account: AccountId,
-}
+owner_request!(
+    /// Asks a node which of its shards have items of an account.
+    pub struct FindFeedShards {
+        pub account: AccountId,
+    }
 
-impl OwnerRequest for FindFeedShards {
-    const METHOD: Method = Method(154);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    /// The shards with items, and all shards that were searched.
-    type Response = Result<(Vec<Shard>, Vec<u16>), StoreError>;
-    type Owner = Feed;
-
-    async fn execute(self, feed: &Feed) -> Self::Response {
+    /// Returns the shards that have items, and all shards that were searched.
+    #[retry(Always)]
+    async fn execute(self, feed: &Feed) -> Result<(Vec<Shard>, Vec<u16>), StoreError> {
         let node = &feed.0.node;
         let owned = OwnedShards::all(node);
         let with_items = node.store.shards_with_feed(self.account);
         let searched = owned.still_owned(node).map(Shard::number).collect();
         Ok((with_items, searched))
     }
-}
+);
 
 #[cfg(test)]
 mod tests {

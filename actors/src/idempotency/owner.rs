@@ -69,12 +69,12 @@ impl Idempotency {
     /// Executes a request on the owner of a key, and repeats it while the shard moves.
     pub(super) async fn call<Q, T>(&self, key: &KeyHash, request: &Q) -> Result<T, IdempotencyError>
     where
-        Q: OwnerRequest<Owner = Self, Response = Result<T, StoreError>> + Clone,
+        Q: OwnerRequest<Owner = Self, Response = Result<T, StoreError>>,
     {
         let call = self
             .0
             .shard_router
-            .follow(self.shard(key), request.clone(), self);
+            .execute(self.shard(key), request.clone(), self);
         match timeout(CALL_TIMEOUT, call).await {
             Err(_) | Ok(Ok(Err(StoreError::NotOpen(_)))) => Err(OwnerError::Unreachable.into()),
             Ok(response) => Ok(response??),

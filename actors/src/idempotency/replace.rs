@@ -4,35 +4,30 @@
 //! epoch has its own row, so that a late write of a former owner never hides a newer response. A
 //! single node has no epochs, and writes by compare-and-set.
 
-use serde::{Deserialize, Serialize};
-use zajil_cluster::link::{Method, TrafficClass};
 use zajil_storage::idempotency::{KeyHash, day_entry, owner_row_key, shared_row_key};
 use zajil_storage::{Condition, Row, RowWrite, StoreError, WriteResult};
 
 use super::Idempotency;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy, traffic_class_of};
+use crate::runtime::shard_router::owner_request;
 
-/// Stores a response under a key if `before` is still the newest response.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct ReplaceStoredResponse {
-    /// Hash of the key with its account, method and path.
-    pub key: KeyHash,
-    /// The newest response that the caller knows.
-    pub before: Option<Vec<u8>>,
-    /// The new response, or an empty one to release the key. A new response must differ from all
-    /// earlier ones, because the owner detects a repeated request by its response.
-    pub after: Vec<u8>,
-}
+owner_request!(
+    /// Stores a response under a key if `before` is still the newest response.
+    pub struct ReplaceStoredResponse {
+        /// Hash of the key with its account, method and path.
+        pub key: KeyHash,
+        /// The newest response that the caller knows.
+        pub before: Option<Vec<u8>>,
+        /// The new response, or an empty one to release the key. A new response must differ from
+        /// all earlier ones, because the owner detects a repeated request by its response.
+        pub after: Vec<u8>,
+    }
 
-impl OwnerRequest for ReplaceStoredResponse {
-    const METHOD: Method = Method(15);
-    /// When the request is repeated, the owner finds the new response and changes nothing.
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    /// `false` if the newest response is not `before`.
-    type Response = Result<bool, StoreError>;
-    type Owner = Idempotency;
-
-    async fn execute(self, keys: &Idempotency) -> Self::Response {
+    /// Returns `false` if the newest response is not `before`.
+    // When the request is repeated, the owner finds the new response and changes nothing.
+    #[retry(Always)]
+    #[traffic(BySize)]
+    #[redirect(Err(StoreError::NotOpen(_)))]
+    async fn execute(self, keys: &Idempotency) -> Result<bool, StoreError> {
         let key = &self.key;
         let (owner, epoch) = (&keys.0.owner, keys.epoch(key)?);
         let _turn = owner.lock(key).await;
@@ -58,15 +53,7 @@ impl OwnerRequest for ReplaceStoredResponse {
         keys.confirm(key, epoch)?;
         Ok(is_written)
     }
-
-    fn traffic_class(&self) -> TrafficClass {
-        traffic_class_of(self.after.len() + self.before.as_ref().map_or(0, Vec::len))
-    }
-
-    fn is_redirect(response: &Self::Response) -> bool {
-        matches!(response, Err(StoreError::NotOpen(_)))
-    }
-}
+);
 
 impl Idempotency {
     /// Stores a response by compare-and-set.

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
-use zajil_cluster::link::Method;
 use zajil_model::id::{Epoch, MessageId, Shard};
 use zajil_model::id_reservation::ReservationState;
 use zajil_model::time::Mono;
@@ -12,7 +11,7 @@ use zajil_storage::{Append, Entry, StoreError};
 
 use super::{DUPLICATE_WAIT, Idempotency, IdempotencyError};
 use crate::runtime::ids::ReservedIds;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::owner_request;
 
 /// Time limit for pending appends to be written. It equals the time for which a duplicate request
 /// waits for the first one.
@@ -28,17 +27,6 @@ pub enum ReservationOutcome {
     Void,
 }
 
-/// Request that determines whether the messages with reserved ids exist, or ever will.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub struct CheckReservation {
-    pub first: MessageId,
-    /// Epoch that issued the ids.
-    pub epoch: Epoch,
-    /// Time of the reservation, by the monotonic clock of the owner in `epoch`.
-    #[serde(default, rename = "given_at")]
-    pub reserved_at: Mono,
-}
-
 impl CheckReservation {
     pub const fn of(reserved: &ReservedIds) -> Self {
         Self {
@@ -49,13 +37,20 @@ impl CheckReservation {
     }
 }
 
-impl OwnerRequest for CheckReservation {
-    const METHOD: Method = Method(12);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = Result<ReservationOutcome, StoreError>;
-    type Owner = Idempotency;
+owner_request!(
+    /// Request that determines whether the messages with reserved ids exist, or ever will.
+    pub struct CheckReservation {
+        pub first: MessageId,
+        /// Epoch that issued the ids.
+        pub epoch: Epoch,
+        /// Time of the reservation, by the monotonic clock of the owner in `epoch`.
+        #[serde(default, rename = "given_at")]
+        pub reserved_at: Mono,
+    }
 
-    async fn execute(self, keys: &Idempotency) -> Self::Response {
+    #[retry(Always)]
+    #[redirect(Err(StoreError::NotOpen(_)))]
+    async fn execute(self, keys: &Idempotency) -> Result<ReservationOutcome, StoreError> {
         let (inner, shard) = (&keys.0, self.first.issuing_shard());
         // Get the epoch first. It is only available once this node has read the log of all earlier
         // epochs.
@@ -93,11 +88,7 @@ impl OwnerRequest for CheckReservation {
             (false, false) => ReservationOutcome::Open,
         })
     }
-
-    fn is_redirect(response: &Self::Response) -> bool {
-        matches!(response, Err(StoreError::NotOpen(_)))
-    }
-}
+);
 
 impl Idempotency {
     /// Calls the owner of reserved ids to find out whether their messages exist.
@@ -106,7 +97,11 @@ impl Idempotency {
         reservation: CheckReservation,
     ) -> Result<ReservationOutcome, IdempotencyError> {
         let shard = reservation.first.issuing_shard();
-        let outcome = self.0.shard_router.follow(shard, reservation, self).await?;
+        let outcome = self
+            .0
+            .shard_router
+            .execute(shard, reservation, self)
+            .await?;
         Ok(outcome?)
     }
 

@@ -9,9 +9,7 @@ use zajil_model::instance::Instance;
 use zajil_model::message::MediaFile;
 
 use super::Instances;
-use super::commands::part_appended::PartAppended;
-use super::commands::part_outlook::GetPartOutlook;
-use super::commands::part_state::SetPartState;
+use super::commands::parts::{GetPartOutlook, PartAppended, SetPartState};
 use crate::batch::{BatchInstances, PartContent, PartOutlook, PartState};
 use crate::media::upload_ahead::UploadAhead;
 
@@ -24,12 +22,7 @@ impl BatchInstances for Instances {
         let instances = self.clone();
         let notify = async move {
             let request = PartAppended { instance, batch };
-            let notified =
-                instances
-                    .node
-                    .shard_router
-                    .execute(instance.shard(), request, &instances);
-            if let Err(error) = notified.await {
+            if let Err(error) = instances.ask_owner(instance, request).await {
                 // This does no harm: the next owner reads the new rows when it acquires the shard.
                 tracing::debug!(%instance, %batch, %error, "owner not notified");
             }
@@ -52,10 +45,10 @@ impl BatchInstances for Instances {
     }
 
     async fn outlook(&self, instance: &Arc<Instance>, content: PartContent) -> Option<PartOutlook> {
-        let (shard, instance) = (instance.id.shard(), Arc::clone(instance));
-        let request = GetPartOutlook { instance, content };
-        let outlook = self.node.shard_router.execute(shard, request, self).await;
-        outlook.ok().flatten()
+        let (id, instance) = (instance.id, Arc::clone(instance));
+        self.ask_owner(id, GetPartOutlook { instance, content })
+            .await
+            .ok()?
     }
 
     async fn daily_limit(&self, instance: &Instance) -> Option<FirstContactUsage> {
@@ -75,10 +68,6 @@ impl BatchInstances for Instances {
             batch,
             state,
         };
-        let confirmed = self
-            .node
-            .shard_router
-            .execute(instance.shard(), request, self);
-        confirmed.await.unwrap_or(false)
+        self.ask_owner(instance, request).await.unwrap_or(false)
     }
 }

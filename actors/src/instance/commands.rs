@@ -1,31 +1,29 @@
-//! Requests to the owner of an instance, with one file for each request.
+//! Requests to the owner of an instance.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::oneshot;
 use tokio::time::timeout;
+use zajil_model::id::InstanceId;
 use zajil_model::problem;
 
+use super::Instances;
 use super::actor::InstanceMsg;
 use super::actor::handle::InstanceHandle;
 use crate::runtime::retry::retry;
-use crate::runtime::shard_router::{CONFIRM_TIMEOUT, OwnerError};
+use crate::runtime::shard_router::{CONFIRM_TIMEOUT, OwnerError, OwnerRequest};
 use crate::runtime::{Barrier, EngineError};
 
 pub(crate) mod apply;
 pub(crate) mod cancel;
-pub(crate) mod connect;
 pub(crate) mod device_call;
 pub(crate) mod erase_in_device;
 pub(crate) mod pairing;
-pub(crate) mod part_appended;
-pub(crate) mod part_outlook;
-pub(crate) mod part_state;
+pub(crate) mod parts;
 pub(crate) mod purge;
 pub(crate) mod remove;
-pub(crate) mod review_holds;
-pub(crate) mod session_status;
+pub(crate) mod session;
 pub(crate) mod unlink;
 pub(crate) mod view;
 pub(crate) mod wait_reason;
@@ -48,6 +46,20 @@ pub(crate) async fn call_actor<T>(
     timeout(CONFIRM_TIMEOUT, retry(CALL_RETRY_DELAY, call))
         .await
         .ok()
+}
+
+impl Instances {
+    /// Executes a request on the node that owns an instance, which may be this node.
+    pub(super) async fn ask_owner<Q: OwnerRequest<Owner = Self>>(
+        &self,
+        instance: InstanceId,
+        request: Q,
+    ) -> Result<Q::Response, OwnerError> {
+        self.node
+            .shard_router
+            .execute(instance.shard(), request, self)
+            .await
+    }
 }
 
 /// Returns the barrier of a stored change that the owner of the instance did not confirm.

@@ -9,14 +9,13 @@ use futures_util::future::join_all;
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::barrier::Confirmations;
 use zajil_model::id::AccountId;
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::time::Timestamp;
 
 use super::Instances;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::owner_request;
 
 /// An hour shows a campaign. Longer periods belong to the metrics.
 const MINUTES: i64 = 60;
@@ -42,19 +41,15 @@ pub struct MinuteCounts {
 #[derive(Debug, Default)]
 pub(crate) struct Timelines(Mutex<FxHashMap<AccountId, BTreeMap<i64, MinuteCounts>>>);
 
-#[derive(Debug, Serialize, Deserialize)]
-pub struct GetTimeline(pub AccountId);
+owner_request!(
+    /// Asks a node for the counts of an account, by minutes since 1970.
+    pub struct GetTimeline(pub AccountId);
 
-impl OwnerRequest for GetTimeline {
-    const METHOD: Method = Method(180);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = BTreeMap<i64, MinuteCounts>;
-    type Owner = Instances;
-
-    async fn execute(self, instances: &Instances) -> Self::Response {
+    #[retry(Always)]
+    async fn execute(self, instances: &Instances) -> BTreeMap<i64, MinuteCounts> {
         instances.context.timelines.of(self.0)
     }
-}
+);
 
 impl Instances {
     /// Adds up the counts of all live nodes.

@@ -3,16 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 use zajil_cluster::ShardLocation;
-use zajil_cluster::link::Method;
 use zajil_model::id::KeyId;
 
 use super::actor::QuotaMsg;
 use super::{KeyQuotas, Quota, QuotaError, QuotaOperation, QuotaRequest};
 use crate::directory::ApiKey;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::owner_request;
 
 /// Maximum wait for the actor. A healthy store needs far less time.
 const TAKE_DEADLINE: Duration = Duration::from_secs(2);
@@ -21,24 +19,20 @@ const TAKE_DEADLINE: Duration = Duration::from_secs(2);
 /// that is stopping.
 const MAX_FIND_ATTEMPTS: usize = 3;
 
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub struct CheckQuota {
-    pub key: KeyId,
-    /// Current hourly limit of the key.
-    pub limit: u64,
-    /// Whether to count a request. Otherwise, only the current quota is returned.
-    pub count: bool,
-}
+owner_request!(
+    pub struct CheckQuota {
+        pub key: KeyId,
+        /// Current hourly limit of the key.
+        pub limit: u64,
+        /// Whether to count a request. Otherwise, only the current quota is returned.
+        pub count: bool,
+    }
 
-impl OwnerRequest for CheckQuota {
-    const METHOD: Method = Method(20);
-    /// A call that is repeated after a lost response counts the request twice. The limit still
-    /// holds.
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = Result<Quota, QuotaError>;
-    type Owner = KeyQuotas;
-
-    async fn execute(self, quotas: &KeyQuotas) -> Self::Response {
+    // A call that is repeated after a lost response counts the request twice. The limit still
+    // holds.
+    #[retry(Always)]
+    #[redirect(Err(QuotaError::Moved))]
+    async fn execute(self, quotas: &KeyQuotas) -> Result<Quota, QuotaError> {
         let Self { key, limit, count } = self;
         let (inner, actors) = (&quotas.0, &quotas.0.quotas);
         let operation = if count {
@@ -77,11 +71,7 @@ impl OwnerRequest for CheckQuota {
         }
         Err(QuotaError::Overloaded)
     }
-
-    fn is_redirect(response: &Self::Response) -> bool {
-        matches!(response, Err(QuotaError::Moved))
-    }
-}
+);
 
 impl KeyQuotas {
     /// Counts a request against the quota of its key.
@@ -115,7 +105,7 @@ impl KeyQuotas {
             _ => QuotaError::Moved,
         };
         let quota = router
-            .follow(shard, request, self)
+            .execute(shard, request, self)
             .await
             .map_err(absent)??;
         if is_remote && !quota.allowed {

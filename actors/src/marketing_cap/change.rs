@@ -1,7 +1,6 @@
 //! Changes the places of an account on the owner of its shard.
 
 use serde::{Deserialize, Serialize};
-use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::marketing_cap::MarketingCap;
 use zajil_model::time::Timestamp;
@@ -10,22 +9,12 @@ use zajil_storage::Entry;
 use super::MarketingCaps;
 use super::pages::{PageId, Pages, Person};
 use crate::runtime::EngineError;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy, traffic_class_of};
+use crate::runtime::shard_router::owner_request;
 
 /// Maximum number of pages in one log record. The largest caps make these 2 MiB.
 const RECORD_PAGES: usize = 64;
 
-/// Approximate size of an encoded change.
-const CHANGE_BYTES: usize = 64;
-
-#[derive(Debug, Serialize, Deserialize)]
-pub struct ChangePlaces {
-    pub(super) account: AccountId,
-    pub(super) cap: MarketingCap,
-    pub(super) changes: Vec<Change>,
-}
-
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum Change {
     Take(Person, MessageId, Timestamp),
     GiveBack(Person, MessageId, Timestamp),
@@ -33,25 +22,25 @@ pub(super) enum Change {
     Tidy(PageId),
 }
 
-impl OwnerRequest for ChangePlaces {
-    const METHOD: Method = Method(86);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    /// For each change, whether it was made.
-    type Response = Result<Vec<bool>, EngineError>;
-    type Owner = MarketingCaps;
+owner_request!(
+    /// Takes places of people in the marketing cap of an account, or gives them back.
+    pub struct ChangePlaces {
+        pub(super) account: AccountId,
+        pub(super) cap: MarketingCap,
+        pub(super) changes: Vec<Change>,
+    }
 
-    async fn execute(self, caps: &MarketingCaps) -> Self::Response {
+    /// Returns for each change whether it was made.
+    #[retry(Always)]
+    #[traffic(BySize)]
+    async fn execute(self, caps: &MarketingCaps) -> Result<Vec<bool>, EngineError> {
         let (account, changes, owner) = (self.account, self.changes.len(), caps.clone());
         let store = move |group| owner.clone().store_group(account, group);
         caps.queues
             .submit(&caps.node.tasks, account, changes, self, store)
             .await
     }
-
-    fn traffic_class(&self) -> TrafficClass {
-        traffic_class_of(self.changes.len() * CHANGE_BYTES)
-    }
-}
+);
 
 impl MarketingCaps {
     async fn store_group(

@@ -29,7 +29,7 @@ const PAGES: TypedTable<(AccountId, u16), u16, Page> =
 pub(super) struct PageId(u16, u16);
 
 /// Page and hash of each address of a person. New places are stored under the first.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Person(Vec<(PageId, u64)>);
 
 /// The pages that a group has read.

@@ -5,7 +5,6 @@ use futures_util::future::join_all;
 use parking_lot::RwLock;
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::id::AccountId;
 use zajil_model::marketing_cap::MarketingCap;
 use zajil_storage::{StoreError, Table};
@@ -13,20 +12,13 @@ use zajil_storage::{StoreError, Table};
 use super::MarketingCaps;
 use crate::directory::DirectoryError;
 use crate::rows::TypedTable;
-use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
+use crate::runtime::shard_router::{READ_TIMEOUT, owner_request};
 
 const SETTINGS: TypedTable<(), AccountId, Setting> =
     TypedTable::new(Table::Meta, "marketing cap").prefixed("marketing_caps");
 
 #[derive(Debug, Default)]
 pub(super) struct KnownCaps(RwLock<FxHashMap<AccountId, Setting>>);
-
-/// Tells a node of a stored setting.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct ApplyMarketingCap {
-    account: AccountId,
-    setting: Setting,
-}
 
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 struct Setting {
@@ -37,16 +29,18 @@ struct Setting {
     is_on: bool,
 }
 
-impl OwnerRequest for ApplyMarketingCap {
-    const METHOD: Method = Method(195);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = ();
-    type Owner = MarketingCaps;
+owner_request!(
+    /// Tells a node of a stored setting.
+    pub struct ApplyMarketingCap {
+        account: AccountId,
+        setting: Setting,
+    }
 
+    #[retry(Always)]
     async fn execute(self, caps: &MarketingCaps) {
         caps.caps.merge(self.account, self.setting);
     }
-}
+);
 
 impl MarketingCaps {
     /// Returns the cap of an account, unless it is off.

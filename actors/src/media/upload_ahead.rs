@@ -1,33 +1,26 @@
 //! Uploads a file to the messaging channel before the first message with the file is due.
 
-use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::id::InstanceId;
 use zajil_model::message::MediaFile;
 use zajil_transport::MediaIds as _;
 
 use super::MediaLibrary;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::owner_request;
 
-/// Request to upload a file to the channel of an instance. It goes to the node that owns the
-/// instance, because that node also sends the messages. So a message that is due during the upload
-/// waits for it, instead of uploading the file again.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct UploadAhead {
-    pub instance: InstanceId,
-    pub file: MediaFile,
-}
+owner_request!(
+    /// Request to upload a file to the channel of an instance. It goes to the node that owns the
+    /// instance, because that node also sends the messages. So a message that is due during the
+    /// upload waits for it, instead of uploading the file again.
+    pub struct UploadAhead {
+        pub instance: InstanceId,
+        pub file: MediaFile,
+    }
 
-impl OwnerRequest for UploadAhead {
-    const METHOD: Method = Method(50);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = ();
-    type Owner = MediaLibrary;
-
+    #[retry(Always)]
     async fn execute(self, media: &MediaLibrary) {
         media.upload_ahead(self.instance, self.file);
     }
-}
+);
 
 impl MediaLibrary {
     /// Starts the upload of a file, unless the channel has it.

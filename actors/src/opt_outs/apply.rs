@@ -1,8 +1,6 @@
 //! Tells other nodes of requests, with or without a barrier.
 
 use futures_util::future::join_all;
-use serde::{Deserialize, Serialize};
-use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::address::Address;
 use zajil_model::barrier::{BarrierStatus, Confirmations};
 use zajil_model::id::AccountId;
@@ -10,30 +8,21 @@ use zajil_model::lease::NodeId;
 use zajil_model::suppression::{Consent, OptOutRequest};
 
 use crate::opt_outs::OptOuts;
-use crate::runtime::shard_router::{
-    CONFIRM_TIMEOUT, OwnerError, OwnerRequest, RetryPolicy, traffic_class_of,
-};
+use crate::runtime::shard_router::{CONFIRM_TIMEOUT, OwnerError, owner_request};
 use crate::runtime::{Barrier, EngineError};
 
-/// Approximate size of an encoded entry of [`ApplyConsents`].
-const ENTRY_BYTES: usize = 100;
+owner_request!(
+    /// Applies requests. The called node reads nothing from the store.
+    pub struct ApplyConsents {
+        consents: Vec<(AccountId, Address, Consent)>,
+        /// Account whose instances must confirm the change.
+        barrier: Option<AccountId>,
+    }
 
-/// Applies requests. The called node reads nothing from the store.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct ApplyConsents {
-    consents: Vec<(AccountId, Address, Consent)>,
-    /// Account whose instances must confirm the change.
-    barrier: Option<AccountId>,
-}
-
-impl OwnerRequest for ApplyConsents {
-    const METHOD: Method = Method(120);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    /// Instances that have not confirmed the change yet.
-    type Response = Vec<String>;
-    type Owner = OptOuts;
-
-    async fn execute(self, opt_outs: &OptOuts) -> Self::Response {
+    /// Returns the instances that have not confirmed the change yet.
+    #[retry(Always)]
+    #[traffic(BySize)]
+    async fn execute(self, opt_outs: &OptOuts) -> Vec<String> {
         for (account, recipient, consent) in self.consents {
             opt_outs.list.set_of(account).merge(&recipient, consent);
         }
@@ -42,11 +31,7 @@ impl OwnerRequest for ApplyConsents {
             None => Vec::new(),
         }
     }
-
-    fn traffic_class(&self) -> TrafficClass {
-        traffic_class_of(self.consents.len() * ENTRY_BYTES)
-    }
-}
+);
 
 impl OptOuts {
     /// Tells a node of requests. Returns its instances that have not confirmed a barrier.

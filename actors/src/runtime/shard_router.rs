@@ -12,9 +12,8 @@ use bytes::Bytes;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 use serde::Serialize;
-use serde::de::DeserializeOwned;
 use tokio::time::Instant;
-use zajil_cluster::link::{Call, Header, Link, LinkError, Method, RequestOutcome, TrafficClass};
+use zajil_cluster::link::{Call, Header, Link, LinkError, RequestOutcome};
 use zajil_cluster::{Ownership, ShardLocation};
 use zajil_model::id::Shard;
 use zajil_model::lease::NodeId;
@@ -22,10 +21,13 @@ use zajil_model::lease::NodeId;
 use crate::runtime::ids::OpenMode;
 
 mod ownership_store;
+mod request;
 pub(crate) mod routed_store;
 
 pub use super::response::{CarriesProblem, OwnerResponse};
 pub use ownership_store::{StoredOwnership, free_shards};
+pub(crate) use request::owner_request;
+pub use request::{Numbered, OwnerRequest, RetryPolicy, Traffic};
 pub use routed_store::RoutedStore;
 
 /// Time limit of a request with all its attempts. A takeover after a crash takes about 9 s, so most
@@ -42,57 +44,6 @@ pub(crate) const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Time limit of a read. After that, the caller uses the stored state.
 pub(crate) const READ_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// Maximum size of a request on the connection for short requests. Larger requests would delay the
-/// others there.
-const MAX_SHORT_BYTES: usize = 256 << 10;
-
-/// A request to the owner of a shard, or to a given node. `engine/dispatch.rs` lists
-/// all types of requests.
-pub trait OwnerRequest: Serialize + DeserializeOwned + Send + Sync {
-    /// Number that identifies the request between nodes. Never use a number again.
-    const METHOD: Method;
-    const RETRY: RetryPolicy;
-    /// Time limit for all attempts together.
-    const TIMEOUT: Duration = CALL_TIMEOUT;
-    type Response: OwnerResponse;
-    /// The part of the engine that executes the request.
-    type Owner: Sync;
-
-    /// Executes the request on the called node.
-    fn execute(self, owner: &Self::Owner) -> impl Future<Output = Self::Response> + Send;
-
-    /// Returns the kind of connection that carries the request.
-    fn traffic_class(&self) -> TrafficClass {
-        TrafficClass::Control
-    }
-
-    /// Whether the response says that the shard has moved and nothing was done. The next owner is
-    /// called then. Send such requests with [`ShardRouter::follow`].
-    fn is_redirect(_response: &Self::Response) -> bool {
-        false
-    }
-}
-
-/// Returns the kind of connection for a request of this size.
-pub(crate) const fn traffic_class_of(bytes: usize) -> TrafficClass {
-    if bytes > MAX_SHORT_BYTES {
-        TrafficClass::Bulk
-    } else {
-        TrafficClass::Control
-    }
-}
-
-/// Whether a request may be repeated after its response was lost.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RetryPolicy {
-    /// A repetition changes nothing.
-    Always,
-    /// The owner detects a repetition, as long as it owns the shard under the same epoch.
-    SameOwner,
-    /// A repetition might do the work twice.
-    Never,
-}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OwnerError {
@@ -178,37 +129,27 @@ impl ShardRouter {
 
     /// Executes a request on the owner of a shard. If this node is the owner, `owner` executes it.
     ///
+    /// After a [redirect](OwnerRequest::REDIRECT), the request follows the shard to its next owner.
+    /// If this node still redirects at the time limit, that is the response.
+    ///
     /// # Errors
     /// The same as for [`Self::call`].
     pub async fn execute<Q: OwnerRequest>(
         &self,
         shard: Shard,
-        request: Q,
-        owner: &Q::Owner,
-    ) -> Result<Q::Response, OwnerError> {
-        match self.call(shard, request).await? {
-            Routed::Local(request) => Ok(request.execute(owner).await),
-            Routed::Remote(response) => Ok(response),
-        }
-    }
-
-    /// Like [`Self::execute`], and also follows a shard that leaves this node during the request.
-    /// If this node still redirects at the time limit, that is the response.
-    pub async fn follow<Q: OwnerRequest + Clone>(
-        &self,
-        shard: Shard,
         mut request: Q,
         owner: &Q::Owner,
     ) -> Result<Q::Response, OwnerError> {
-        if self.ownership().is_alone() {
-            return Ok(request.execute(owner).await);
-        }
         let until = Instant::now() + Q::TIMEOUT;
         loop {
             request = match self.call_until(shard, request, until).await? {
                 Routed::Local(request) => request,
                 Routed::Remote(response) => return Ok(response),
             };
+            if Q::REDIRECT.is_none() || self.ownership().is_alone() {
+                // No second attempt can follow, so the request need not be copied.
+                return Ok(request.execute(owner).await);
+            }
             let location = self.ownership().locate(shard);
             let response = request.clone().execute(owner).await;
             if !Q::is_redirect(&response) || !self.pause(shard, location, until).await {
@@ -254,9 +195,9 @@ impl ShardRouter {
                     let call = Call {
                         header,
                         method: Q::METHOD,
+                        traffic_class: Q::TRAFFIC.class_of(&body),
                         body,
                         timeout: until.saturating_duration_since(Instant::now()),
-                        traffic_class: request.traffic_class(),
                     };
                     Box::pin(self.try_call::<Q>(shard, node, call)).await
                 }
@@ -371,12 +312,13 @@ impl ShardRouter {
                 outcome: RequestOutcome::NotExecuted,
             });
         };
+        let body = encode(request);
         let call = Call {
             header: Header::default(),
             method: Q::METHOD,
-            body: encode(request),
+            traffic_class: Q::TRAFFIC.class_of(&body),
+            body,
             timeout,
-            traffic_class: request.traffic_class(),
         };
         link.call(node, call).await
     }

@@ -1,12 +1,9 @@
 //! Gets the current progress of a webhook endpoint from its actor. The stored progress is up to a
 //! minute old, and does not show which events are in flight.
 
-use std::time::Duration;
-
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
-use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::id::EndpointId;
 use zajil_model::webhook::FeedPart;
 use zajil_storage::StoreError;
@@ -15,11 +12,7 @@ use super::actor::{EndpointMsg, EndpointState};
 use super::backlog::Unanswered;
 use super::progress::EndpointProgress;
 use super::{EndpointRecord, Webhooks};
-use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
-
-/// Requests the current progress of an endpoint from its owner.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub struct GetProgress(pub EndpointId);
+use crate::runtime::shard_router::{READ_TIMEOUT, owner_request};
 
 /// Progress of an endpoint, and its events without an answer.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -33,15 +26,16 @@ pub struct CurrentProgress {
     pub(super) concurrency: Option<usize>,
 }
 
-impl OwnerRequest for GetProgress {
-    const METHOD: Method = Method(62);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    const TIMEOUT: Duration = READ_TIMEOUT;
-    /// `None` if the endpoint has no actor: it is starting, or was disabled.
-    type Response = Option<CurrentProgress>;
-    type Owner = Webhooks;
+owner_request!(
+    /// Requests the current progress of an endpoint from its owner.
+    pub struct GetProgress(pub EndpointId);
 
-    async fn execute(self, endpoints: &Webhooks) -> Self::Response {
+    /// Returns `None` if the endpoint has no actor: it is starting, or was disabled.
+    #[retry(Always)]
+    #[timeout(READ_TIMEOUT)]
+    // The response can have a thousand events.
+    #[traffic(Bulk)]
+    async fn execute(self, endpoints: &Webhooks) -> Option<CurrentProgress> {
         let actor = endpoints
             .0
             .actors
@@ -50,12 +44,7 @@ impl OwnerRequest for GetProgress {
         actor.send_message(EndpointMsg::GetProgress(reply)).ok()?;
         timeout(READ_TIMEOUT, answer).await.ok()?.ok()
     }
-
-    /// The response can have a thousand events.
-    fn traffic_class(&self) -> TrafficClass {
-        TrafficClass::Bulk
-    }
-}
+);
 
 impl EndpointState {
     pub(super) fn current_progress(&self) -> CurrentProgress {

@@ -3,8 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::id::{AccountId, EndpointId};
 use zajil_storage::StoreError;
 
@@ -12,27 +10,22 @@ use super::Webhooks;
 use super::kind::EndpointKind;
 use super::record::ENDPOINTS;
 use crate::runtime::owned_actors::ActorKind as _;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::owner_request;
 
-/// Notifies the owner of an endpoint that the endpoint was changed.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub struct RefreshEndpoint {
-    pub account: AccountId,
-    pub id: EndpointId,
-}
+owner_request!(
+    /// Notifies the owner of an endpoint that the endpoint was changed.
+    pub struct RefreshEndpoint {
+        pub account: AccountId,
+        pub id: EndpointId,
+    }
 
-impl OwnerRequest for RefreshEndpoint {
-    const METHOD: Method = Method(60);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    /// The old actor may take two seconds to end.
-    const TIMEOUT: Duration = Duration::from_secs(5);
-    type Response = Result<(), StoreError>;
-    type Owner = Webhooks;
-
-    async fn execute(self, endpoints: &Webhooks) -> Self::Response {
+    #[retry(Always)]
+    // The old actor may take two seconds to end.
+    #[timeout(Duration::from_secs(5))]
+    async fn execute(self, endpoints: &Webhooks) -> Result<(), StoreError> {
         endpoints.refresh(self.account, self.id).await
     }
-}
+);
 
 impl Webhooks {
     /// Notifies the owner of a changed endpoint. If that fails, the owner finds the change at its

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
-use zajil_cluster::link::Method;
 use zajil_model::id::{AccountId, EndpointId};
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
@@ -13,7 +12,7 @@ use zajil_storage::{FEED_RETENTION, StoreError};
 
 use super::actor::EndpointMsg;
 use super::{DeliveryRef, EndpointEvent, Webhooks, delivery_log};
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::owner_request;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -21,14 +20,6 @@ pub enum EventsToResend {
     One(Box<EndpointEvent>),
     /// Everything since this time.
     Since(Timestamp),
-}
-
-/// Makes the owner of an endpoint send events again.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct ResendEvents {
-    pub account: AccountId,
-    pub id: EndpointId,
-    pub events: EventsToResend,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,14 +32,18 @@ pub enum ResendResponse {
     NotRunning,
 }
 
-impl OwnerRequest for ResendEvents {
-    const METHOD: Method = Method(61);
-    /// Receivers recognize repetitions by their id.
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = Result<ResendResponse, StoreError>;
-    type Owner = Webhooks;
+owner_request!(
+    /// Makes the owner of an endpoint send events again.
+    pub struct ResendEvents {
+        pub account: AccountId,
+        pub id: EndpointId,
+        pub events: EventsToResend,
+    }
 
-    async fn execute(self, endpoints: &Webhooks) -> Self::Response {
+    // Receivers recognize repetitions by their id.
+    #[retry(Always)]
+    #[redirect(Ok(ResendResponse::NotRunning))]
+    async fn execute(self, endpoints: &Webhooks) -> Result<ResendResponse, StoreError> {
         let running = endpoints.0.actors.read(self.id, Arc::clone);
         let running = running.filter(|running| running.record.account == self.account);
         let Some(running) = running else {
@@ -72,11 +67,7 @@ impl OwnerRequest for ResendEvents {
             Err(_) => ResendResponse::NotRunning,
         })
     }
-
-    fn is_redirect(response: &Self::Response) -> bool {
-        matches!(response, Ok(ResendResponse::NotRunning))
-    }
-}
+);
 
 impl Webhooks {
     /// Sends the event of a logged delivery again, under the same `webhook-id`.
@@ -135,7 +126,7 @@ impl Webhooks {
             events,
         };
 
-        match self.0.shard_router.follow(id.shard(), request, self).await {
+        match self.0.shard_router.execute(id.shard(), request, self).await {
             Ok(Ok(ResendResponse::Accepted)) => Ok(()),
             Ok(Ok(ResendResponse::Full)) => Err(problem::too_many_resends()),
             Ok(Ok(ResendResponse::NotRunning)) => Err(problem::webhook_starting()),

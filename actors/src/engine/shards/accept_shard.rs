@@ -2,21 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 use zajil_cluster::Handover;
-use zajil_cluster::link::Method;
 use zajil_model::id::{Epoch, Shard};
 use zajil_model::lease::NodeId;
 
 use crate::engine::Engine;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
-
-#[derive(Debug, Serialize, Deserialize)]
-pub struct AcceptShard {
-    pub shard: u16,
-    pub hand_over: HandoverMessage,
-}
+use crate::runtime::shard_router::owner_request;
 
 /// Serialized form of [`Handover`].
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct HandoverMessage {
     pub from: NodeId,
     /// Epoch of the released shard row.
@@ -46,14 +39,16 @@ impl From<HandoverMessage> for Handover {
     }
 }
 
-impl OwnerRequest for AcceptShard {
-    const METHOD: Method = Method(111);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    /// Epoch under which the shard was opened; `None` if it was not opened.
-    type Response = Option<Epoch>;
-    type Owner = Engine;
+owner_request!(
+    /// Offers a released shard to the node that was chosen as its next owner.
+    pub struct AcceptShard {
+        pub shard: u16,
+        pub hand_over: HandoverMessage,
+    }
 
-    async fn execute(self, engine: &Engine) -> Self::Response {
+    /// Returns the epoch under which the shard was opened, or `None` if it was not opened.
+    #[retry(Always)]
+    async fn execute(self, engine: &Engine) -> Option<Epoch> {
         let (cluster, shard) = (engine.cluster()?, Shard::new(self.shard)?);
         let acquired = cluster.accept_shard(shard, self.hand_over.into()).await;
         if let Err(error) = &acquired {
@@ -61,4 +56,4 @@ impl OwnerRequest for AcceptShard {
         }
         acquired.ok()
     }
-}
+);

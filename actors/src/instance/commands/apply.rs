@@ -2,25 +2,18 @@
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::instance::Instance;
 
 use crate::instance::actor::InstanceMsg;
 use crate::instance::{Instances, call_actor};
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::owner_request;
 use crate::runtime::{Barrier, EngineError};
 
-#[derive(Debug, Serialize, Deserialize)]
-pub struct ApplyInstance(pub Arc<Instance>);
+owner_request!(
+    pub struct ApplyInstance(pub Arc<Instance>);
 
-impl OwnerRequest for ApplyInstance {
-    const METHOD: Method = Method(7);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = Result<Barrier, EngineError>;
-    type Owner = Instances;
-
-    async fn execute(self, instances: &Instances) -> Self::Response {
+    #[retry(Always)]
+    async fn execute(self, instances: &Instances) -> Result<Barrier, EngineError> {
         let changed = self.0;
         let _in_turn = instances.context.directory.lock_instance(changed.id).await;
         match instances.context.directory.reload_instance(&changed).await {
@@ -31,7 +24,7 @@ impl OwnerRequest for ApplyInstance {
             }
         }
     }
-}
+);
 
 impl Instances {
     /// Applies the stored settings of a changed instance: pace, pause and session. If the owner
@@ -41,10 +34,10 @@ impl Instances {
     /// # Errors
     /// The owner refused the request.
     pub async fn apply_instance(&self, instance: Arc<Instance>) -> Result<Barrier, EngineError> {
-        let (shard, name) = (instance.id.shard(), instance.name.clone());
-        let request = ApplyInstance(instance);
-        let applied = self.node.shard_router.execute(shard, request, self).await;
-        applied.unwrap_or_else(|error| Ok(super::unconfirmed(&name, error)))
+        let applied = self
+            .ask_owner(instance.id, ApplyInstance(instance.clone()))
+            .await;
+        applied.unwrap_or_else(|error| Ok(super::unconfirmed(&instance.name, error)))
     }
 
     /// Applies settings on this node. An instance without an actor needs no notification, because

@@ -1,7 +1,6 @@
 //! Cancels a message that is not being sent yet.
 
 use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::lifecycle::{MessageEvent, Status};
 use zajil_model::problem::{self, Problem};
@@ -11,8 +10,7 @@ use crate::batch::part_state;
 use crate::instance::actor::InstanceMsg;
 use crate::instance::{Instances, call_actor};
 use crate::runtime::EngineError;
-use crate::runtime::shard_router::CarriesProblem;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::{CarriesProblem, owner_request};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum CancelError {
@@ -35,20 +33,17 @@ impl From<CancelError> for Problem {
     }
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct CancelMessage {
-    /// Must own the message.
-    pub account: AccountId,
-    pub id: MessageId,
-}
+owner_request!(
+    pub struct CancelMessage {
+        /// Must own the message.
+        pub account: AccountId,
+        pub id: MessageId,
+    }
 
-impl OwnerRequest for CancelMessage {
-    const METHOD: Method = Method(4);
-    const RETRY: RetryPolicy = RetryPolicy::Never;
-    type Response = Result<MessageRecord, CancelError>;
-    type Owner = Instances;
-
-    async fn execute(self, instances: &Instances) -> Self::Response {
+    // A repetition would report "already cancelled", although this request has cancelled it.
+    #[retry(Never)]
+    #[redirect(Err(CancelError::Engine(EngineError::Store(StoreError::NotOpen(_)))))]
+    async fn execute(self, instances: &Instances) -> Result<MessageRecord, CancelError> {
         let Self { account, id } = self;
         let record = instances.node.queries.message(id).await;
         let record = record
@@ -95,16 +90,7 @@ impl OwnerRequest for CancelMessage {
             Err(CancelError::TooLate(after.state.status))
         }
     }
-
-    fn is_redirect(response: &Self::Response) -> bool {
-        matches!(
-            response,
-            Err(CancelError::Engine(EngineError::Store(
-                StoreError::NotOpen(_)
-            )))
-        )
-    }
-}
+);
 
 impl Instances {
     /// Cancels a message that is not being sent yet.
@@ -117,7 +103,7 @@ impl Instances {
         id: MessageId,
     ) -> Result<MessageRecord, CancelError> {
         let (shard, request) = (id.issuing_shard(), CancelMessage { account, id });
-        let cancelled = self.node.shard_router.follow(shard, request, self).await;
+        let cancelled = self.node.shard_router.execute(shard, request, self).await;
         cancelled.map_err(EngineError::from)?
     }
 

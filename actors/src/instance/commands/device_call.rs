@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::instance::{CloseReason, Instance, SessionState};
 use zajil_model::problem::Problem;
 use zajil_transport::device::{CallError, DeviceAnswer, DeviceCall};
@@ -13,14 +12,10 @@ use super::NO_ANSWER;
 use crate::instance::actor::InstanceMsg;
 use crate::instance::{Instances, call_actor};
 use crate::runtime::EngineError;
-use crate::runtime::shard_router::CarriesProblem;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::{CarriesProblem, owner_request};
 
 /// Time limit for WhatsApp's answer. A request between nodes has ten seconds.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
-
-#[derive(Debug, Serialize, Deserialize)]
-pub struct CallDevice(pub Arc<Instance>, pub DeviceCall);
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum DeviceCallError {
@@ -33,13 +28,11 @@ pub enum DeviceCallError {
     Engine(#[from] EngineError),
 }
 
-impl OwnerRequest for CallDevice {
-    const METHOD: Method = Method(18);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = Result<DeviceAnswer, DeviceCallError>;
-    type Owner = Instances;
+owner_request!(
+    pub struct CallDevice(pub Arc<Instance>, pub DeviceCall);
 
-    async fn execute(self, instances: &Instances) -> Self::Response {
+    #[retry(Always)]
+    async fn execute(self, instances: &Instances) -> Result<DeviceAnswer, DeviceCallError> {
         // No guard is kept: a shard must be able to leave while WhatsApp is silent.
         let handle = Arc::clone(&instances.guard(&self.0));
         let transport = call_actor(&handle, InstanceMsg::Transport).await;
@@ -54,7 +47,7 @@ impl OwnerRequest for CallDevice {
         let answer = tokio::time::timeout(ANSWER_TIMEOUT, transport.call(self.1)).await;
         Ok(answer.unwrap_or(Err(CallError::Offline))?)
     }
-}
+);
 
 impl Instances {
     /// # Errors
@@ -68,10 +61,7 @@ impl Instances {
             return Err(CallError::Unsupported.into());
         }
         let request = CallDevice(Arc::clone(instance), call);
-        let answer = self
-            .node
-            .shard_router
-            .execute(instance.id.shard(), request, self);
+        let answer = self.ask_owner(instance.id, request);
         answer.await.map_err(EngineError::from)?
     }
 }

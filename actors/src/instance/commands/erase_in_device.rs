@@ -2,8 +2,6 @@
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::instance::Instance;
@@ -12,28 +10,24 @@ use zajil_model::problem::{self, Problem};
 use crate::instance::Instances;
 use crate::rows::{SCAN_ROWS, run_all};
 use crate::runtime::EngineError;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::owner_request;
 
-#[derive(Debug, Serialize, Deserialize)]
-pub struct EraseInDevice(pub Arc<Instance>, pub Vec<Address>);
+owner_request!(
+    pub struct EraseInDevice(pub Arc<Instance>, pub Vec<Address>);
 
-impl OwnerRequest for EraseInDevice {
-    const METHOD: Method = Method(166);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = Result<(), EngineError>;
-    type Owner = Instances;
-
-    async fn execute(self, instances: &Instances) -> Self::Response {
+    #[retry(Always)]
+    async fn execute(self, instances: &Instances) -> Result<(), EngineError> {
         let (instance, devices) = (self.0.id, Arc::clone(&instances.context.devices));
         devices.erase(self.0, self.1).await.map_err(|error| {
             tracing::warn!(%instance, %error, "cannot erase a person from a linked phone yet");
             EngineError::Unavailable(problem::device_rows_locked())
         })
     }
-}
+);
 
 impl Instances {
-    /// Goes on after one phone has failed.
+    /// Erases a person from all linked phones of an account. If one phone fails, the others are
+    /// still erased, and the first error is returned.
     pub(crate) async fn erase_in_devices(
         &self,
         account: AccountId,
@@ -63,7 +57,6 @@ impl Instances {
     }
 
     async fn erase_in_device(&self, request: EraseInDevice) -> Result<(), EngineError> {
-        let shard = request.0.id.shard();
-        self.node.shard_router.execute(shard, request, self).await?
+        self.ask_owner(request.0.id, request).await?
     }
 }

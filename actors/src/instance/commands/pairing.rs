@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::instance::{DesiredSession, Instance};
 use zajil_model::pairing::Pairing;
 use zajil_model::phone::Phone;
@@ -14,10 +13,7 @@ use super::NO_ANSWER;
 use crate::instance::actor::InstanceMsg;
 use crate::instance::{Instances, call_actor};
 use crate::runtime::EngineError;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
-
-#[derive(Debug, Serialize, Deserialize)]
-pub struct PairInstance(pub Arc<Instance>, pub PairingAction);
+use crate::runtime::shard_router::owner_request;
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub enum PairingAction {
@@ -46,22 +42,24 @@ pub enum PairingRefusal {
     Busy,
 }
 
-impl OwnerRequest for PairInstance {
-    const METHOD: Method = Method(17);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = Result<Result<PairingView, PairingRefusal>, EngineError>;
-    type Owner = Instances;
+owner_request!(
+    pub struct PairInstance(pub Arc<Instance>, pub PairingAction);
 
-    async fn execute(self, instances: &Instances) -> Self::Response {
+    #[retry(Always)]
+    async fn execute(
+        self,
+        instances: &Instances,
+    ) -> Result<Result<PairingView, PairingRefusal>, EngineError> {
         let request = |reply| InstanceMsg::Pairing(self.1, reply);
         call_actor(&instances.guard(&self.0), request)
             .await
             .ok_or(NO_ANSWER)
     }
-}
+);
 
 impl Instances {
-    /// A start also ends a logout or a disconnect, unless the instance is paired.
+    /// Starts, shows or cancels a pairing. Starting one also connects an instance that was logged
+    /// out or disconnected, unless the instance is already paired.
     ///
     /// # Errors
     /// The owner cannot be reached, or the store failed.
@@ -75,10 +73,7 @@ impl Instances {
         }
         let ask = |action| async move {
             let request = PairInstance(Arc::clone(instance), action);
-            self.node
-                .shard_router
-                .execute(instance.id.shard(), request, self)
-                .await?
+            self.ask_owner(instance.id, request).await?
         };
         if matches!(action, PairingAction::Start(_)) {
             let current = ask(PairingAction::Show).await?;

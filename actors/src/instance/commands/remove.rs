@@ -2,27 +2,20 @@
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::instance::{DesiredSession, Instance};
 
 use super::apply::ApplyInstance;
 use super::purge::PurgeInstance;
 use super::unlink::UnlinkDevice;
 use crate::instance::Instances;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::owner_request;
 use crate::runtime::{Barrier, EngineError};
 
-#[derive(Debug, Serialize, Deserialize)]
-pub struct RemoveInstance(pub Arc<Instance>);
+owner_request!(
+    pub struct RemoveInstance(pub Arc<Instance>);
 
-impl OwnerRequest for RemoveInstance {
-    const METHOD: Method = Method(10);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = Result<Barrier, EngineError>;
-    type Owner = Instances;
-
-    async fn execute(self, instances: &Instances) -> Self::Response {
+    #[retry(Always)]
+    async fn execute(self, instances: &Instances) -> Result<Barrier, EngineError> {
         let instance = self.0;
         let purged = PurgeInstance(instance.clone()).execute(instances).await?;
         if instances.context.channels.is_device(&instance) {
@@ -45,7 +38,7 @@ impl OwnerRequest for RemoveInstance {
             purged
         })
     }
-}
+);
 
 impl Instances {
     /// Deletes those channel ids of a deleted instance that would not expire, in the background.
@@ -76,8 +69,9 @@ impl Instances {
     /// # Errors
     /// The cancel could not be stored.
     pub async fn remove_instance(&self, instance: &Arc<Instance>) -> Result<Barrier, EngineError> {
-        let (shard, request) = (instance.id.shard(), RemoveInstance(instance.clone()));
-        let removed = self.node.shard_router.execute(shard, request, self).await;
+        let removed = self
+            .ask_owner(instance.id, RemoveInstance(instance.clone()))
+            .await;
         removed.unwrap_or_else(|error| Ok(super::unconfirmed(&instance.name, error)))
     }
 }

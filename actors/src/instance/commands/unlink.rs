@@ -3,8 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::instance::Instance;
 use zajil_transport::device::DeviceCall;
 
@@ -13,22 +11,17 @@ use super::device_call::CallDevice;
 use crate::instance::actor::InstanceMsg;
 use crate::instance::{Instances, call_actor};
 use crate::runtime::EngineError;
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::owner_request;
 
 /// Time limit for telling WhatsApp. It leaves time to delete the keys within the same request.
 const TELL_TIMEOUT: Duration = Duration::from_secs(4);
 
-#[derive(Debug, Serialize, Deserialize)]
-pub struct UnlinkDevice(pub Arc<Instance>);
+owner_request!(
+    pub struct UnlinkDevice(pub Arc<Instance>);
 
-impl OwnerRequest for UnlinkDevice {
-    const METHOD: Method = Method(19);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    /// Whether the phone no longer lists the device.
-    type Response = Result<bool, EngineError>;
-    type Owner = Instances;
-
-    async fn execute(self, instances: &Instances) -> Self::Response {
+    /// Returns whether the phone no longer lists the device.
+    #[retry(Always)]
+    async fn execute(self, instances: &Instances) -> Result<bool, EngineError> {
         let was_paired = instances
             .context
             .devices
@@ -42,7 +35,7 @@ impl OwnerRequest for UnlinkDevice {
             .ok_or(NO_ANSWER)?;
         Ok(is_told || !was_paired)
     }
-}
+);
 
 impl Instances {
     /// Returns `false` if the keys are deleted, but WhatsApp could not be told. Does nothing with an
@@ -55,12 +48,7 @@ impl Instances {
             return Ok(true);
         }
         let (instances, request) = (self.clone(), UnlinkDevice(Arc::clone(instance)));
-        let unlink = async move {
-            let router = &instances.node.shard_router;
-            router
-                .execute(request.0.id.shard(), request, &instances)
-                .await?
-        };
+        let unlink = async move { instances.ask_owner(request.0.id, request).await? };
         self.node.run_to_end(unlink).await?
     }
 }

@@ -1,10 +1,7 @@
 //! Returns the state of an instance, with the number of unsettled messages.
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
 use zajil_model::first_contacts::UNLIMITED;
 use zajil_model::instance::{Instance, SessionState};
 use zajil_model::wait::{WaitReason, WaitStatus};
@@ -12,19 +9,14 @@ use zajil_model::wait::{WaitReason, WaitStatus};
 use crate::instance::InstanceView;
 use crate::instance::actor::InstanceMsg;
 use crate::instance::{Instances, call_actor};
-use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
+use crate::runtime::shard_router::{READ_TIMEOUT, owner_request};
 
-#[derive(Debug, Serialize, Deserialize)]
-pub struct GetInstanceView(pub Arc<Instance>);
+owner_request!(
+    pub struct GetInstanceView(pub Arc<Instance>);
 
-impl OwnerRequest for GetInstanceView {
-    const METHOD: Method = Method(6);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    const TIMEOUT: Duration = READ_TIMEOUT;
-    type Response = InstanceView;
-    type Owner = Instances;
-
-    async fn execute(self, instances: &Instances) -> Self::Response {
+    #[retry(Always)]
+    #[timeout(READ_TIMEOUT)]
+    async fn execute(self, instances: &Instances) -> InstanceView {
         let instance = self.0;
         instances.start_device(&instance).await;
         let view = match instances.registry.running(instance.id) {
@@ -51,13 +43,15 @@ impl OwnerRequest for GetInstanceView {
         }
         view
     }
-}
+);
 
 impl Instances {
     /// Returns the state of an instance, with the number of its unsettled messages by lane.
     pub async fn instance_view(&self, instance: &Arc<Instance>) -> InstanceView {
-        let (shard, request) = (instance.id.shard(), GetInstanceView(instance.clone()));
-        match self.node.shard_router.execute(shard, request, self).await {
+        match self
+            .ask_owner(instance.id, GetInstanceView(instance.clone()))
+            .await
+        {
             Ok(view) => view,
             Err(_) => self.idle_view(instance),
         }

@@ -2,9 +2,7 @@
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
-use zajil_cluster::link::Method;
 use zajil_model::id::{
     AccountId, BatchId, ContactId, EndpointId, InstanceId, KeyId, MediaId, Shard, TemplateId, Tick,
     UserId,
@@ -14,7 +12,7 @@ use zajil_storage::StoreError;
 use super::ShardClocks;
 use crate::runtime::context::NodeContext;
 use crate::runtime::shard_router::{
-    CALL_RETRY_DELAY, OwnerRequest, READ_TIMEOUT, RetryPolicy, ShardRouter,
+    CALL_RETRY_DELAY, OwnerRequest, READ_TIMEOUT, ShardRouter, owner_request,
 };
 
 /// Id of a stored row, such as an account or a batch.
@@ -71,16 +69,12 @@ impl IdGenerator {
     }
 }
 
-#[derive(Debug, Serialize, Deserialize)]
-pub struct IssueId {}
+owner_request!(
+    /// Asks a node to issue an id from any of its shards.
+    pub struct IssueId {}
 
-impl OwnerRequest for IssueId {
-    const METHOD: Method = Method(247);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    type Response = Result<(Tick, Shard), StoreError>;
-    type Owner = NodeContext;
-
-    async fn execute(self, node: &NodeContext) -> Self::Response {
+    #[retry(Always)]
+    async fn execute(self, node: &NodeContext) -> Result<(Tick, Shard), StoreError> {
         node.clocks.allocate_for_row().await
     }
-}
+);

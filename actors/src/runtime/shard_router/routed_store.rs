@@ -15,12 +15,10 @@ use zajil_storage::{
 };
 
 use super::{Routed, ShardRouter};
-use message::ReadMessage;
-use recipients::ReadRecipients;
+use reads::{ReadMessage, ReadRecipients};
 
-pub(crate) mod message;
 pub(crate) mod queries;
-pub(crate) mod recipients;
+pub(crate) mod reads;
 mod split;
 
 /// Maximum number of messages in a request to another node: usually 30 KB.

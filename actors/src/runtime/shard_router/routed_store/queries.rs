@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use zajil_cluster::link::Method;
 use zajil_model::id::MessageId;
 use zajil_model::message::Chunk;
 use zajil_storage::{ListRequest, MessageQueries, MessageRecord, StoreError, Totals, TotalsFilter};
@@ -14,7 +13,6 @@ pub type ReadOwnedTotals = ReadOwned<TotalsFilter>;
 pub type ReadOwnedMessages = ReadOwned<Vec<MessageId>>;
 
 impl SplitQuery for ListRequest {
-    const METHOD: Method = Method(158);
     type Part = Vec<MessageId>;
 
     fn shards(&self) -> Shards {
@@ -35,7 +33,6 @@ impl SplitQuery for ListRequest {
 }
 
 impl SplitQuery for TotalsFilter {
-    const METHOD: Method = Method(156);
     type Part = Totals;
 
     fn shards(&self) -> Shards {
@@ -54,7 +51,6 @@ impl SplitQuery for TotalsFilter {
 }
 
 impl SplitQuery for Vec<MessageId> {
-    const METHOD: Method = Method(157);
     type Part = Vec<Option<MessageRecord>>;
 
     fn shards(&self) -> Shards {

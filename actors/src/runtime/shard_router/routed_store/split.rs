@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 use zajil_cluster::ShardLocation;
-use zajil_cluster::link::{LinkError, Method, RequestOutcome, TrafficClass};
+use zajil_cluster::link::{LinkError, RequestOutcome};
 use zajil_model::id::Shard;
 use zajil_model::lease::NodeId;
 use zajil_storage::{MessageQueries, StoreError};
@@ -18,7 +18,7 @@ use zajil_storage::{MessageQueries, StoreError};
 use super::RoutedStore;
 use crate::runtime::context::NodeContext;
 use crate::runtime::shard_router::{
-    CALL_RETRY_DELAY, CALL_TIMEOUT, OwnerRequest, READ_TIMEOUT, RetryPolicy,
+    CALL_RETRY_DELAY, CALL_TIMEOUT, Numbered, OwnerRequest, READ_TIMEOUT, RetryPolicy, Traffic,
 };
 
 /// Maximum number of shards that are read from the database before their owners are sought again.
@@ -28,8 +28,8 @@ const MAX_STORED_READS: usize = 16;
 
 pub(super) type Shards = BTreeSet<Shard>;
 
-pub trait SplitQuery: Serialize + DeserializeOwned + Send + Sync {
-    const METHOD: Method;
+/// A query of which each owner answers the part that concerns its shards.
+pub trait SplitQuery: Clone + Serialize + DeserializeOwned + Send + Sync {
     type Part: Serialize + DeserializeOwned + Default + Send;
 
     fn shards(&self) -> Shards;
@@ -52,12 +52,17 @@ enum ReadError {
 }
 
 /// Runs a query on the shards that the called node owns. Also returns the other shards.
-#[derive(Debug, Serialize, Deserialize)]
+///
+/// This request is generic, so it implements the trait without `owner_request!`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ReadOwned<Q>(Q);
 
-impl<Q: SplitQuery> OwnerRequest for ReadOwned<Q> {
-    const METHOD: Method = Q::METHOD;
+impl<Q: SplitQuery> OwnerRequest for ReadOwned<Q>
+where
+    Self: Numbered,
+{
     const RETRY: RetryPolicy = RetryPolicy::Always;
+    const TRAFFIC: Traffic = Traffic::Bulk;
     type Response = Result<(Q::Part, Shards), StoreError>;
     type Owner = NodeContext;
 
@@ -69,15 +74,14 @@ impl<Q: SplitQuery> OwnerRequest for ReadOwned<Q> {
         Q::pack(&mut part);
         Ok((part, moved))
     }
-
-    fn traffic_class(&self) -> TrafficClass {
-        TrafficClass::Bulk
-    }
 }
 
 impl RoutedStore {
     /// Returns parts that cover each shard once. Waits while absent shards are getting owners.
-    pub(super) async fn split<Q: SplitQuery>(&self, query: &Q) -> Result<Vec<Q::Part>, StoreError> {
+    pub(super) async fn split<Q: SplitQuery>(&self, query: &Q) -> Result<Vec<Q::Part>, StoreError>
+    where
+        ReadOwned<Q>: Numbered,
+    {
         let (mut parts, mut unread, mut since) = (Vec::new(), query.shards(), Instant::now());
         loop {
             let sought = unread.len();
@@ -137,7 +141,10 @@ impl RoutedStore {
         node: Option<NodeId>,
         query: &Q,
         shards: Shards,
-    ) -> Result<(Q::Part, Shards), StoreError> {
+    ) -> Result<(Q::Part, Shards), StoreError>
+    where
+        ReadOwned<Q>: Numbered,
+    {
         let request = ReadOwned(query.only(&shards));
         let Some(node) = node else {
             return Ok((request.0.read(&*self.inner).await?, Shards::new()));

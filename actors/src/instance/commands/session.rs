@@ -1,38 +1,78 @@
-//! Returns the session status of an instance without a call to its actor.
+//! Requests about the session of an instance: open it, review its restrictions, and show its
+//! status.
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
+use zajil_model::hold::review::Verdict;
 use zajil_model::instance::{CloseReason, DesiredSession, Instance, SessionState};
 use zajil_transport::Quality;
 
 use crate::instance::actor::InstanceMsg;
 use crate::instance::{Instances, SessionStatus, call_actor};
-use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
+use crate::runtime::EngineError;
+use crate::runtime::shard_router::{READ_TIMEOUT, owner_request};
 
-#[derive(Debug, Serialize, Deserialize)]
-pub struct GetSessionStatus(pub Arc<Instance>);
+owner_request!(
+    /// Opens the session of an instance with its channel again.
+    pub struct ConnectInstance(pub Arc<Instance>);
 
-impl OwnerRequest for GetSessionStatus {
-    const METHOD: Method = Method(5);
-    const RETRY: RetryPolicy = RetryPolicy::Always;
-    const TIMEOUT: Duration = READ_TIMEOUT;
-    type Response = SessionStatus;
-    type Owner = Instances;
+    #[retry(Always)]
+    async fn execute(self, instances: &Instances) {
+        let guard = instances.registry.acquire(&self.0);
+        if !guard.send(InstanceMsg::Connect) {
+            instances.registry.retry_quarantined(self.0.id);
+        }
+    }
+);
 
-    async fn execute(self, instances: &Instances) -> Self::Response {
+owner_request!(
+    /// Asks the channel whether the restrictions of an instance still apply.
+    pub struct ReviewHolds(pub Arc<Instance>);
+
+    #[retry(Always)]
+    async fn execute(self, instances: &Instances) -> Option<Verdict> {
+        let guard = instances.guard(&self.0);
+        call_actor(&guard, InstanceMsg::ReviewHolds).await?
+    }
+);
+
+owner_request!(
+    /// Returns the session status of an instance without a call to its actor.
+    pub struct GetSessionStatus(pub Arc<Instance>);
+
+    #[retry(Always)]
+    #[timeout(READ_TIMEOUT)]
+    async fn execute(self, instances: &Instances) -> SessionStatus {
         instances.start_device(&self.0).await;
         instances.known_status(&self.0)
     }
-}
+);
 
 impl Instances {
+    /// Opens the session of an instance again, regardless of why it was closed.
+    ///
+    /// # Errors
+    /// The owner cannot be reached.
+    pub async fn connect(&self, instance: &Arc<Instance>) -> Result<(), EngineError> {
+        Ok(self
+            .ask_owner(instance.id, ConnectInstance(instance.clone()))
+            .await?)
+    }
+
+    /// Ends the restrictions that the channel has lifted. Returns `None` if none was verified: the
+    /// instance has none, or its owner does not respond.
+    pub async fn review_holds(&self, instance: &Arc<Instance>) -> Option<Verdict> {
+        self.ask_owner(instance.id, ReviewHolds(Arc::clone(instance)))
+            .await
+            .ok()?
+    }
+
     /// Returns the session status of an instance without a call to its actor.
     pub async fn session_status(&self, instance: &Arc<Instance>) -> SessionStatus {
-        let (shard, request) = (instance.id.shard(), GetSessionStatus(instance.clone()));
-        match self.node.shard_router.execute(shard, request, self).await {
+        match self
+            .ask_owner(instance.id, GetSessionStatus(instance.clone()))
+            .await
+        {
             Ok(status) => status,
             // No owner responds: show the session that the account asked for.
             Err(_) => self.known_status(instance),

@@ -62,7 +62,7 @@ fn show_channel_template(
             .names()
             .map(str::to_owned)
             .collect(),
-        components: serde_json::from_str(&template.components).unwrap_or_default(),
+        components: template.components(),
         stop_buttons: Some(stop_buttons::show_stop_buttons(rules, template)),
     }
 }

@@ -9,6 +9,7 @@ use crate::problem::{self, Problem};
 
 mod changes;
 mod command;
+mod components;
 mod draft;
 mod news;
 mod pattern;
@@ -17,6 +18,7 @@ mod slots;
 
 pub use changes::{MovedToMarketing, TemplateChanges};
 pub use command::TemplateCommand;
+pub use components::{Button, ButtonKind, Component, ComponentKind, NewButton, TemplateComponents};
 pub use draft::{HeaderFile, TemplateDraft};
 pub use news::{TemplateNews, TemplateState};
 pub use pattern::{ComponentsPattern, MAX_COMPONENTS};
@@ -85,7 +87,8 @@ pub struct ChannelTemplate {
     pub language: Box<str>,
     pub category: TemplateCategory,
     pub status: TemplateStatus,
-    /// JSON array in the format of the channel.
+    /// JSON array in the format of the channel, stored as the channel wrote it. The method of the
+    /// same name reads it.
     pub components: Box<str>,
     #[serde(default)]
     pub details: TemplateDetails,
@@ -106,10 +109,13 @@ pub struct TemplateDetails {
 }
 
 impl ChannelTemplate {
+    pub fn components(&self) -> TemplateComponents {
+        TemplateComponents::parse(&self.components)
+    }
+
     /// Returns the labels of the quick replies, also those of cards, each once.
     pub fn quick_replies(&self) -> Vec<String> {
-        TemplateDraft::new(&self.name, &self.language, self.category, &self.components)
-            .quick_replies()
+        self.components().quick_replies()
     }
 
     pub fn has_quick_reply(&self, label: &str) -> bool {

@@ -28,6 +28,6 @@ pub(super) async fn get_batch_content(call: &Call<GetBatchContent>) -> Answer<Ba
         media_id: media_id.map(|id| id.get()),
         content: record.text.content.clone(),
         template: template.map(|template| template.name.clone()),
-        components: template.and_then(|template| serde_json::from_str(&template.components).ok()),
+        components: template.map(|template| template.components()),
     })
 }

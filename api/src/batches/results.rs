@@ -3,9 +3,9 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use serde_json::Value;
 use zajil_actors::batch::BatchText;
 use zajil_contract::batches::{ButtonTaps, Cost, CostItem};
+use zajil_model::channel_template::{Button, TemplateComponents};
 use zajil_model::id::AccountId;
 use zajil_model::problem::{self, Problem};
 use zajil_model::results::{Amount, ButtonKey, Charge, ResultCounts};
@@ -57,11 +57,15 @@ pub(crate) async fn estimate_cost(
 
 impl ButtonLabels {
     pub(crate) fn of(text: &BatchText) -> Self {
-        let mut labels = Self::default();
-        if let Some(chosen) = &text.channel_template {
-            labels.add(&serde_json::from_str(&chosen.template.components).unwrap_or_default());
-        }
-        labels
+        let chosen = text.channel_template.as_ref();
+        let components = chosen.map(|chosen| chosen.template.components());
+        let buttons = components.iter().flat_map(TemplateComponents::buttons);
+        let labels = buttons.map(Button::text).filter(|label| !label.is_empty());
+        Self(
+            labels
+                .map(|label| (ButtonKey::of(label), label.to_owned()))
+                .collect(),
+        )
     }
 
     pub(crate) fn label(&self, key: ButtonKey) -> String {
@@ -92,15 +96,5 @@ impl ButtonLabels {
             .collect();
         taps.sort_by_key(|taps| Reverse(taps.count));
         taps
-    }
-
-    fn add(&mut self, components: &Value) {
-        for component in components.as_array().into_iter().flatten() {
-            let items = |name: &str| component[name].as_array().into_iter().flatten();
-            let labels = items("buttons").filter_map(|button| button["text"].as_str());
-            self.0
-                .extend(labels.map(|label| (ButtonKey::of(label), label.to_owned())));
-            items("cards").for_each(|card| self.add(&card["components"]));
-        }
     }
 }

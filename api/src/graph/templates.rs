@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use zajil_contract::graph::GraphTemplates;
 use zajil_contract::route::File;
-use zajil_model::channel_template::{ChannelTemplate, TemplateDraft};
+use zajil_model::channel_template::ChannelTemplate;
 use zajil_model::time::Timestamp;
 
 use super::answer;
@@ -40,11 +40,10 @@ fn key(template: &ChannelTemplate) -> String {
 fn is_wanted(template: &ChannelTemplate, query: &GraphQuery) -> bool {
     let in_name = |text: &str| template.name.contains(text);
     let in_content = |text: &str| {
-        let parts: Vec<Value> = serde_json::from_str(&template.components).unwrap_or_default();
-        parts
+        template
+            .components()
             .iter()
-            .filter_map(|part| part["text"].as_str())
-            .any(|own| own.contains(text))
+            .any(|part| part.text().contains(text))
     };
     query.allows("status", template.status.label())
         && query.allows("category", template.category.label())
@@ -59,12 +58,7 @@ fn is_wanted(template: &ChannelTemplate, query: &GraphQuery) -> bool {
 
 fn show(template: &ChannelTemplate, now: Timestamp) -> Value {
     let (details, upper) = (&template.details, str::to_ascii_uppercase);
-    let draft = TemplateDraft::new(
-        &template.name,
-        &template.language,
-        template.category,
-        &template.components,
-    );
+    let components = template.components();
     json!({
         "id": details.id.as_deref().map_or_else(|| key(template), str::to_owned),
         "name": template.name,
@@ -74,7 +68,7 @@ fn show(template: &ChannelTemplate, now: Timestamp) -> Value {
         "correct_category": details.next_category.map(|next| upper(next.label())),
         "rejected_reason": upper(details.rejection_reason.as_deref().unwrap_or("none")),
         "quality_score": { "score": colour(details.quality.as_deref()), "date": now.as_seconds() },
-        "parameter_format": if draft.has_named_variables() { "NAMED" } else { "POSITIONAL" },
-        "components": draft.components,
+        "parameter_format": if components.has_named_variables() { "NAMED" } else { "POSITIONAL" },
+        "components": components,
     })
 }

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use askama::Template;
-use serde_json::Value;
 use zajil_client::{Client, Reply};
 use zajil_contract::channel_templates::ListedChannelTemplate;
 use zajil_contract::inbound::{Inbound, ListInbound};
@@ -70,7 +69,7 @@ pub(crate) async fn sent(visit: &Visit) -> Outcome {
     for row in &mut list.data {
         // The list has the name of a template, and people know it by its text.
         if let Some(sent) = list.templates.iter().find(|it| it.message_id == row.id) {
-            let parts = sent.components.as_ref().unwrap_or(&Value::Null);
+            let parts = sent.components.as_ref();
             row.content = Preview::of_message(row.message_type.as_str(), &sent.payload, parts).body;
         }
     }
@@ -183,7 +182,7 @@ fn preview(message: &MessageDetail, templates: &[ListedChannelTemplate]) -> Prev
     let template = templates.iter().find(|template| {
         payload["name"] == *template.name && payload["language"] == *template.language
     });
-    let components = template.map_or(&Value::Null, |template| &template.components);
+    let components = template.map(|template| &template.components);
     Preview::of_message(message.message_type.as_str(), payload, components).with_picture_of(message)
 }
 

@@ -2,7 +2,7 @@
 
 mod button;
 pub(crate) mod editor;
-mod parts;
+mod fields;
 pub(crate) mod stop_buttons;
 
 use askama::Template;
@@ -93,7 +93,7 @@ fn can_be_edited(template: &ListedChannelTemplate) -> bool {
             template.status,
             TemplateStatus::Pending | TemplateStatus::Disabled | TemplateStatus::Archived
         )
-        && parts::Parts::of(&template.components).is_some()
+        && fields::EditorFields::of(&template.components).is_some()
 }
 
 fn query_for(template: &ListedChannelTemplate, number: &str) -> String {

@@ -1,6 +1,7 @@
 //! A message as its recipient sees it.
 
 use serde_json::Value;
+use zajil_contract::channel_templates::{ComponentKind, TemplateComponents};
 use zajil_contract::media::Media;
 use zajil_contract::messages::MessageDetail;
 
@@ -35,32 +36,38 @@ impl Preview {
         }
     }
 
-    /// Reads the parts of a template in Meta's format.
-    pub(crate) fn of_template(components: &Value) -> Self {
+    /// Shows a template with its variables.
+    pub(crate) fn of_template(components: &TemplateComponents) -> Self {
         let mut preview = Self::default();
-        for part in items(components) {
-            let (words, format) = (text(&part["text"]), text(&part["format"]).to_lowercase());
-            match &*text(&part["type"]).to_lowercase() {
-                "header" if format == "text" => preview.header = words,
-                "header" => preview.media = format,
-                "body" => preview.body = words,
-                "footer" => preview.footer = words,
-                "buttons" => {
-                    preview.buttons = items(&part["buttons"])
-                        .map(|button| text(&button["text"]))
-                        .collect()
+        for part in components.iter() {
+            let words = part.text().to_owned();
+            match part.kind() {
+                ComponentKind::Header if part.format() == "TEXT" => preview.header = words,
+                ComponentKind::Header => preview.media = part.format().to_lowercase(),
+                ComponentKind::Body => preview.body = words,
+                ComponentKind::Footer => preview.footer = words,
+                ComponentKind::Buttons => {
+                    preview.buttons = part
+                        .buttons()
+                        .map(|button| button.text().to_owned())
+                        .collect();
                 }
-                "carousel" => "carousel".clone_into(&mut preview.media),
+                ComponentKind::Carousel => "carousel".clone_into(&mut preview.media),
                 _ => {}
             }
         }
         preview
     }
 
-    /// Reads the `payload` of a message. `components` are those of its template, if it has one.
-    pub(crate) fn of_message(kind: &str, payload: &Value, components: &Value) -> Self {
-        if components.is_array() {
-            return Self::of_template(components).with_parameters(&payload["components"]);
+    /// Reads the `payload` of a message. `template` has the components of its template, if any.
+    pub(crate) fn of_message(
+        kind: &str,
+        payload: &Value,
+        template: Option<&TemplateComponents>,
+    ) -> Self {
+        if let Some(template) = template {
+            return Self::of_template(template)
+                .with_parameters(&payload["components"].clone().into());
         }
         let first = |names: &[&str]| {
             names
@@ -132,17 +139,15 @@ impl Preview {
         }
     }
 
-    fn with_parameters(mut self, components: &Value) -> Self {
-        for part in items(components) {
-            for (index, parameter) in items(&part["parameters"]).enumerate() {
-                let name = match part["type"].as_str() {
-                    Some("header") => "header".to_owned(),
-                    Some("body") => parameter["parameter_name"]
-                        .as_str()
-                        .map_or_else(|| (index + 1).to_string(), str::to_owned),
-                    _ => continue,
-                };
-                self.fill(&name, &text(&parameter["text"]));
+    /// Fills in the parameters that a message gives to its template.
+    fn with_parameters(mut self, components: &TemplateComponents) -> Self {
+        for part in components.iter() {
+            for (name, value) in part.parameters() {
+                match part.kind() {
+                    ComponentKind::Header => self.fill("header", value),
+                    ComponentKind::Body => self.fill(&name, value),
+                    _ => {}
+                }
             }
         }
         self
@@ -173,11 +178,11 @@ pub(crate) fn variables(text: &str) -> impl Iterator<Item = &str> {
         .filter_map(|rest| Some(rest.split_once("}}")?.0))
 }
 
-pub(crate) fn items(list: &Value) -> impl Iterator<Item = &Value> {
+fn items(list: &Value) -> impl Iterator<Item = &Value> {
     list.as_array().into_iter().flatten()
 }
 
-pub(crate) fn text(value: &Value) -> String {
+fn text(value: &Value) -> String {
     value.as_str().unwrap_or_default().to_owned()
 }
 
@@ -195,7 +200,7 @@ mod tests {
             {"type": "body", "parameters": [{"text": "Sara"}]},
             {"type": "header", "parameters": [{"text": "17"}]},
         ]});
-        let preview = Preview::of_message("template", &payload, &template);
+        let preview = Preview::of_message("template", &payload, Some(&template.into()));
         assert_eq!(
             [preview.header, preview.body],
             ["Order 17", "Hi Sara, {{2}}"]

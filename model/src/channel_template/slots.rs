@@ -8,12 +8,13 @@
 //! - `button.0` …: the variable part of a button's URL, the code that the button copies, or what a
 //!   quick reply or flow returns.
 
-use serde_json::Value;
-
-use super::{ChannelTemplate, TemplateCategory};
+use super::{
+    Button, ButtonKind, ChannelTemplate, Component, ComponentKind, TemplateCategory,
+    TemplateComponents,
+};
 use crate::message::MediaKind;
 use fill::Length;
-use part::{ButtonKind, Part};
+use part::{ButtonValue, Part};
 
 mod fill;
 mod part;
@@ -51,28 +52,24 @@ struct Slot {
 impl TemplateSlots {
     /// Finds the variables of a template. Components of unknown types are ignored.
     pub fn of(template: &ChannelTemplate) -> Self {
-        let components: Value = serde_json::from_str(&template.components).unwrap_or_default();
         let is_login = template.category == TemplateCategory::Authentication;
         let mut found = Self::default();
-        for component in components.as_array().into_iter().flatten() {
-            let text = component["text"].as_str().unwrap_or_default();
-            match kind(component).as_str() {
-                "HEADER" => found.add_header(component, text),
-                "BODY" => found.add_body(text),
-                "BUTTONS" => {
-                    let buttons = component["buttons"].as_array().into_iter().flatten();
-                    for (index, button) in buttons.enumerate() {
+        for component in template.components().iter() {
+            match component.kind() {
+                ComponentKind::Header => found.add_header(component),
+                ComponentKind::Body => found.add_body(component.text()),
+                ComponentKind::Buttons => {
+                    for (index, button) in component.buttons().enumerate() {
                         found.add_button(index, button, is_login);
                     }
                 }
-                "CAROUSEL" => {
+                ComponentKind::Carousel => {
                     found.unsupported = Some("a carousel");
-                    found.cards = cards(component);
+                    found.cards = component.cards().count();
                 }
-                "LIMITED_TIME_OFFER" => {
+                ComponentKind::Offer => {
                     found.unsupported = Some("a limited-time offer");
-                    found.has_expiration =
-                        component["limited_time_offer"]["has_expiration"] == true;
+                    found.has_expiration = component.offer_expires();
                 }
                 _ => {}
             }
@@ -130,20 +127,15 @@ impl TemplateSlots {
     /// Returns the parts that are missing in `components`, a JSON array in the format of the
     /// channel. For example `header` and `button 0`.
     pub fn missing_parts(&self, components: &str) -> Vec<String> {
-        let components: Value = serde_json::from_str(components).unwrap_or_default();
-        let components = components.as_array().map_or(&[][..], Vec::as_slice);
+        let components = TemplateComponents::parse(components);
         let parts = self.slots.chunk_by(|slot, next| slot.part == next.part);
         let parts = parts.map(|slots| slots[0].part);
         let is_given = |part: Part| components.iter().any(|component| part.is_in(component));
         let missing = parts.filter(|part| part.is_required() && !is_given(*part));
         let mut missing: Vec<String> = missing.map(Part::name).collect();
-        let given_cards = components.iter().map(cards).sum();
+        let given_cards = components.iter().flat_map(Component::cards).count();
         missing.extend((given_cards..self.cards).map(|index| format!("card {index}")));
-        if self.has_expiration
-            && !components
-                .iter()
-                .any(|component| kind(component) == "LIMITED_TIME_OFFER")
-        {
+        if self.has_expiration && components.find(ComponentKind::Offer).is_none() {
             missing.push("limited_time_offer".to_owned());
         }
         missing
@@ -161,10 +153,10 @@ impl TemplateSlots {
         }
     }
 
-    fn add_header(&mut self, header: &Value, text: &str) {
-        let format = header["format"].as_str().unwrap_or("TEXT");
-        match format.to_ascii_uppercase().as_str() {
-            "TEXT" => {
+    fn add_header(&mut self, header: Component<'_>) {
+        let text = header.text();
+        match header.format().as_str() {
+            "TEXT" | "" => {
                 if let Some(name) = variables(text).next() {
                     self.add(Part::Title, named(name), HEADER);
                     self.lengths.push(Length::of_header(text));
@@ -200,27 +192,27 @@ impl TemplateSlots {
         self.lengths.push(Length::of_body(text));
     }
 
-    fn add_button(&mut self, index: usize, button: &Value, is_login: bool) {
-        let url = button["url"].as_str().unwrap_or_default();
+    fn add_button(&mut self, index: usize, button: Button<'_>, is_login: bool) {
+        let url = button.url();
         let key = format!("button.{index}");
-        let kind = match kind(button).as_str() {
-            "COPY_CODE" => ButtonKind::CopyCode,
-            "QUICK_REPLY" => ButtonKind::QuickReply,
-            "FLOW" => ButtonKind::Flow,
-            "OTP" => ButtonKind::LoginCode,
-            "MPM" => {
+        let kind = match button.kind() {
+            ButtonKind::CopyCode => ButtonValue::CopyCode,
+            ButtonKind::QuickReply => ButtonValue::QuickReply,
+            ButtonKind::Flow => ButtonValue::Flow,
+            ButtonKind::OneTimePassword => ButtonValue::LoginCode,
+            ButtonKind::Products => {
                 self.unsupported = Some("products");
                 return;
             }
-            "ORDER_DETAILS" => {
+            ButtonKind::Order => {
                 self.unsupported = Some("an order");
                 return;
             }
             _ if variables(url).next().is_none() => return,
-            _ if is_login => ButtonKind::LoginCode,
+            _ if is_login => ButtonValue::LoginCode,
             _ => {
                 self.lengths.push(Length::of_url(url, &key));
-                ButtonKind::Url
+                ButtonValue::Url
             }
         };
         let name = variables(url).next().and_then(named);
@@ -232,20 +224,10 @@ impl Slot {
     fn is_optional(&self) -> bool {
         match self.part {
             Part::File(_) => self.key == FILE_NAME,
-            Part::Button { kind, .. } => !matches!(kind, ButtonKind::Url | ButtonKind::CopyCode),
+            Part::Button { kind, .. } => !matches!(kind, ButtonValue::Url | ButtonValue::CopyCode),
             Part::Title | Part::Place | Part::Body => false,
         }
     }
-}
-
-/// Returns the type of a component or button in capitals. Meta uses lower and upper case.
-pub(super) fn kind(component: &Value) -> String {
-    let kind = component["type"].as_str().unwrap_or_default();
-    kind.to_ascii_uppercase()
-}
-
-fn cards(component: &Value) -> usize {
-    component["cards"].as_array().map_or(0, Vec::len)
 }
 
 /// Returns the name of a variable, unless it is a number.
@@ -256,6 +238,14 @@ pub(super) fn named(name: &str) -> Option<&str> {
 /// Returns the names between double braces.
 pub(super) fn variables(text: &str) -> impl Iterator<Item = &str> {
     between_braces(text).map(str::trim)
+}
+
+/// Returns each variable once, as it is written. Numbered ones are in the order of their numbers.
+pub(super) fn variable_names(text: &str) -> Vec<&str> {
+    let mut names: Vec<&str> = between_braces(text).collect();
+    names.sort_by_key(|name| (name.parse::<u32>().ok(), *name));
+    names.dedup();
+    names
 }
 
 pub(super) fn between_braces(text: &str) -> impl Iterator<Item = &str> {

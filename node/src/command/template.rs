@@ -14,7 +14,6 @@ use crate::output::{self, Column, shown, shown_time};
 
 mod channel;
 mod content;
-mod parts;
 mod special;
 pub(super) mod stop_buttons;
 

@@ -1,13 +1,13 @@
 //! Responses about batches.
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use utoipa::ToSchema;
 
 use super::{
     AutoPauseRules, BatchPause, BatchWait, ButtonTaps, Cost, Exclusion, FailedRows, SendingHours,
 };
 use crate::causes::Cause;
+use crate::channel_templates::TemplateComponents;
 use crate::instances::{InstanceName, Rate};
 use crate::stats::{Counts, InstanceStats};
 use crate::time::ApiTime;
@@ -29,7 +29,7 @@ pub struct BatchContent {
     pub media_id: Option<u64>,
     /// Its parts in Meta's format, as they were when the batch was created.
     #[schema(value_type = Option<Vec<Object>>)]
-    pub components: Option<Value>,
+    pub components: Option<TemplateComponents>,
 }
 
 /// A batch in a list.

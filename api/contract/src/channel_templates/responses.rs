@@ -1,9 +1,8 @@
 //! Responses about channel templates.
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use utoipa::ToSchema;
-use zajil_model::channel_template::TemplateNews;
+use zajil_model::channel_template::{TemplateComponents, TemplateNews};
 use zajil_model::problem::{self, Problem};
 
 use super::StopButton;
@@ -41,7 +40,7 @@ pub struct ListedChannelTemplate {
     pub parameters: Vec<String>,
     /// Parts of the template, in the channel's own format.
     #[schema(value_type = Vec<Object>)]
-    pub components: Value,
+    pub components: TemplateComponents,
     /// The quick replies that opt a person out.
     pub stop_buttons: Option<Vec<StopButton>>,
 }

@@ -5,6 +5,7 @@ use serde_json::Value;
 use utoipa::ToSchema;
 
 use crate::batches::{BatchPause, BatchSummary, Cost};
+use crate::channel_templates::TemplateComponents;
 use crate::instances::{HoldShown, InstanceName, InstanceSummary};
 use crate::messages::MessageSummary;
 use crate::stats::Counts;
@@ -80,7 +81,7 @@ pub struct FilledTemplate {
     pub payload: Value,
     /// Parts of the template in Meta's format, unless it is deleted.
     #[schema(value_type = Option<Vec<Object>>)]
-    pub components: Option<Value>,
+    pub components: Option<TemplateComponents>,
 }
 
 /// The outcomes of one minute.

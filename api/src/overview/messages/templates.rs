@@ -30,7 +30,7 @@ pub(super) async fn of(api: &ApiState, messages: &[MessageRecord]) -> Answer<Vec
         filled.push(FilledTemplate {
             message_id: record.id().get(),
             payload: payload_json(payload),
-            components: template.and_then(|it| serde_json::from_str(&it.components).ok()),
+            components: template.map(|template| template.components()),
         });
     }
     Ok(filled)

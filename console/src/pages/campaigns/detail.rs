@@ -60,20 +60,18 @@ impl CampaignPage<'_> {
     /// The message of one of its rows, or its text with the placeholders if it has no row.
     async fn read_preview(&self, content: BatchContent) -> Result<Preview, Failure> {
         let (api, id) = (self.visit.api(), self.campaign.batch.id);
-        let components = content.components.unwrap_or_default();
+        let components = content.components.as_ref();
         let number = self.parts().first().map_or(0, |part| part.instance.id);
         let call = ListMessages::call().instance(number).batch_id(id);
         let rows = api.find(call.per_page(1)).await?;
         let Some(row) = rows.and_then(|mut page| page.data.pop()) else {
-            return Ok(if components.is_array() {
-                Preview::of_template(&components)
-            } else {
-                Preview::of_text(&content.content)
-            });
+            return Ok(
+                components.map_or_else(|| Preview::of_text(&content.content), Preview::of_template)
+            );
         };
         let message = api.get(GetMessage::call(row.id)).await?;
         let kind = message.message_type.as_str();
-        Ok(Preview::of_message(kind, &message.payload, &components).with_picture_of(&message))
+        Ok(Preview::of_message(kind, &message.payload, components).with_picture_of(&message))
     }
 
     /// The page of its people, ready for a query.

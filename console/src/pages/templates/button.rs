@@ -1,9 +1,8 @@
 //! A button of a template as fields of the editor, and in Meta's format.
 
-use serde_json::{Value, json};
+use zajil_contract::channel_templates::{self as meta, NewButton};
 
 use crate::form::Form;
-use crate::view::preview::text;
 
 #[derive(Clone, Default)]
 pub(super) struct Button {
@@ -35,19 +34,18 @@ impl ButtonKind {
 }
 
 impl Button {
-    /// `None` for a kind that the editor does not have.
-    pub(super) fn of(button: &Value) -> Option<Self> {
-        let (kind, target) = match button["type"].as_str()? {
-            "QUICK_REPLY" => (ButtonKind::Reply, String::new()),
-            "URL" => (ButtonKind::Link, text(&button["url"])),
-            "PHONE_NUMBER" => (ButtonKind::Call, text(&button["phone_number"])),
+    /// Returns `None` for a kind of button that the editor does not have.
+    pub(super) fn of(button: meta::Button<'_>) -> Option<Self> {
+        let (kind, target) = match button.kind() {
+            meta::ButtonKind::QuickReply => (ButtonKind::Reply, ""),
+            meta::ButtonKind::Url => (ButtonKind::Link, button.url()),
+            meta::ButtonKind::PhoneNumber => (ButtonKind::Call, button.phone_number()),
             _ => return None,
         };
-        let label = text(&button["text"]);
         Some(Self {
             kind,
-            label,
-            target,
+            label: button.text().to_owned(),
+            target: target.to_owned(),
         })
     }
 
@@ -63,16 +61,15 @@ impl Button {
         }
     }
 
-    pub(super) fn component(&self) -> Value {
-        let (label, target) = (&self.label, &self.target);
+    pub(super) fn for_meta(&self) -> NewButton<'_> {
+        let (text, target) = (&self.label, &self.target);
         match self.kind {
-            ButtonKind::Reply | ButtonKind::OptOut => {
-                json!({ "type": "QUICK_REPLY", "text": label })
-            }
-            ButtonKind::Link => json!({ "type": "URL", "text": label, "url": target }),
-            ButtonKind::Call => {
-                json!({ "type": "PHONE_NUMBER", "text": label, "phone_number": target })
-            }
+            ButtonKind::Reply | ButtonKind::OptOut => NewButton::QuickReply { text },
+            ButtonKind::Link => NewButton::Url { text, url: target },
+            ButtonKind::Call => NewButton::PhoneNumber {
+                text,
+                phone_number: target,
+            },
         }
     }
 }

@@ -10,7 +10,7 @@ use zajil_contract::media::Media;
 use zajil_contract::words::TemplateStatus;
 
 use super::button::{Button, ButtonKind};
-use super::parts::Parts;
+use super::fields::EditorFields;
 use super::stop_buttons::declared_scope;
 use crate::failure::{Failure, Outcome};
 use crate::pages::composer::{chosen_file, uploaded_file};
@@ -23,18 +23,18 @@ use crate::visit::Visit;
 struct EditorPage<'a> {
     visit: &'a Visit,
     existing: Option<ListedChannelTemplate>,
-    parts: Parts,
+    fields: EditorFields,
     file: Option<Media>,
     account: AccountSettings,
     declared: Vec<DeclaredStopButton>,
 }
 
 pub(crate) async fn form(visit: &Visit) -> Outcome {
-    let mut page = EditorPage::read(visit, Parts::default(), None).await?;
+    let mut page = EditorPage::read(visit, EditorFields::default(), None).await?;
     if visit.form.has("template") {
         let template = super::chosen(visit).await?;
-        page.parts = Parts::of(&template.components).ok_or_else(Failure::not_found)?;
-        for button in &mut page.parts.buttons {
+        page.fields = EditorFields::of(&template.components).ok_or_else(Failure::not_found)?;
+        for button in &mut page.fields.buttons {
             if button.kind == ButtonKind::Reply
                 && !declared_scope(&template, &button.label).is_empty()
             {
@@ -47,17 +47,20 @@ pub(crate) async fn form(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn refresh(visit: &Visit) -> Outcome {
-    let (parts, file) = (Parts::entered(&visit.form), uploaded_file(visit).await?);
-    visit.render(&EditorPage::read(visit, parts, file).await?)
+    let (fields, file) = (
+        EditorFields::entered(&visit.form),
+        uploaded_file(visit).await?,
+    );
+    visit.render(&EditorPage::read(visit, fields, file).await?)
 }
 
 pub(crate) async fn submit(visit: &Visit) -> Outcome {
     let (form, file) = (&visit.form, chosen_file(visit).await?);
-    let parts = Parts::entered(form);
-    if parts.needs_file && file.is_none() {
+    let fields = EditorFields::entered(form);
+    if fields.needs_file && file.is_none() {
         return Err(Failure::field("file", visit.translate("Choose a file.")));
     }
-    let components = parts.components(file.as_ref());
+    let components = fields.components(file.as_ref());
     let outcome = if form.has("exists") {
         let edit = ChannelTemplateEdit::fields()
             .instance(form.optional("instance"))
@@ -65,8 +68,8 @@ pub(crate) async fn submit(visit: &Visit) -> Outcome {
             .language(form.optional("language"))
             .category(form.optional("category"))
             .components(&components)
-            .stop_buttons(parts.stop_buttons())
-            .examples(&parts.examples);
+            .stop_buttons(fields.stop_buttons())
+            .examples(&fields.examples);
         super::command(visit, EditChannelTemplate::call(edit), "submit").await
     } else {
         let template = NewChannelTemplate::fields()
@@ -75,21 +78,25 @@ pub(crate) async fn submit(visit: &Visit) -> Outcome {
             .language(form.optional("language"))
             .category(form.optional("category"))
             .components(&components)
-            .stop_buttons(parts.stop_buttons())
-            .examples(&parts.examples);
+            .stop_buttons(fields.stop_buttons())
+            .examples(&fields.examples);
         super::command(visit, CreateChannelTemplate::call(template), "submit").await
     };
-    outcome.map_err(|failure| parts.place_errors(&components, failure))
+    outcome.map_err(|failure| fields.place_errors(&components, failure))
 }
 
 impl<'a> EditorPage<'a> {
-    async fn read(visit: &'a Visit, parts: Parts, file: Option<Media>) -> Result<Self, Failure> {
+    async fn read(
+        visit: &'a Visit,
+        fields: EditorFields,
+        file: Option<Media>,
+    ) -> Result<Self, Failure> {
         let account = visit.api().get(GetAccount::call()).await?;
         let declared = visit.api().get(ListStopButtons::call()).await?;
         Ok(Self {
             visit,
             existing: None,
-            parts,
+            fields,
             file,
             account,
             declared,
@@ -118,8 +125,8 @@ impl<'a> EditorPage<'a> {
     }
 
     fn preview(&self) -> Preview {
-        let mut preview = Preview::of_template(&self.parts.components(self.file.as_ref()));
-        for (name, value) in &self.parts.examples {
+        let mut preview = Preview::of_template(&self.fields.components(self.file.as_ref()));
+        for (name, value) in &self.fields.examples {
             preview.fill(name, value);
         }
         if let Some(file) = &self.file {

@@ -1,15 +1,14 @@
 //! Which quick replies of an existing template opt out. A change needs no review at Meta.
 
 use askama::Template;
-use serde_json::Value;
 use zajil_contract::accounts::{AccountSettings, GetAccount};
 use zajil_contract::channel_templates::{
     DeclareStopButton, ListedChannelTemplate, NamedStopButton, NewStopButton, RemoveStopButton,
+    TemplateComponents,
 };
 
 use crate::failure::Outcome;
 use crate::view::field::Field;
-use crate::view::preview::{items, text};
 use crate::visit::Visit;
 
 #[derive(Template)]
@@ -58,19 +57,10 @@ pub(super) fn declared_scope<'t>(template: &'t ListedChannelTemplate, label: &st
     declared.map_or("", |stop| stop.scope.as_str())
 }
 
-/// Each label once, also those of cards.
-pub(super) fn quick_replies(parts: &Value) -> Vec<String> {
-    let mut labels = Vec::new();
-    for part in items(parts) {
-        if text(&part["type"]).eq_ignore_ascii_case("QUICK_REPLY") {
-            labels.push(text(&part["text"]));
-        }
-        for inner in ["buttons", "cards", "components"] {
-            labels.extend(quick_replies(&part[inner]));
-        }
-    }
+/// Returns the labels of the quick replies in alphabetical order.
+pub(super) fn quick_replies(components: &TemplateComponents) -> Vec<String> {
+    let mut labels = components.quick_replies();
     labels.sort();
-    labels.dedup();
     labels
 }
 

@@ -1,10 +1,11 @@
 //! Buttons of a new template: how many of each kind, in which order, and what each needs.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::rules::Checker;
-use super::{items, kind, numbered, text};
-use crate::channel_template::MAX_URL;
+use crate::channel_template::ButtonKind::{CopyCode, PhoneNumber, QuickReply, Url};
+use crate::channel_template::components::numbered;
+use crate::channel_template::{Button, ButtonKind, Component, MAX_URL};
 use crate::message::link;
 use crate::problem;
 
@@ -14,65 +15,57 @@ const MAX_PHONE_NUMBER: usize = 20;
 const MAX_CODE: usize = 20;
 
 /// Meta's limits for the buttons of one kind.
-const MAX_OF_KIND: [(&str, usize); 3] = [("URL", 2), ("PHONE_NUMBER", 1), ("COPY_CODE", 1)];
-
-/// Gives a button its `example`, if it needs one and has none.
-pub(super) fn add_example(button: &mut Value, example: Option<&str>) {
-    let Some(example) = example.filter(|_| button["example"].is_null()) else {
-        return;
-    };
-    button["example"] = match (kind(button).as_str(), text(button, "url").split_once("{{")) {
-        ("URL", Some((start, _))) => json!([format!("{start}{}", link::encoded_end(example))]),
-        ("COPY_CODE", _) => json!(example),
-        _ => return,
-    };
-}
+const MAX_OF_KIND: [(ButtonKind, usize); 3] = [(Url, 2), (PhoneNumber, 1), (CopyCode, 1)];
 
 impl Checker {
-    pub(super) fn buttons(&mut self, path: &str, part: &Value, max: usize) {
-        let (path, buttons) = (format!("{path}.buttons"), &part["buttons"]);
-        let kinds: Vec<String> = items(buttons).iter().map(kind).collect();
+    pub(super) fn buttons(&mut self, path: &str, part: Component<'_>, max: usize) {
+        let path = format!("{path}.buttons");
+        let kinds = Vec::from_iter(part.buttons().map(Button::kind));
         if !(1..=max).contains(&kinds.len()) {
             return self.add(&path, problem::wrong_button_count(max));
         }
         for (kind, max) in MAX_OF_KIND {
-            if kinds.iter().filter(|other| *other == kind).count() > max {
-                self.add(&path, problem::too_many_buttons_of_type(max, kind));
+            if kinds.iter().filter(|other| **other == kind).count() > max {
+                self.add(&path, problem::too_many_buttons_of_type(max, kind.label()));
             }
         }
-        let groups = kinds.chunk_by(|one, next| (one == "QUICK_REPLY") == (next == "QUICK_REPLY"));
+        let groups = kinds.chunk_by(|one, next| (*one == QuickReply) == (*next == QuickReply));
         if groups.count() > 2 {
             self.add(&path, problem::buttons_mixed());
         }
-        for (index, (path, button)) in numbered(&path, buttons).into_iter().enumerate() {
+        for (index, (path, button)) in numbered(&path, part.buttons()).into_iter().enumerate() {
             self.button(&path, button, &format!("button.{index}"));
         }
     }
 
-    fn button(&mut self, path: &str, button: &Value, key: &str) {
-        let kind = kind(button);
-        if matches!(kind.as_str(), "QUICK_REPLY" | "URL" | "PHONE_NUMBER") {
-            self.fixed_text(path, button, "text", MAX_LABEL);
+    fn button(&mut self, path: &str, button: Button<'_>, key: &str) {
+        if matches!(button.kind(), QuickReply | Url | PhoneNumber) {
+            self.fixed_text(path, "text", button.text(), MAX_LABEL);
         }
-        match (kind.as_str(), &button["example"]) {
-            ("", _) => self.add(path, problem::button_without_type()),
-            ("URL", _) => self.url(path, button, key),
-            ("PHONE_NUMBER", _) => self.fixed_text(path, button, "phone_number", MAX_PHONE_NUMBER),
-            ("COPY_CODE", Value::Null) => self.missing_example(path, key),
-            ("COPY_CODE", Value::String(_)) => self.fixed_text(path, button, "example", MAX_CODE),
+        match (button.kind(), button.example()) {
+            _ if button.type_name().is_empty() => self.add(path, problem::button_without_type()),
+            (Url, _) => self.url(path, button, key),
+            (PhoneNumber, _) => self.fixed_text(
+                path,
+                "phone_number",
+                button.phone_number(),
+                MAX_PHONE_NUMBER,
+            ),
+            (CopyCode, Value::Null) => self.missing_example(path, key),
+            (CopyCode, Value::String(code)) => self.fixed_text(path, "example", code, MAX_CODE),
             _ => {}
         }
     }
 
-    fn url(&mut self, path: &str, button: &Value, key: &str) {
-        let (field, url) = (format!("{path}.url"), text(button, "url"));
+    fn url(&mut self, path: &str, button: Button<'_>, key: &str) {
+        let (field, url) = (format!("{path}.url"), button.url());
         if !link::is_url(url) {
             return self.add(&field, problem::not_https());
         }
         self.length(&field, url, MAX_URL);
         match url.matches("{{").count() {
             0 => {}
-            1 if url.ends_with("}}") && !button["example"].is_null() => {}
+            1 if url.ends_with("}}") && !button.example().is_null() => {}
             1 if url.ends_with("}}") => self.missing_example(path, key),
             _ => self.add(&field, problem::variable_not_last()),
         }

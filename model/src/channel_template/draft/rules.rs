@@ -3,10 +3,12 @@
 
 use serde_json::Value;
 
-use super::{
-    MEDIA_ID, TemplateDraft, file_kind, header_format, items, kind, media_id, numbered, text,
+use super::TemplateDraft;
+use crate::channel_template::ComponentKind::{Body, Buttons, Carousel, Footer, Header, Offer};
+use crate::channel_template::components::{MEDIA_ID, numbered};
+use crate::channel_template::{
+    Button, ButtonKind, Component, MAX_BODY, MAX_HEADER, MAX_NAME, TemplateCategory,
 };
-use crate::channel_template::{MAX_BODY, MAX_HEADER, MAX_NAME, TemplateCategory};
 use crate::problem::{self, Problem};
 
 /// Meta's limits in characters.
@@ -25,7 +27,6 @@ const MAX_CARD_BUTTONS: usize = 2;
 const MAX_LANGUAGE: usize = 8;
 
 const TTL: &str = "message_send_ttl_seconds";
-const OFFER: &str = "LIMITED_TIME_OFFER";
 
 /// Collects the faults of a draft.
 pub(super) struct Checker {
@@ -59,20 +60,20 @@ pub(super) fn check(draft: &TemplateDraft) -> Vec<Problem> {
     }
     let parts = &draft.components;
     if draft.is_from_library() {
-        if !items(parts).is_empty() {
+        if parts.iter().next().is_some() {
             checker.add("components", problem::library_has_content());
         }
         return checker.faults;
     }
-    if find(parts, "BODY").is_none() {
+    if parts.find(Body).is_none() {
         checker.add("components", problem::template_body_needed());
     }
-    let buttons = find(parts, "BUTTONS").map_or(&Value::Null, |part| &part["buttons"]);
-    if checker.is_login() && find(buttons, "OTP").is_none() {
+    let mut buttons = parts.find(Buttons).into_iter().flat_map(Component::buttons);
+    if checker.is_login() && !buttons.any(|button| button.kind() == ButtonKind::OneTimePassword) {
         checker.add("components", problem::otp_button_needed());
     }
-    let layout = find(parts, OFFER).map_or(Layout::Plain, |_| Layout::Offer);
-    checker.parts("components", parts, layout);
+    let layout = parts.find(Offer).map_or(Layout::Plain, |_| Layout::Offer);
+    checker.parts("components", &Vec::from_iter(parts.iter()), layout);
     checker.faults
 }
 
@@ -106,10 +107,10 @@ impl Checker {
         self.category == TemplateCategory::Authentication
     }
 
-    fn parts(&mut self, path: &str, parts: &Value, layout: Layout) {
+    fn parts(&mut self, path: &str, parts: &[Component<'_>], layout: Layout) {
         let mut seen = Vec::new();
-        for (path, part) in numbered(path, parts) {
-            let kind = kind(part);
+        for (path, part) in numbered(path, parts.iter().copied()) {
+            let kind = part.type_name();
             if kind.is_empty() {
                 self.add(&path, problem::component_without_type());
             } else if seen.contains(&kind) {
@@ -121,43 +122,43 @@ impl Checker {
         }
     }
 
-    fn part(&mut self, path: &str, part: &Value, layout: Layout) {
-        match (kind(part).as_str(), layout) {
-            ("BODY" | "FOOTER", _) if self.is_login() && part["text"].is_null() => {}
-            ("HEADER" | "BODY" | "FOOTER", _) if self.is_login() => {
+    fn part(&mut self, path: &str, part: Component<'_>, layout: Layout) {
+        match (part.kind(), layout) {
+            (Body | Footer, _) if self.is_login() && !part.has_text() => {}
+            (Header | Body | Footer, _) if self.is_login() => {
                 self.add(path, problem::authentication_has_content());
             }
-            ("CAROUSEL" | OFFER, _) if self.category != TemplateCategory::Marketing => {
+            (Carousel | Offer, _) if self.category != TemplateCategory::Marketing => {
                 self.add(path, problem::template_needs_marketing());
             }
-            ("FOOTER" | "CAROUSEL" | OFFER, Layout::Card) => {
+            (Footer | Carousel | Offer, Layout::Card) => {
                 self.add(path, problem::not_in_card());
             }
-            ("FOOTER", Layout::Offer) => self.add(path, problem::offer_has_footer()),
-            ("HEADER", _) => self.header(path, part),
-            ("BODY", Layout::Plain) => self.body(path, part, MAX_BODY),
-            ("BODY", Layout::Offer) => self.body(path, part, MAX_OFFER_BODY),
-            ("BODY", Layout::Card) => self.body(path, part, MAX_CARD_BODY),
-            ("FOOTER", _) => self.fixed_text(path, part, "text", MAX_FOOTER),
-            ("BUTTONS", Layout::Card) => self.buttons(path, part, MAX_CARD_BUTTONS),
-            ("BUTTONS", _) => self.buttons(path, part, MAX_BUTTONS),
-            ("CAROUSEL", _) => self.cards(&format!("{path}.cards"), &part["cards"]),
-            (OFFER, _) => {
+            (Footer, Layout::Offer) => self.add(path, problem::offer_has_footer()),
+            (Header, _) => self.header(path, part),
+            (Body, Layout::Plain) => self.body(path, part, MAX_BODY),
+            (Body, Layout::Offer) => self.body(path, part, MAX_OFFER_BODY),
+            (Body, Layout::Card) => self.body(path, part, MAX_CARD_BODY),
+            (Footer, _) => self.fixed_text(path, "text", part.text(), MAX_FOOTER),
+            (Buttons, Layout::Card) => self.buttons(path, part, MAX_CARD_BUTTONS),
+            (Buttons, _) => self.buttons(path, part, MAX_BUTTONS),
+            (Carousel, _) => self.cards(&format!("{path}.cards"), &Vec::from_iter(part.cards())),
+            (Offer, _) => {
                 let path = format!("{path}.limited_time_offer");
-                self.fixed_text(&path, &part["limited_time_offer"], "text", MAX_OFFER_TEXT);
+                self.fixed_text(&path, "text", part.offer_text(), MAX_OFFER_TEXT);
             }
             _ => {}
         }
     }
 
-    fn header(&mut self, path: &str, header: &Value) {
-        let has_file = media_id(header).is_some() || header["example"]["header_handle"].is_array();
-        match header_format(header).as_str() {
+    fn header(&mut self, path: &str, header: Component<'_>) {
+        let has_file = header.media_id().is_some() || header.has_file_handle();
+        match header.format().as_str() {
             "" => {
                 self.add(&format!("{path}.format"), problem::header_format_needed());
             }
             "TEXT" => self.title(path, header, MAX_HEADER),
-            _ if file_kind(header).is_some() && !has_file => {
+            _ if header.file_kind().is_some() && !has_file => {
                 self.add(
                     &format!("{path}.{MEDIA_ID}"),
                     problem::example_file_needed(),
@@ -167,16 +168,17 @@ impl Checker {
         }
     }
 
-    fn cards(&mut self, path: &str, cards: &Value) {
-        if !(MIN_CARDS..=MAX_CARDS).contains(&items(cards).len()) {
+    fn cards(&mut self, path: &str, cards: &[Vec<Component<'_>>]) {
+        if !(MIN_CARDS..=MAX_CARDS).contains(&cards.len()) {
             return self.add(path, problem::wrong_card_count(MIN_CARDS, MAX_CARDS));
         }
-        for (path, card) in numbered(path, cards) {
-            let (path, parts) = (format!("{path}.components"), &card["components"]);
-            let format = find(parts, "HEADER").map(header_format);
+        for (path, parts) in numbered(path, cards) {
+            let path = format!("{path}.components");
+            let header = parts.iter().find(|part| part.kind() == Header);
+            let format = header.map(|header| header.format());
             if !matches!(format.as_deref(), Some("IMAGE" | "VIDEO" | "PRODUCT")) {
                 self.add(&path, problem::card_header_needed());
-            } else if shape(parts) != shape(&cards[0]["components"]) {
+            } else if shape(parts) != shape(&cards[0]) {
                 self.add(&path, problem::cards_differ());
             }
             self.parts(&path, parts, Layout::Card);
@@ -184,19 +186,12 @@ impl Checker {
     }
 }
 
-fn find<'v>(list: &'v Value, wanted: &str) -> Option<&'v Value> {
-    items(list)
-        .iter()
-        .find(|part| text(part, "type").eq_ignore_ascii_case(wanted))
-}
-
-/// Returns what all cards of a carousel have in common.
-fn shape(parts: &Value) -> Vec<(String, String, Vec<String>)> {
-    let buttons = |part: &Value| items(&part["buttons"]).iter().map(kind).collect();
-    let each = items(parts).iter();
-    let mut shape: Vec<_> = each
-        .map(|part| (kind(part), header_format(part), buttons(part)))
-        .collect();
+/// Returns what all cards of a carousel must have in common.
+fn shape(parts: &[Component<'_>]) -> Vec<(String, String, Vec<String>)> {
+    let mut shape = Vec::from_iter(parts.iter().map(|part| {
+        let buttons: Vec<_> = part.buttons().map(Button::type_name).collect();
+        (part.type_name(), part.format(), buttons)
+    }));
     shape.sort();
     shape
 }

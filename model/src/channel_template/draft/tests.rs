@@ -1,5 +1,7 @@
 //! Tests of Meta's rules for new templates.
 
+use serde_json::json;
+
 use super::TemplateCategory::{Authentication, Marketing, Utility};
 use super::*;
 use crate::problem;
@@ -61,7 +63,7 @@ fn examples_get_the_format_of_meta() {
     let named = draft(Utility, &[body("Hi {{name}}, welcome.")]);
 
     assert_eq!([numbered.check(), named.check()].concat(), []);
-    let parts = &numbered.components;
+    let parts = numbered.components.json();
     assert_eq!(parts[0]["example"], json!({ "header_text": ["a header"] }));
     assert_eq!(
         parts[1]["example"],
@@ -71,7 +73,7 @@ fn examples_get_the_format_of_meta() {
         parts[2]["buttons"][0]["example"][0],
         "https://shop.example/a%20button.0"
     );
-    let pair = &named.components[0]["example"]["body_text_named_params"][0];
+    let pair = &named.components.json()[0]["example"]["body_text_named_params"][0];
     assert_eq!(*pair, json!({ "param_name": "name", "example": "a name" }));
 }
 
@@ -191,7 +193,7 @@ fn handles_replace_the_files_of_cards() {
         draft.set_handle(&file, &file.path);
     }
 
-    let example = &draft.components[1]["cards"][1]["components"][0]["example"];
+    let example = &draft.components.json()[1]["cards"][1]["components"][0]["example"];
     assert_eq!(
         example["header_handle"][0],
         "components.1.cards.1.components.0"

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::part::{ButtonKind, Part, Values};
+use super::part::{ButtonValue, Part, Values};
 use super::{FILE_NAME, HEADER, Slot, TemplateSlots, between_braces, variables};
 use crate::channel_template::{MAX_BODY, MAX_HEADER, MAX_URL};
 use crate::message::limits::MAX_FILE_NAME;
@@ -97,12 +97,12 @@ impl Slot {
         };
         let value = match given(&self.key) {
             Some(value) => value,
-            None if button == Some(ButtonKind::LoginCode) => return Ok(given(LOGIN_CODE)),
+            None if button == Some(ButtonValue::LoginCode) => return Ok(given(LOGIN_CODE)),
             None if self.is_optional() => return Ok(None),
             None => return Err(ParameterFault::Missing(self.key.clone())),
         };
         let is_file = matches!(self.part, Part::File(_)) && self.key == HEADER;
-        if !is_file && button != Some(ButtonKind::Url) {
+        if !is_file && button != Some(ButtonValue::Url) {
             return Ok(Some(value));
         }
         let invalid = |rule| ParameterFault::Invalid(self.key.clone(), rule);

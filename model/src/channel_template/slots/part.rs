@@ -2,7 +2,8 @@
 
 use serde_json::{Map, Value, json};
 
-use super::{FILE_NAME, HEADER, Slot, kind};
+use super::{FILE_NAME, HEADER, Slot};
+use crate::channel_template::{Component, ComponentKind};
 use crate::message::{MediaKind, link};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,12 +17,13 @@ pub(super) enum Part {
     Body,
     Button {
         index: usize,
-        kind: ButtonKind,
+        kind: ButtonValue,
     },
 }
 
+/// What a message fills in for a button.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum ButtonKind {
+pub(super) enum ButtonValue {
     Url,
     /// Copies the one-time code of the body. The channel treats it as a button with a URL.
     LoginCode,
@@ -39,7 +41,7 @@ impl Part {
         !matches!(
             self,
             Self::Button {
-                kind: ButtonKind::QuickReply,
+                kind: ButtonValue::QuickReply,
                 ..
             }
         )
@@ -66,22 +68,20 @@ impl Part {
     }
 
     /// Returns whether a component of a message belongs to this part.
-    pub(super) fn is_in(self, component: &Value) -> bool {
-        let kind = kind(component);
+    pub(super) fn is_in(self, component: Component<'_>) -> bool {
+        let kind = component.kind();
         match self {
-            Self::Title | Self::File(_) | Self::Place => kind == "HEADER",
-            Self::Body => kind == "BODY",
+            Self::Title | Self::File(_) | Self::Place => kind == ComponentKind::Header,
+            Self::Body => kind == ComponentKind::Body,
             Self::Button { index, .. } => {
-                // Meta accepts the index as a number and as a string.
-                let given = &component["index"];
-                let number = given.as_u64().or_else(|| given.as_str()?.parse().ok());
-                kind == "BUTTON" && number == Some(index as u64)
+                kind == ComponentKind::ButtonParameters
+                    && component.button_index() == Some(index as u64)
             }
         }
     }
 }
 
-impl ButtonKind {
+impl ButtonValue {
     fn component(self, index: usize, values: &Values<'_>) -> Value {
         let value = values.first().map(|(_, value)| value);
         let (sub_type, parameter) = match self {

@@ -1,6 +1,6 @@
 //! Tests of the variables and parameters of message templates.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::*;
 use crate::channel_template::TemplateStatus;

@@ -11,9 +11,10 @@ use zajil_contract::channel_templates::{
 };
 use zajil_contract::route::{Call, Fields, JsonRoute};
 use zajil_contract::words::TemplateCategory;
+use zajil_model::channel_template::ComponentKind::{Body, Footer, Header};
+use zajil_model::channel_template::{Button, Component, TemplateComponents};
 
 use super::content::{ContentArgs, Removals};
-use super::parts::Parts;
 use super::special::SpecialArgs;
 use super::stop_buttons::{self, StopButtonAction};
 use crate::client::{Client, NodeClient, entries};
@@ -112,7 +113,7 @@ macro_rules! drafted {
                 body.message_send_ttl_seconds(ttl)
             })
             .examples($content.examples)
-            .components($content.parts.0)
+            .components($content.parts)
             .given($content.stop_buttons, |body, all| body.stop_buttons(all))
     };
 }
@@ -122,7 +123,10 @@ pub(super) async fn run(client: &NodeClient, args: ChannelArgs, json: bool) -> R
         None => return list(client, args.instance.as_deref(), args.sync, json).await,
         Some(ChannelAction::Show(named)) => return show(client, &named, json).await,
         Some(ChannelAction::Create { draft, special }) => {
-            let content = draft.content.apply(client, Parts::default()).await?;
+            let content = draft
+                .content
+                .apply(client, TemplateComponents::default())
+                .await?;
             let body = special.add_to(drafted!(NewChannelTemplate, draft, content));
             post(client, CreateChannelTemplate::call(body)).await?
         }
@@ -172,7 +176,7 @@ async fn edit(
     draft: Draft,
     removals: &Removals,
 ) -> Result<Reply<ListedChannelTemplate>> {
-    let old = Parts::of(&find(client, &draft.named).await?.0.components);
+    let old = find(client, &draft.named).await?.0.components;
     let mut kept = old.clone();
     removals.apply(&mut kept);
     ensure!(
@@ -184,7 +188,10 @@ async fn edit(
          declares a button without a review"
     );
     let content = draft.content.apply(client, kept).await?;
-    let keeps_file = content.parts.has_file_of_meta();
+    let keeps_file = content
+        .parts
+        .find(Header)
+        .is_some_and(Component::has_file_handle);
     let body = drafted!(ChannelTemplateEdit, draft, content);
     let edited = post(client, EditChannelTemplate::call(body)).await;
     if edited.is_err() && keeps_file {
@@ -228,12 +235,16 @@ async fn post<R: JsonRoute>(client: &NodeClient, call: Call<R>) -> Result<Reply<
 }
 
 fn text(template: &ListedChannelTemplate) -> String {
-    let parts = Parts::of(&template.components);
+    let parts = &template.components;
     let mut fields = output::fields(template, LIST_COLUMNS);
-    for (title, kind) in [("header", "HEADER"), ("text", "BODY"), ("footer", "FOOTER")] {
-        fields.push((title, shown(&parts.describe(kind))));
+    for (title, kind) in [("header", Header), ("text", Body), ("footer", Footer)] {
+        fields.push((
+            title,
+            shown(&parts.find(kind).map(describe).unwrap_or_default()),
+        ));
     }
-    fields.push(("buttons", shown(&parts.describe_buttons())));
+    let buttons = Vec::from_iter(parts.buttons().map(describe_button));
+    fields.push(("buttons", shown(&buttons.join(" | "))));
     fields.push((
         "stop buttons",
         stop_buttons::describe(template.stop_buttons.as_deref()),
@@ -242,4 +253,22 @@ fn text(template: &ListedChannelTemplate) -> String {
     fields.push(("explanation", shown(&template.rejection_explanation)));
     fields.push(("to do", shown(&template.remedy)));
     output::aligned(&fields)
+}
+
+/// Returns the text of a component, or the kind of its file.
+fn describe(component: Component<'_>) -> String {
+    match (component.text(), component.format()) {
+        ("", format) if !format.is_empty() => format!("({})", format.to_lowercase()),
+        (text, _) => text.to_owned(),
+    }
+}
+
+/// Returns a button as `--button` takes it, or its kind if it has no label.
+fn describe_button(button: Button<'_>) -> String {
+    let mut fields = vec![button.text(), button.url(), button.phone_number()];
+    fields.retain(|field| !field.is_empty());
+    if fields.is_empty() {
+        return format!("({})", button.type_name().to_lowercase());
+    }
+    fields.join("=")
 }

@@ -1,4 +1,4 @@
-//! Options that describe the content of a channel template, and its components in Meta's format.
+//! Options that describe the content of a channel template, and how they change its components.
 
 use std::path::PathBuf;
 
@@ -7,9 +7,10 @@ use clap::Args;
 use serde_json::{Value, json};
 use zajil_contract::media::GetMedia;
 use zajil_contract::words::OptOutScope;
+use zajil_model::channel_template::ComponentKind::{Body, Buttons, Footer, Header};
+use zajil_model::channel_template::{NewButton, TemplateComponents};
 use zajil_model::message::{MediaKind, link};
 
-use super::parts::Parts;
 use crate::client::{Client, NodeClient};
 use crate::command::instance::pair;
 use crate::command::media::choice::Choice;
@@ -60,17 +61,17 @@ pub(super) struct Removals {
 
 /// The fields of a request that describe the content.
 pub(super) struct Content {
-    pub(super) parts: Parts,
+    pub(super) parts: TemplateComponents,
     pub(super) examples: Value,
     pub(super) stop_buttons: Option<Value>,
 }
 
 impl Removals {
-    pub(super) fn apply(&self, parts: &mut Parts) {
+    pub(super) fn apply(&self, parts: &mut TemplateComponents) {
         for (is_removed, kind) in [
-            (self.no_header, "HEADER"),
-            (self.no_footer, "FOOTER"),
-            (self.no_buttons, "BUTTONS"),
+            (self.no_header, Header),
+            (self.no_footer, Footer),
+            (self.no_buttons, Buttons),
         ] {
             if is_removed {
                 parts.remove(kind);
@@ -81,7 +82,7 @@ impl Removals {
 
 impl ContentArgs {
     /// Whether the options only declare quick replies that `parts` has, or are none at all.
-    pub(super) fn leave_unchanged(&self, parts: &Parts) -> bool {
+    pub(super) fn leave_unchanged(&self, parts: &TemplateComponents) -> bool {
         let texts = [&self.body, &self.header, &self.media, &self.footer];
         texts.iter().all(|text| text.is_none())
             && self.buttons.is_empty()
@@ -94,7 +95,11 @@ impl ContentArgs {
     }
 
     /// Replaces those of `parts` that the options name. Uploads the file of the header if necessary.
-    pub(super) async fn apply(mut self, client: &NodeClient, mut parts: Parts) -> Result<Content> {
+    pub(super) async fn apply(
+        mut self,
+        client: &NodeClient,
+        mut parts: TemplateComponents,
+    ) -> Result<Content> {
         let examples = json!(parts.take_examples(&self.examples));
         let stop_buttons = std::mem::take(&mut self.stop_buttons);
         if let Some(file) = &self.components {
@@ -103,12 +108,9 @@ impl ContentArgs {
                 components.is_array(),
                 "--components must name a file with a JSON array"
             );
-            parts = Parts::of(&components);
+            parts = components.into();
         }
-        self.named_parts(client)
-            .await?
-            .into_iter()
-            .for_each(|part| parts.set(part));
+        self.set_named_parts(client, &mut parts).await?;
         stop_buttons
             .iter()
             .for_each(|(label, _)| parts.ensure_quick_reply(label));
@@ -123,28 +125,33 @@ impl ContentArgs {
         })
     }
 
-    async fn named_parts(self, client: &NodeClient) -> Result<Vec<Value>> {
+    async fn set_named_parts(
+        self,
+        client: &NodeClient,
+        parts: &mut TemplateComponents,
+    ) -> Result<()> {
         input::ensure_one_stdin(&[self.body.as_deref(), self.media.as_deref()])?;
-        let header = match &self.media {
-            Some(media) => Some(file_header(client, media).await?),
-            None => self
-                .header
-                .map(|text| json!({ "type": "HEADER", "format": "TEXT", "text": text })),
-        };
+        if let Some(media) = &self.media {
+            let (format, id) = header_file(client, media).await?;
+            parts.set_header_file(format, id);
+        }
         let body = self.body.map(input::text).transpose()?;
-        let buttons: Vec<Value> = self.buttons.iter().map(|option| button(option)).collect();
-        let parts = [
-            header,
-            body.map(|text| json!({ "type": "BODY", "text": text })),
-            self.footer
-                .map(|text| json!({ "type": "FOOTER", "text": text })),
-            (!buttons.is_empty()).then(|| json!({ "type": "BUTTONS", "buttons": buttons })),
-        ];
-        Ok(parts.into_iter().flatten().collect())
+        for (kind, text) in [(Header, self.header), (Body, body), (Footer, self.footer)] {
+            if let Some(text) = text {
+                parts.set_text(kind, &text);
+            }
+        }
+        if !self.buttons.is_empty() {
+            parts.set_buttons(&Vec::from_iter(
+                self.buttons.iter().map(|option| button(option)),
+            ));
+        }
+        Ok(())
     }
 }
 
-async fn file_header(client: &NodeClient, media: &str) -> Result<Value> {
+/// Returns the format and the id of the file that `--media` names.
+async fn header_file(client: &NodeClient, media: &str) -> Result<(&'static str, u64)> {
     let id = Choice::new(client, media, None).await?.id;
     let id = id.context("--media takes no URL here: download the file first")?;
     let stored = client.call(GetMedia::call(id)).await?.data;
@@ -153,18 +160,17 @@ async fn file_header(client: &NodeClient, media: &str) -> Result<Value> {
         MediaKind::Video => "VIDEO",
         _ => "DOCUMENT",
     };
-    Ok(json!({ "type": "HEADER", "format": format, "media_id": id }))
+    Ok((format, id))
 }
 
-fn button(option: &str) -> Value {
+/// Reads the value of `--button`.
+fn button(option: &str) -> NewButton<'_> {
     match option.split_once('=') {
-        Some((text, url)) if link::is_url(url) => {
-            json!({ "type": "URL", "text": text, "url": url })
+        Some((text, url)) if link::is_url(url) => NewButton::Url { text, url },
+        Some((text, phone_number)) if phone_number.starts_with('+') => {
+            NewButton::PhoneNumber { text, phone_number }
         }
-        Some((text, number)) if number.starts_with('+') => {
-            json!({ "type": "PHONE_NUMBER", "text": text, "phone_number": number })
-        }
-        _ => json!({ "type": "QUICK_REPLY", "text": option }),
+        _ => NewButton::QuickReply { text: option },
     }
 }
 

@@ -52,7 +52,7 @@ fn body(draft: &TemplateDraft, edited: Option<&ChannelTemplate>) -> Value {
     };
     let mut body = Value::Object(draft.options.clone());
     if !draft.is_from_library() {
-        body["components"] = draft.components.clone();
+        body["components"] = draft.components.json().clone();
         body["parameter_format"] = format.into();
     }
     if edited.is_none() {

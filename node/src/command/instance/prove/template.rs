@@ -9,6 +9,7 @@ use zajil_contract::channel_templates::{
 use zajil_contract::sends::{SendTemplate, TemplateRequest};
 use zajil_contract::words::TemplateCategory;
 use zajil_contract::words::TemplateStatus::{Approved, Disabled, Pending};
+use zajil_model::channel_template::{ComponentKind, NewButton, TemplateComponents};
 use zajil_transport::proof::LANGUAGE;
 
 use super::messages::{TTL, addressed};
@@ -138,17 +139,19 @@ impl Session<'_> {
         expect(!self.may_have_template, "Meta still lists it")
     }
 
-    async fn components(&self, when: &str) -> Tried<Value> {
+    async fn components(&self, when: &str) -> Tried<TemplateComponents> {
         let text = "Hello {{name}}, we have a new selection of {{item}} for you. Visit our shop";
-        let picture = self.picture().await?;
-        Ok(json!([
-            { "type": "HEADER", "format": "IMAGE", "media_id": picture },
-            { "type": "BODY", "text": format!("{text} {when}.") },
-            { "type": "BUTTONS", "buttons": [
-                { "type": "URL", "text": "Open", "url": "https://example.com/?page={{page}}" },
-                { "type": "QUICK_REPLY", "text": STOP_LABEL },
-            ] },
-        ]))
+        let mut components = TemplateComponents::default();
+        components.set_header_file("IMAGE", self.picture().await?);
+        components.set_text(ComponentKind::Body, &format!("{text} {when}."));
+        components.set_buttons(&[
+            NewButton::Url {
+                text: "Open",
+                url: "https://example.com/?page={{page}}",
+            },
+            NewButton::QuickReply { text: STOP_LABEL },
+        ]);
+        Ok(components)
     }
 
     async fn send_with(&self, header: &str) -> Tried<u64> {

@@ -1,22 +1,22 @@
-//! The parts of a template as fields of the editor, and in Meta's format.
+//! The fields of the template editor, read from a form or from the components of a template.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::{Value, json};
-use zajil_contract::channel_templates::{StopButtonChoice, text_examples};
+use zajil_contract::channel_templates::ComponentKind::{Body, Buttons, Footer, Header};
+use zajil_contract::channel_templates::{StopButtonChoice, TemplateComponents};
 use zajil_contract::media::Media;
 use zajil_contract::route::Fields;
 
 use super::button::{Button, ButtonKind};
 use crate::failure::Failure;
 use crate::form::Form;
-use crate::view::preview::{items, media_kind, text, variables};
+use crate::view::preview::{media_kind, variables};
 
 /// Meta's limit.
 const MAX_BUTTONS: usize = 10;
 
 #[derive(Default)]
-pub(super) struct Parts {
+pub(super) struct EditorFields {
     pub(super) header: String,
     pub(super) body: String,
     pub(super) footer: String,
@@ -28,29 +28,28 @@ pub(super) struct Parts {
     pub(super) examples: BTreeMap<String, String>,
 }
 
-impl Parts {
-    /// `None` if the editor would lose a part.
-    pub(super) fn of(components: &Value) -> Option<Self> {
-        let mut parts = Self::default();
-        for part in items(components) {
-            match part["type"].as_str()? {
-                "HEADER" if part["format"] == "TEXT" => parts.header = text(&part["text"]),
-                "HEADER" if matches!(part["format"].as_str()?, "IMAGE" | "VIDEO" | "DOCUMENT") => {
-                    parts.needs_file = true
-                }
-                "BODY" => parts.body = text(&part["text"]),
-                "FOOTER" => parts.footer = text(&part["text"]),
-                "BUTTONS" => {
-                    parts.buttons = items(&part["buttons"])
-                        .map(Button::of)
-                        .collect::<Option<_>>()?
+impl EditorFields {
+    /// Returns `None` if the editor has no field for a component, which an edit would then lose.
+    pub(super) fn of(components: &TemplateComponents) -> Option<Self> {
+        // The example of a link is a whole, encoded URL, so the editor asks for it again.
+        let mut fields = Self {
+            examples: components.text_examples(),
+            ..Self::default()
+        };
+        for part in components.iter() {
+            let text = part.text().to_owned();
+            match (part.kind(), part.format().as_str()) {
+                (Header, "TEXT") => fields.header = text,
+                (Header, "IMAGE" | "VIDEO" | "DOCUMENT") => fields.needs_file = true,
+                (Body, _) => fields.body = text,
+                (Footer, _) => fields.footer = text,
+                (Buttons, _) => {
+                    fields.buttons = part.buttons().map(Button::of).collect::<Option<_>>()?
                 }
                 _ => return None,
             }
-            // The example of a link is a whole, encoded URL, and is asked for again.
-            parts.examples.extend(text_examples(&part["example"]));
         }
-        Some(parts)
+        Some(fields)
     }
 
     pub(super) fn entered(form: &Form) -> Self {
@@ -59,7 +58,7 @@ impl Parts {
         let is_used =
             |button: &Button| !button.label.is_empty() || button.kind != ButtonKind::Reply;
         buttons.truncate(buttons.iter().rposition(is_used).map_or(0, |last| last + 1));
-        let mut parts = Self {
+        let mut fields = Self {
             header: field("header"),
             body: field("body"),
             footer: field("footer"),
@@ -67,12 +66,12 @@ impl Parts {
             buttons,
             examples: BTreeMap::new(),
         };
-        for name in parts.variables() {
+        for name in fields.variables() {
             if let Some(value) = form.optional(&format!("examples.{name}")) {
-                parts.examples.insert(name, value.to_owned());
+                fields.examples.insert(name, value.to_owned());
             }
         }
-        parts
+        fields
     }
 
     pub(super) fn example(&self, name: &str) -> &str {
@@ -95,9 +94,13 @@ impl Parts {
     }
 
     /// Moves the errors about `components` to the fields of the editor.
-    pub(super) fn place_errors(&self, components: &Value, mut failure: Failure) -> Failure {
-        for (at, part) in items(components).enumerate() {
-            let name = text(&part["type"]).to_lowercase();
+    pub(super) fn place_errors(
+        &self,
+        components: &TemplateComponents,
+        mut failure: Failure,
+    ) -> Failure {
+        for (at, part) in components.iter().enumerate() {
+            let name = part.type_name().to_lowercase();
             failure = failure.at(&format!("components.{at}.text"), &name);
             let rows = (0..self.buttons.len()).filter(|row| !self.buttons[*row].label.is_empty());
             for (index, row) in rows.enumerate() {
@@ -125,26 +128,26 @@ impl Parts {
             .collect()
     }
 
-    pub(super) fn components(&self, file: Option<&Media>) -> Value {
-        let header = match file {
-            Some(file) => {
-                json!({ "type": "HEADER", "format": media_kind(file).to_uppercase(), "media_id": file.id })
+    /// Returns the components for the fields that are filled in. A file replaces the heading.
+    pub(super) fn components(&self, file: Option<&Media>) -> TemplateComponents {
+        let mut components = TemplateComponents::default();
+        for (kind, text) in [
+            (Header, &self.header),
+            (Body, &self.body),
+            (Footer, &self.footer),
+        ] {
+            if !text.is_empty() {
+                components.set_text(kind, text);
             }
-            None => json!({ "type": "HEADER", "format": "TEXT", "text": self.header }),
-        };
-        let buttons = Vec::from_iter(self.labelled().map(Button::component));
-        let parts = [
-            header,
-            json!({ "type": "BODY", "text": self.body }),
-            json!({ "type": "FOOTER", "text": self.footer }),
-        ];
-        let buttons =
-            (!buttons.is_empty()).then(|| json!({ "type": "BUTTONS", "buttons": buttons }));
-        parts
-            .into_iter()
-            .filter(|part| part["text"] != "")
-            .chain(buttons)
-            .collect()
+        }
+        if let Some(file) = file {
+            components.set_header_file(&media_kind(file).to_uppercase(), file.id);
+        }
+        let buttons = Vec::from_iter(self.labelled().map(Button::for_meta));
+        if !buttons.is_empty() {
+            components.set_buttons(&buttons);
+        }
+        components
     }
 
     fn labelled(&self) -> impl Iterator<Item = &Button> {
@@ -156,11 +159,14 @@ impl Parts {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::{Value, json};
+
     use super::*;
 
     #[test]
     fn editor_begins_with_the_stored_examples() {
-        let examples = |components| json!(Parts::of(&components).unwrap().examples);
+        let examples =
+            |components: Value| json!(EditorFields::of(&components.into()).unwrap().examples);
         let numbered = json!([
             {"type": "HEADER", "format": "TEXT", "example": {"header_text": ["May"]}},
             {"type": "BODY", "example": {"body_text": [["Sara", "7"]]}},
@@ -183,9 +189,10 @@ mod tests {
                 {"type": "URL", "text": "Open", "url": "https://shop.example/{{1}}"},
             ]},
         ]);
-        let parts = Parts::of(&components).unwrap();
-        assert_eq!(parts.components(None), components);
-        assert_eq!(Vec::from_iter(parts.variables()), ["button.1", "name"]);
-        assert!(Parts::of(&json!([{"type": "CAROUSEL"}])).is_none());
+        let components = TemplateComponents::from(components);
+        let fields = EditorFields::of(&components).unwrap();
+        assert_eq!(fields.components(None), components);
+        assert_eq!(Vec::from_iter(fields.variables()), ["button.1", "name"]);
+        assert!(EditorFields::of(&json!([{"type": "CAROUSEL"}]).into()).is_none());
     }
 }

@@ -4,7 +4,6 @@
 //! upload appends rows directly to the queues of the parts. When the state of the batch changes,
 //! the actor stores the new state, and then sends it to the instances until all have confirmed it.
 
-use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
@@ -101,7 +100,8 @@ const MAX_CONCURRENT_UPLOADS: usize = 16;
 /// Maximum number of refused rows in a response. All refused rows are stored.
 const SHOWN_REFUSALS: usize = 100;
 
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("Batches(open: {})", _0.open.len())]
 pub struct Batches(Arc<BatchesInner>);
 
 struct BatchesInner {
@@ -169,14 +169,6 @@ impl BatchShared {
 
     fn record(&self) -> Arc<BatchRecord> {
         Arc::clone(&self.record.read())
-    }
-}
-
-impl fmt::Debug for Batches {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Batches")
-            .field("open", &self.0.open.len())
-            .finish_non_exhaustive()
     }
 }
 

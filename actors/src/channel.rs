@@ -1,6 +1,5 @@
 //! Messaging channels that a node supports: transport factories, and keys that encrypt secrets.
 
-use std::fmt;
 use std::sync::Arc;
 
 use base64::Engine as _;
@@ -19,19 +18,14 @@ pub(crate) mod earlier;
 pub(crate) mod errors;
 pub(crate) mod ids;
 
-#[derive(Clone, Default)]
+#[derive(Clone, derive_more::Debug, Default)]
+#[debug("Channels({:?})", _0.factories.keys())]
 pub struct Channels(Arc<ChannelsInner>);
 
 #[derive(Default)]
 struct ChannelsInner {
     factories: FxHashMap<TransportKind, Arc<dyn TransportFactory>>,
     keys: SecretKeys,
-}
-
-impl fmt::Debug for Channels {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_set().entries(self.0.factories.keys()).finish()
-    }
 }
 
 impl Channels {

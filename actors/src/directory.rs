@@ -2,7 +2,6 @@
 //!
 //! The data is stored as rows. Caches of limited size hold the rows that every request needs.
 
-use std::fmt;
 use std::sync::Arc;
 
 use tokio_util::task::TaskTracker;
@@ -111,7 +110,8 @@ pub enum LoginError {
     Store(#[from] StoreError),
 }
 
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("Directory({:?})", inner.store)]
 pub struct Directory {
     inner: Arc<DirectoryInner>,
 }
@@ -132,14 +132,6 @@ struct DirectoryInner {
     templates: ReadCache<(AccountId, TemplateId), Arc<StoredTemplate>>,
     defaults: ReadCache<AccountId, AccountDefaults>,
     opt_out_rules: ReadCache<AccountId, accounts::OptOutRules>,
-}
-
-impl fmt::Debug for Directory {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Directory")
-            .field("store", &self.inner.store)
-            .finish_non_exhaustive()
-    }
 }
 
 impl Directory {

@@ -5,7 +5,6 @@
 //! So a crash can neither repeat the request nor lose its response
 //! (`docs/ARCHITECTURE.md#idempotency-keys`).
 
-use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -87,7 +86,8 @@ pub enum IdempotencyError {
     Owner(#[from] OwnerError),
 }
 
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("Idempotency(in flight: {})", _0.running_requests.lock().len())]
 pub struct Idempotency(Arc<IdempotencyInner>);
 
 struct IdempotencyInner {
@@ -117,15 +117,6 @@ struct StoredResponse {
     status: u16,
     /// JSON.
     body: String,
-}
-
-impl fmt::Debug for Idempotency {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let in_flight = self.0.running_requests.lock().len();
-        f.debug_struct("Idempotency")
-            .field("in_flight", &in_flight)
-            .finish_non_exhaustive()
-    }
 }
 
 impl Idempotency {

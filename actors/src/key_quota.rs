@@ -5,7 +5,6 @@
 //! more requests than its limit. Only requests that need a new reservation wait for the actor.
 
 use serde::{Deserialize, Serialize};
-use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -62,7 +61,8 @@ pub enum QuotaError {
     Store(#[from] StoreError),
 }
 
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("KeyQuotas(quotas: {})", _0.quotas.len())]
 pub struct KeyQuotas(Arc<KeyQuotasInner>);
 
 struct KeyQuotasInner {
@@ -96,14 +96,6 @@ struct QuotaRequest {
     reply: oneshot::Sender<Result<Quota, QuotaError>>,
     /// Released when the request is answered.
     _permit: OwnedSemaphorePermit,
-}
-
-impl fmt::Debug for KeyQuotas {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("KeyQuotas")
-            .field("quotas", &self.0.quotas.len())
-            .finish_non_exhaustive()
-    }
 }
 
 impl KeyQuotas {

@@ -10,7 +10,6 @@
 //! deleted, one of the two writes fails: either the deletion finds the new time, or the message is
 //! refused before it is accepted.
 
-use std::fmt;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -89,7 +88,8 @@ const MAX_UPLOADS: usize = 64;
 const MAX_CONTENT_DOWNLOADS: usize = 64;
 
 /// The files of all accounts.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("MediaLibrary")]
 pub struct MediaLibrary(Arc<Library>);
 
 struct Library {
@@ -171,12 +171,6 @@ pub enum MediaError {
     Link(Problem),
     #[error(transparent)]
     Store(#[from] StoreError),
-}
-
-impl fmt::Debug for MediaLibrary {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("MediaLibrary").finish_non_exhaustive()
-    }
 }
 
 impl MediaLibrary {

@@ -11,7 +11,6 @@
 //! store of events. A crash loses no event: events that were not confirmed are posted again under
 //! the same id.
 
-use std::fmt;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -88,7 +87,8 @@ pub use view::{DeliveryView, EndpointView};
 const END_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The webhook endpoints of all accounts.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("Webhooks(running: {})", _0.actors.len())]
 pub struct Webhooks(Arc<WebhooksInner>);
 
 struct WebhooksInner {
@@ -103,14 +103,6 @@ struct WebhooksInner {
     /// Locked while the list of an account is read and changed. Otherwise, concurrent requests
     /// would change the same stored version of the list, and most of the attempts would fail.
     list_locks: ShardLocks,
-}
-
-impl fmt::Debug for Webhooks {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Webhooks")
-            .field("running", &self.0.actors.len())
-            .finish_non_exhaustive()
-    }
 }
 
 impl Webhooks {

@@ -1,6 +1,5 @@
 //! Settings of the HTTP servers and APIs, with their defaults.
 
-use std::fmt;
 use std::time::Duration;
 
 use sha2::Digest;
@@ -86,7 +85,8 @@ impl Default for ServerLimits {
 
 /// Hash of the operator's token. Tokens are compared by their hashes, so the duration of a
 /// comparison reveals nothing about the token.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, derive_more::Debug, PartialEq, Eq)]
+#[debug("OperatorToken(…)")]
 pub struct OperatorToken([u8; 32]);
 
 impl OperatorToken {
@@ -99,8 +99,15 @@ impl OperatorToken {
     }
 }
 
-impl fmt::Debug for OperatorToken {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("OperatorToken(…)")
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn debug_hides_the_operator_token() {
+        assert_eq!(
+            format!("{:?}", OperatorToken::new("hush")),
+            "OperatorToken(…)"
+        );
     }
 }

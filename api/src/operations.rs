@@ -42,7 +42,8 @@ pub use recorder::MetricsRecorder;
 type OpsCall<R> = Call<R, Visitor<OpsState>>;
 
 /// Cheap to clone: all clones share one state.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("OpsState")]
 pub struct OpsState {
     api: ApiState,
     metrics: Arc<MetricsRecorder>,
@@ -51,12 +52,6 @@ pub struct OpsState {
     rendering: Arc<Mutex<()>>,
     drain: CancellationToken,
     log_filter: Option<Arc<dyn LogFilter>>,
-}
-
-impl std::fmt::Debug for OpsState {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("OpsState").finish_non_exhaustive()
-    }
 }
 
 impl OpsState {

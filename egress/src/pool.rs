@@ -5,10 +5,10 @@
 
 use std::collections::HashMap;
 use std::future::poll_fn;
+use std::io;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
-use std::{fmt, io};
 
 use bytes::Bytes;
 use futures_util::FutureExt as _;
@@ -61,6 +61,8 @@ pub struct Pool<C> {
 /// The connections of each server with the times at which they expire, the latest last.
 type Idle = HashMap<Origin, Vec<(Instant, HttpConnection)>>;
 
+#[derive(derive_more::Debug)]
+#[debug("HttpConnection({origin:?})")]
 pub struct HttpConnection {
     origin: Origin,
     sender: http1::SendRequest<Body>,
@@ -183,11 +185,5 @@ impl HttpConnection {
             wanted.as_mut().poll(context)
         });
         driven.await
-    }
-}
-
-impl fmt::Debug for HttpConnection {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("HttpConnection").field(&self.origin).finish()
     }
 }

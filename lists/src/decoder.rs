@@ -29,24 +29,14 @@ pub(crate) struct Decoder {
     lines: u64,
 }
 
+#[derive(derive_more::Debug)]
 enum Stage {
     /// The first bytes have not been examined yet.
     Start,
     /// All bytes were ASCII, which is the same in most encodings.
     Ascii,
-    Decoding(&'static Encoding, encoding_rs::Decoder),
-    Failed(ListError),
-}
-
-impl std::fmt::Debug for Stage {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.write_str(match self {
-            Self::Start => "Start",
-            Self::Ascii => "Ascii",
-            Self::Decoding(encoding, _) => encoding.name(),
-            Self::Failed(_) => "Failed",
-        })
-    }
+    Decoding(&'static Encoding, #[debug(skip)] encoding_rs::Decoder),
+    Failed(#[debug(skip)] ListError),
 }
 
 impl Decoder {

@@ -29,17 +29,20 @@ const GROUP: &str = "@g.us";
 /// Maximum length of a hidden id or a group's id without its end. Those in use have up to 26.
 const MAX_CHAT_ID: usize = 40;
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[derive(Clone, derive_more::Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(untagged)]
 pub enum Address {
+    #[debug("{_0:?}")]
     Phone(Phone),
+    #[debug("{_0:?}")]
     User(UserId),
 }
 
 /// An id that a channel assigns. The Cloud API has business-scoped ones, such as
 /// `US.13491208655302741918`. Linked phones have hidden ids, such as `100000000000001@lid`, and ids
 /// of groups, such as `120363000000000001@g.us`; these two are stored from format 3 on.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[derive(Clone, derive_more::Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[debug("{}", self.masked())]
 #[serde(transparent)]
 pub struct UserId(Arc<str>);
 
@@ -194,12 +197,6 @@ impl fmt::Display for Address {
     }
 }
 
-impl fmt::Debug for Address {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.masked())
-    }
-}
-
 impl<'de> Deserialize<'de> for Address {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         deserializer.deserialize_any(AddressVisitor)
@@ -261,12 +258,6 @@ impl<'de> Deserialize<'de> for UserId {
 impl fmt::Display for UserId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
-    }
-}
-
-impl fmt::Debug for UserId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.masked())
     }
 }
 

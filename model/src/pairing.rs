@@ -1,7 +1,6 @@
 //! Pairing: a person links an instance to their phone by scanning a QR code.
 
 use std::collections::VecDeque;
-use std::fmt;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -31,7 +30,8 @@ pub enum Pairing {
 }
 
 /// Whoever scans it links their phone, so `Debug` hides the text.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, derive_more::Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[debug("QrCode(…)")]
 pub struct QrCode {
     pub text: Box<str>,
     pub expires_at: Timestamp,
@@ -178,12 +178,6 @@ impl PairingFailure {
     }
 }
 
-impl fmt::Debug for QrCode {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("QrCode(…)")
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -212,5 +206,15 @@ mod tests {
 
         assert_eq!(pairings.latest(), Some(&Pairing::Expired));
         assert_eq!(pairings.ends_at(), None);
+    }
+
+    #[test]
+    fn debug_hides_the_text_of_a_code() {
+        let code = QrCode {
+            text: "hush".into(),
+            expires_at: Timestamp::default(),
+        };
+
+        assert_eq!(format!("{code:?}"), "QrCode(…)");
     }
 }

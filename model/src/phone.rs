@@ -34,7 +34,10 @@ pub const MAX_DIGITS: usize = 15;
 /// A phone number in E.164: 7 to 15 digits, the first of them not 0.
 ///
 /// Its `Debug` form is masked, so that logs never contain a whole number.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, derive_more::Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
+#[debug("{}", self.masked())]
 #[serde(transparent)]
 pub struct Phone(u64);
 
@@ -144,12 +147,6 @@ impl FromStr for Phone {
 impl fmt::Display for Phone {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "+{}", self.0)
-    }
-}
-
-impl fmt::Debug for Phone {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(&self.masked(), f)
     }
 }
 
@@ -274,5 +271,12 @@ mod tests {
 
             prop_assert_eq!(Phone::parse(&text).is_ok(), right);
         }
+    }
+
+    #[test]
+    fn debug_shows_only_the_last_digits() {
+        let phone = Phone::parse("+966501234567").unwrap();
+
+        assert_eq!(format!("{phone:?}"), "+…4567");
     }
 }

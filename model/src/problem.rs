@@ -37,7 +37,8 @@ pub const INSTANCE_PLACEHOLDER: &str = "NAME";
 ///
 /// A problem without values or a field needs no allocation, so `ok_or(problem::required())` costs
 /// nothing if the value is present.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("{} at {}: {self}", self.code(), self.field().unwrap_or("-"))]
 pub struct Problem(Content);
 
 /// What a sentence alone does not tell a program.
@@ -260,13 +261,6 @@ impl Display for Problem {
                 f.write_str(&entry.sentence.fill(value))
             }
         }
-    }
-}
-
-impl fmt::Debug for Problem {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (code, field) = (self.code(), self.field().unwrap_or("-"));
-        write!(f, "{code} at {field}: {self}")
     }
 }
 

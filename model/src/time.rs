@@ -15,7 +15,10 @@ use serde::{Deserialize, Serialize};
 ///
 /// The field counts from `i64::MIN`, so it is never zero, and an `Option<Timestamp>` needs 8 bytes
 /// instead of 16. The state of each message has six of them.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, derive_more::Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
+#[debug("Timestamp({})", self.as_micros())]
 #[serde(from = "i64", into = "i64")]
 pub struct Timestamp(NonZeroU64);
 
@@ -65,12 +68,6 @@ impl Timestamp {
 impl Default for Timestamp {
     fn default() -> Self {
         Self::from_micros(0)
-    }
-}
-
-impl fmt::Debug for Timestamp {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Timestamp").field(&self.as_micros()).finish()
     }
 }
 

@@ -82,15 +82,10 @@ pub struct InvalidWaId;
 
 /// Secret that maps message ids to WhatsApp ids. It belongs to the cluster and is part of exports.
 /// Without it, receipts cannot be decoded.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, derive_more::Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[debug("WaIdKey(…)")]
 #[serde(transparent)]
 pub struct WaIdKey([u8; 32]);
-
-impl fmt::Debug for WaIdKey {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("WaIdKey(…)")
-    }
-}
 
 impl WaIdKey {
     /// The bytes must come from a secure random source.

@@ -1,6 +1,5 @@
 //! One running node: a store, an engine and two listeners.
 
-use std::fmt;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -50,7 +49,8 @@ const STORE_CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 const MIN_STEP_TIME: Duration = Duration::from_secs(1);
 
 /// Metrics and callbacks that a node gets from the process in which it runs.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("ProcessHooks")]
 pub struct ProcessHooks {
     pub metrics: Arc<MetricsRecorder>,
     /// Called with the reason after a permanent store failure.
@@ -65,12 +65,6 @@ pub struct ProcessHooks {
 }
 
 pub type AdjustStore = Arc<dyn Fn(EmbeddedConfig) -> EmbeddedConfig + Send + Sync>;
-
-impl fmt::Debug for ProcessHooks {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("ProcessHooks").finish_non_exhaustive()
-    }
-}
 
 impl ProcessHooks {
     /// For a process with one node: the process exits when the store fails.

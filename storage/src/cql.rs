@@ -5,7 +5,6 @@
 //!                                                        └► flush every 5 s ─► table
 //! ```
 
-use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
 use std::sync::mpsc;
@@ -113,19 +112,13 @@ struct CqlInner {
 ///
 /// Accounts, contacts and other rows are in a table that all nodes read and write. The database
 /// checks the conditions of these writes.
+#[derive(derive_more::Debug)]
+#[debug("CqlStore({})", shared.config.keyspace)]
 pub struct CqlStore {
     shared: Arc<CqlInner>,
     /// Shut down without waiting when the store is dropped.
     runtime: Mutex<Option<Runtime>>,
     handle: tokio::runtime::Handle,
-}
-
-impl fmt::Debug for CqlStore {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("CqlStore")
-            .field("keyspace", &self.shared.config.keyspace)
-            .finish_non_exhaustive()
-    }
 }
 
 impl CqlStore {

@@ -10,7 +10,6 @@
 //! the next group meanwhile. The flusher thread writes the projection to fjall, an embedded
 //! key-value database.
 
-use std::fmt;
 use std::fs::File;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -63,7 +62,8 @@ const CANCEL_POLL_INTERVAL: std::time::Duration = std::time::Duration::from_mill
 /// end. All acknowledged data is in the log, and the next start restores it.
 pub type OnStoreFailed = Arc<dyn Fn(&str) + Send + Sync>;
 
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("EmbeddedConfig({dir:?})")]
 pub struct EmbeddedConfig {
     /// Data directory, created if missing. Only one process at a time can use it.
     pub dir: PathBuf,
@@ -110,14 +110,6 @@ impl EmbeddedConfig {
             space: Arc::new(FileSystem),
             failpoints: Failpoints::default(),
         }
-    }
-}
-
-impl fmt::Debug for EmbeddedConfig {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("EmbeddedConfig")
-            .field("dir", &self.dir)
-            .finish_non_exhaustive()
     }
 }
 

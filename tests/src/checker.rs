@@ -6,7 +6,6 @@
 //! The evidence contains frames. A frame is one attempt to send a message, as WhatsApp received it.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::fmt;
 use std::time::Duration;
 
 use zajil_model::lifecycle::Status;
@@ -114,6 +113,8 @@ pub fn check(evidence: &Evidence, rules: &Rules) -> Report {
 }
 
 /// Evidence with lookup tables.
+#[derive(derive_more::Debug)]
+#[debug("Case")]
 struct Case<'e> {
     evidence: &'e Evidence,
     rules: &'e Rules,
@@ -319,9 +320,3 @@ impl<'e> Case<'e> {
 
 /// Instance, recipient and lane. Messages with the same key must keep their order.
 type OrderKey<'e> = (u64, &'e str, Lane);
-
-impl fmt::Debug for Case<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Case").finish_non_exhaustive()
-    }
-}

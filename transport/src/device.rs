@@ -29,7 +29,8 @@ pub enum RowKind {
     Expiring(u8),
 }
 
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, derive_more::Debug, PartialEq, Eq)]
+#[debug("DeviceWrite({kind:?})")]
 pub struct DeviceWrite {
     pub kind: RowKind,
     pub key: Vec<u8>,
@@ -108,8 +109,18 @@ pub trait Device: Send + Sync + fmt::Debug {
     async fn read_file(&self, file: &MediaFile) -> Result<MediaBytes, MediaIdError>;
 }
 
-impl fmt::Debug for DeviceWrite {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("DeviceWrite").field(&self.kind).finish()
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn debug_hides_the_key_and_value_of_a_write() {
+        let write = DeviceWrite {
+            kind: RowKind::Lasting(1),
+            key: b"966501234567".to_vec(),
+            value: Some(b"hush".to_vec()),
+        };
+
+        assert_eq!(format!("{write:?}"), "DeviceWrite(Lasting(1))");
     }
 }

@@ -78,6 +78,8 @@ pub struct UploadedMedia {
 
 /// Bytes of a file, read one part after the other. The stream ends after exactly the stated length,
 /// or with an error.
+#[derive(derive_more::Debug)]
+#[debug("MediaBytes(rest: {rest})")]
 pub struct MediaBytes {
     /// Number of bytes that are still to come.
     rest: u64,
@@ -125,14 +127,6 @@ impl Stream for MediaBytes {
         };
         self.rest = rest;
         Poll::Ready(Some(Ok(part)))
-    }
-}
-
-impl fmt::Debug for MediaBytes {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("MediaBytes")
-            .field("rest", &self.rest)
-            .finish_non_exhaustive()
     }
 }
 

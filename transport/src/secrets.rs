@@ -6,7 +6,7 @@
 //! the new one on every node, then move it to the first line, and remove the old one after all
 //! secrets have been set again.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use base64::Engine as _;
@@ -33,7 +33,8 @@ const NONCE_BYTES: usize = 24;
 pub type Nonce = [u8; NONCE_BYTES];
 
 /// Secrets by name. `Debug` shows the names only.
-#[derive(Clone, Default, PartialEq, Eq)]
+#[derive(Clone, derive_more::Debug, Default, PartialEq, Eq)]
+#[debug("{:?}", BTreeSet::from_iter(_0.keys()))]
 pub struct Secrets(BTreeMap<Box<str>, Box<str>>);
 
 impl Secrets {
@@ -62,25 +63,14 @@ impl Secrets {
     }
 }
 
-impl fmt::Debug for Secrets {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_set().entries(self.0.keys()).finish()
-    }
-}
-
 /// Identifies a key without revealing it, so that nodes can compare their keys.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, derive_more::Debug, PartialEq, Eq)]
+#[debug("{self}")]
 pub struct KeyId([u8; ID_BYTES]);
 
 impl fmt::Display for KeyId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
-    }
-}
-
-impl fmt::Debug for KeyId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
     }
 }
 
@@ -117,16 +107,9 @@ pub enum KeyFileError {
 }
 
 /// The keys of a node. Empty if the node has no key file.
-#[derive(Clone, Default)]
+#[derive(Clone, derive_more::Debug, Default)]
+#[debug("{:?}", Vec::from_iter(_0.iter().map(|(id, _)| id)))]
 pub struct SecretKeys(Vec<(KeyId, XChaCha20Poly1305)>);
-
-impl fmt::Debug for SecretKeys {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_list()
-            .entries(self.0.iter().map(|(id, _)| id))
-            .finish()
-    }
-}
 
 impl SecretKeys {
     /// Parses a key file. Empty lines and lines that begin with `#` are ignored.

@@ -1,7 +1,6 @@
 //! Bounded queue of events from a transport to the owner of its instance (one WhatsApp number).
 //! When the queue is full, the transport has to wait.
 
-use std::fmt;
 use std::sync::Arc;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, TryAcquireError};
@@ -36,18 +35,11 @@ pub enum TryPushError {
 }
 
 /// Sender of event batches. Clones share one limit.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("EventSink(free: {})", permits.available_permits())]
 pub struct EventSink {
     deliver: Arc<dyn Fn(EventBatch) + Send + Sync>,
     permits: Arc<Semaphore>,
-}
-
-impl fmt::Debug for EventSink {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("EventSink")
-            .field("free", &self.permits.available_permits())
-            .finish()
-    }
 }
 
 impl EventSink {

@@ -14,6 +14,8 @@ pub(super) type RowName = [u8; 16];
 
 const NONCE_BYTES: usize = 24;
 
+#[derive(derive_more::Debug)]
+#[debug("DeviceCipher(…)")]
 pub(super) struct DeviceCipher {
     key: hmac::Key,
     values: XChaCha20Poly1305,
@@ -75,12 +77,6 @@ impl DeviceCipher {
     }
 }
 
-impl std::fmt::Debug for DeviceCipher {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("DeviceCipher(…)")
-    }
-}
-
 fn hash<const N: usize>(key: &hmac::Key, purpose: &[u8], input: &[u8]) -> [u8; N] {
     let mut context = hmac::Context::with_key(key);
     context.update(purpose);
@@ -110,5 +106,12 @@ mod tests {
         assert_eq!(cipher("a").open(&other, &sealed), None);
         assert_eq!(cipher("b").open(&name, &sealed), None);
         assert!(!sealed.windows(5).any(|part| part == b"value"));
+    }
+
+    #[test]
+    fn debug_hides_the_key() {
+        let cipher = DeviceCipher::new("hush").unwrap();
+
+        assert_eq!(format!("{cipher:?}"), "DeviceCipher(…)");
     }
 }

@@ -1,7 +1,6 @@
 //! Arguments and results of directory operations, apart from stored records.
 
 use std::collections::BTreeSet;
-use std::fmt;
 use std::sync::Arc;
 
 use zajil_model::address_range::AddressRange;
@@ -32,7 +31,8 @@ pub struct NewKey {
 }
 
 /// Secret text of an API key. It is shown once and never stored, and the `Debug` form hides it.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, derive_more::Debug, PartialEq, Eq)]
+#[debug("KeySecret(…)")]
 pub struct KeySecret(pub(super) String);
 
 impl KeySecret {
@@ -41,26 +41,13 @@ impl KeySecret {
     }
 }
 
-impl fmt::Debug for KeySecret {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("KeySecret(…)")
-    }
-}
-
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("Login(user: {})", user.id)]
 pub struct Login {
     /// Session token, which the client sends with each request.
     pub token: String,
     pub expires_at: Timestamp,
     pub user: User,
-}
-
-impl fmt::Debug for Login {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Login")
-            .field("user", &self.user.id)
-            .finish_non_exhaustive()
-    }
 }
 
 #[derive(Clone, Debug)]
@@ -118,7 +105,8 @@ impl ContactFilter {
 }
 
 /// Initial content of an empty store.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("Bootstrap(account: {})", account.id)]
 pub struct Bootstrap {
     pub account: Account,
     pub user: User,
@@ -128,12 +116,4 @@ pub struct Bootstrap {
     pub key_text: KeySecret,
     /// Uses the simulator.
     pub instance: Arc<Instance>,
-}
-
-impl fmt::Debug for Bootstrap {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Bootstrap")
-            .field("account", &self.account.id)
-            .finish_non_exhaustive()
-    }
 }

@@ -22,19 +22,14 @@ pub(super) const MAX_EMAIL: usize = 254;
 const MAX_USERS: usize = 1_000;
 
 /// `None` keeps a value.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, derive_more::Debug, Default)]
+#[debug("UserChange(…)")]
 pub struct UserChange<'a> {
     pub name: Option<&'a str>,
     pub role: Option<Role>,
     pub disabled: Option<bool>,
     pub operator: Option<bool>,
     pub password: Option<&'a str>,
-}
-
-impl std::fmt::Debug for UserChange<'_> {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("UserChange").finish_non_exhaustive()
-    }
 }
 
 pub(super) fn user_rows(user: &User) -> [RowWrite; 2] {
@@ -181,5 +176,20 @@ impl Directory {
             Some((account, user)) => self.user(account, user).await,
             None => Ok(None),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn debug_hides_a_new_password() {
+        let change = UserChange {
+            password: Some("hush"),
+            ..UserChange::default()
+        };
+
+        assert_eq!(format!("{change:?}"), "UserChange(…)");
     }
 }

@@ -1,6 +1,5 @@
 //! Server for requests from other nodes.
 
-use std::fmt;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -18,16 +17,9 @@ use crate::runtime::shard_router::CALL_RETRY_DELAY;
 const ARRIVAL_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Executes the requests of other nodes. Refuses them until an engine is attached.
-#[derive(Clone, Default)]
+#[derive(Clone, derive_more::Debug, Default)]
+#[debug("OwnerRequestServer(ready: {})", _0.get().is_some())]
 pub struct OwnerRequestServer(Arc<OnceLock<Engine>>);
-
-impl fmt::Debug for OwnerRequestServer {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("OwnerRequestServer")
-            .field("ready", &self.0.get().is_some())
-            .finish()
-    }
-}
 
 impl OwnerRequestServer {
     /// Sets the engine that executes requests.

@@ -1,7 +1,5 @@
 //! Permission to execute a request with an idempotency key.
 
-use std::fmt;
-
 use zajil_storage::StoreError;
 
 use super::replace::ReplaceStoredResponse;
@@ -12,6 +10,8 @@ use crate::runtime::ids::ReservedIds;
 
 /// Unlocks the key when dropped. If no response was stored until then, because the request failed
 /// or its client disconnected, the next request with the key is executed.
+#[derive(derive_more::Debug)]
+#[debug("Ticket(promised: {promised})")]
 pub struct Ticket {
     pub(super) key_lock: KeyLock,
     pub(super) body: [u8; 32],
@@ -19,14 +19,6 @@ pub struct Ticket {
     /// stored it.
     pub(super) before: Option<Vec<u8>>,
     pub(super) promised: bool,
-}
-
-impl fmt::Debug for Ticket {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Ticket")
-            .field("promised", &self.promised)
-            .finish_non_exhaustive()
-    }
 }
 
 impl Ticket {

@@ -139,6 +139,8 @@ pub struct InstanceActor {
     pub starts: Arc<Mutex<()>>,
 }
 
+#[derive(derive_more::Debug)]
+#[debug("InstanceState({})", me.id())]
 pub struct InstanceState {
     me: ActorContext,
     window: MessageWindow,
@@ -172,14 +174,6 @@ pub struct InstanceState {
     /// Whether transport events may wait for the next turn, instead of causing one.
     defers_events: bool,
     housekeeping: Housekeeping,
-}
-
-impl std::fmt::Debug for InstanceState {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("InstanceState")
-            .field("instance", &self.me.id())
-            .finish_non_exhaustive()
-    }
 }
 
 impl Actor for InstanceActor {

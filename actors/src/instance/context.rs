@@ -1,6 +1,5 @@
 //! Dependencies and state that all instance actors of a node share.
 
-use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -40,6 +39,8 @@ pub const MAX_CONCURRENT_EXPIRY_SCANS: usize = 4;
 /// the change of a template.
 pub type Report = (Arc<Instance>, TransportEvent);
 
+#[derive(derive_more::Debug)]
+#[debug("InstanceContext")]
 pub struct InstanceContext {
     pub node: Arc<NodeContext>,
     pub timer: Timer,
@@ -69,12 +70,6 @@ pub struct InstanceContext {
     pub totals: TotalsByInstance,
     pub(crate) timelines: Timelines,
     pub counted_reports: Mutex<CountedReports>,
-}
-
-impl fmt::Debug for InstanceContext {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("InstanceContext").finish_non_exhaustive()
-    }
 }
 
 impl InstanceContext {

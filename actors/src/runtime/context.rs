@@ -1,7 +1,6 @@
 //! Dependencies and state that all features of a node share.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
@@ -40,6 +39,8 @@ pub struct Runtimes {
     pub main: Handle,
 }
 
+#[derive(derive_more::Debug)]
+#[debug("NodeContext")]
 pub struct NodeContext {
     pub runtimes: Runtimes,
     /// Its queries see the newest state only of the shards that this node owns.
@@ -65,12 +66,6 @@ pub struct NodeContext {
     pub metrics: Metrics,
     /// Seed of the next random choice.
     pub(crate) seed: AtomicU64,
-}
-
-impl fmt::Debug for NodeContext {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("NodeContext").finish_non_exhaustive()
-    }
 }
 
 impl NodeContext {

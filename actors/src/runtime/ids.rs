@@ -9,7 +9,6 @@
 //! background task raises the limit before it is reached, so that requests rarely wait for the
 //! store.
 
-use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -74,6 +73,8 @@ impl ReservedIds {
     }
 }
 
+#[derive(derive_more::Debug)]
+#[debug("ShardClocks")]
 pub struct ShardClocks {
     store: Arc<dyn MessageLog>,
     clock: Arc<dyn Clock>,
@@ -94,19 +95,6 @@ struct OpenClock {
     epoch: Epoch,
     clock: ShardClock,
     raising: bool,
-}
-
-impl fmt::Debug for ShardClocks {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let open = self
-            .slots
-            .iter()
-            .filter(|slot| slot.open.lock().is_some())
-            .count();
-        f.debug_struct("ShardClocks")
-            .field("open", &open)
-            .finish_non_exhaustive()
-    }
 }
 
 impl ShardClocks {

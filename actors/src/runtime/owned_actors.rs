@@ -9,7 +9,6 @@
 //!
 //! If a supervisor fails, the actors of its shard restart, and other shards are not affected.
 
-use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -32,6 +31,8 @@ pub(crate) use kind::{ActorKind, AfterEnd, Started, spawn};
 pub(crate) use supervisor::ShardSupervisor;
 
 /// The actors of one kind on this node.
+#[derive(derive_more::Debug)]
+#[debug("OwnedActors(count: {})", self.len())]
 pub(crate) struct OwnedActors<K: ActorKind>(Arc<Registry<K>>);
 
 struct Registry<K: ActorKind> {
@@ -64,14 +65,6 @@ struct ShardActors<K: ActorKind> {
 impl<K: ActorKind> Clone for OwnedActors<K> {
     fn clone(&self) -> Self {
         Self(Arc::clone(&self.0))
-    }
-}
-
-impl<K: ActorKind> fmt::Debug for OwnedActors<K> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("OwnedActors")
-            .field("count", &self.len())
-            .finish_non_exhaustive()
     }
 }
 

@@ -3,7 +3,6 @@
 //! All callers of a key share one read, which goes on when they stop waiting. So a slow store gets
 //! no more reads than a fast one, and a read that outlasts every request still fills the cache.
 
-use std::fmt;
 use std::hash::Hash;
 use std::sync::Arc;
 use std::time::Duration;
@@ -47,6 +46,8 @@ impl Lifetime {
 }
 
 /// Values should be cheap to clone. Errors are never kept.
+#[derive(derive_more::Debug)]
+#[debug("ReadCache")]
 pub struct ReadCache<K, V, E = StoreError> {
     /// A change replaces or removes the slot, so a read from before it fills one that nobody finds.
     slots: Arc<Cache<K, SharedSlot<V, E>>>,
@@ -63,12 +64,6 @@ type Read<V, E> = BoxFuture<'static, Result<Option<V>, E>>;
 struct Slot<V, E> {
     value: Option<(Mono, V)>,
     running: Option<(Mono, WeakShared<Read<V, E>>)>,
-}
-
-impl<K, V, E> fmt::Debug for ReadCache<K, V, E> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("ReadCache").finish_non_exhaustive()
-    }
 }
 
 impl<K, V, E> ReadCache<K, V, E>

@@ -3,7 +3,6 @@
 //! While a shard moves, a request waits for its next owner, up to a deadline. After a lost
 //! response, a request is repeated only if its type allows that.
 
-use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -55,7 +54,8 @@ pub enum OwnerError {
     Unknown,
 }
 
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("ClusterAccess({link:?})")]
 pub struct ClusterAccess {
     pub ownership: Ownership,
     /// `None` on a single node.
@@ -75,14 +75,6 @@ impl ClusterAccess {
             Some(_) => OpenMode::ByOwner,
             None => OpenMode::OnDemand,
         }
-    }
-}
-
-impl fmt::Debug for ClusterAccess {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("ClusterAccess")
-            .field("link", &self.link)
-            .finish_non_exhaustive()
     }
 }
 

@@ -4,7 +4,6 @@
 //! and `WakeRequests` limits their number.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -57,19 +56,12 @@ impl Deadlines {
     }
 }
 
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("Timer(waiting: {})", self.waiting())]
 pub struct Timer {
     deadlines: Arc<Mutex<Deadlines>>,
     /// Notified when a new deadline is earlier than all others.
     earlier: Arc<Notify>,
-}
-
-impl fmt::Debug for Timer {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Timer")
-            .field("waiting", &self.waiting())
-            .finish()
-    }
 }
 
 /// Longest sleep of the task, so that it notices when a test moves the clock.

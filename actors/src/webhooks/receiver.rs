@@ -4,8 +4,6 @@
 //! receivers can verify them with existing libraries. Those in Meta's format also have its
 //! signature.
 
-use std::fmt;
-
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use http::HeaderMap;
@@ -42,7 +40,8 @@ const ADDED_HEADERS: usize = 5;
 const SIGNATURE_BYTES: usize = 3 + 44;
 
 /// Secret that signs the posts to an endpoint, as text. The `Debug` form hides it.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, derive_more::Debug, PartialEq, Eq)]
+#[debug("EndpointSecret(…)")]
 pub struct EndpointSecret(String);
 
 /// Data for the posts to an endpoint, decrypted.
@@ -91,12 +90,6 @@ impl EndpointSecret {
         let encoded = self.0.strip_prefix(PREFIX)?;
         let bytes = STANDARD.decode(encoded).ok()?;
         Some(Key::new(HMAC_SHA256, &bytes))
-    }
-}
-
-impl fmt::Debug for EndpointSecret {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("EndpointSecret(…)")
     }
 }
 

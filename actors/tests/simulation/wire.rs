@@ -49,16 +49,9 @@ struct Inside {
 }
 
 /// Clones share the packets.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("Wire(packets: {})", _0.lock().packets.len())]
 pub(crate) struct Wire(Arc<Mutex<Inside>>);
-
-impl std::fmt::Debug for Wire {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Wire")
-            .field("packets", &self.0.lock().packets.len())
-            .finish()
-    }
-}
 
 impl Wire {
     /// Creates a network without faults.

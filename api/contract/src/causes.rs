@@ -1,7 +1,6 @@
 //! A problem as responses show it: its code, its field, its values and its sentence.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -27,14 +26,9 @@ pub struct Cause {
 }
 
 /// An extension of a request within the process: the caller's own words for the causes in a file.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("Translator")]
 pub struct Translator(pub Arc<dyn Fn(&Cause) -> String + Send + Sync>);
-
-impl fmt::Debug for Translator {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Translator")
-    }
-}
 
 impl From<&Problem> for Cause {
     fn from(problem: &Problem) -> Self {

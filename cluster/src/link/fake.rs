@@ -9,7 +9,6 @@
 //! - A node that crashes drops the requests that it is serving.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
@@ -250,17 +249,13 @@ impl FakeLink {
 }
 
 /// A request in transit.
+#[derive(derive_more::Debug)]
+#[debug("Request({:?} to {to:?})", from.node)]
 struct Request {
     from: FakeLink,
     to: NodeId,
     target: FakeNode,
     given_up: CancellationToken,
-}
-
-impl fmt::Debug for Request {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Request({:?} to {:?})", self.from.node, self.to)
-    }
 }
 
 impl Request {

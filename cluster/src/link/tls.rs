@@ -123,7 +123,8 @@ pub fn check_security(
 }
 
 /// Key and certificates of a node, checked against its id and its cluster.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("Credentials({name:?})")]
 pub struct Credentials {
     cluster: ClusterId,
     authority: String,
@@ -132,12 +133,6 @@ pub struct Credentials {
     verifier: Arc<WebPkiServerVerifier>,
     certificate: CertificateDer<'static>,
     name: ServerName<'static>,
-}
-
-impl fmt::Debug for Credentials {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Credentials({:?})", self.name)
-    }
 }
 
 impl Credentials {

@@ -4,8 +4,6 @@
 //! steps: append the new key, move it to the front, remove the old key. Complete each step on all
 //! nodes before you start the next.
 
-use std::fmt;
-
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use chacha20poly1305::{KeyInit, XChaCha20Poly1305};
@@ -21,7 +19,8 @@ const KEY_LENGTH: usize = 32;
 pub struct KeyId(pub(super) [u8; 4]);
 
 /// Current keys, at least one.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("{:?}", Vec::from_iter(keys.iter().map(|key| key.id)))]
 pub struct KeyRing {
     keys: Vec<Key>,
 }
@@ -74,13 +73,6 @@ impl KeyRing {
 
     pub(super) fn decryption_key(&self, id: KeyId) -> Option<&Key> {
         self.keys.iter().find(|key| key.id == id)
-    }
-}
-
-impl fmt::Debug for KeyRing {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let ids = self.keys.iter().map(|key| key.id);
-        f.debug_list().entries(ids).finish()
     }
 }
 

@@ -13,7 +13,8 @@ use crate::blob::Blob;
 const MAX_NAME: usize = 15;
 
 /// Name of a transport, for example `simulator` or `cloud`.
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, derive_more::Debug, PartialEq, Eq, Hash)]
+#[debug("{}", self.label())]
 pub struct TransportKind([u8; MAX_NAME]);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -61,12 +62,6 @@ impl FromStr for TransportKind {
 }
 
 impl fmt::Display for TransportKind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.label())
-    }
-}
-
-impl fmt::Debug for TransportKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.label())
     }

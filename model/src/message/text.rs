@@ -14,7 +14,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use super::{Message, Payload};
 
 /// A text that may share its memory with others.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("{:?}", &**self)]
 pub struct MessageText(TextMemory);
 
 #[derive(Clone)]
@@ -125,12 +126,6 @@ impl Eq for MessageText {}
 impl Hash for MessageText {
     fn hash<H: Hasher>(&self, state: &mut H) {
         (**self).hash(state);
-    }
-}
-
-impl fmt::Debug for MessageText {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Debug::fmt(&**self, f)
     }
 }
 

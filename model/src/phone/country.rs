@@ -11,7 +11,8 @@ use super::calling_code::Parts;
 use crate::problem::{self, Problem};
 
 /// Two-letter country code of ISO 3166, for example `SA`.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, derive_more::Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[debug("{self}")]
 #[serde(try_from = "String", into = "String")]
 pub struct Country(Region);
 
@@ -62,12 +63,6 @@ impl From<Country> for String {
 impl fmt::Display for Country {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(&self.0, f)
-    }
-}
-
-impl fmt::Debug for Country {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
     }
 }
 

@@ -1,6 +1,5 @@
 //! Configuration of the CQL store, and the errors that can occur when it is opened.
 
-use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,7 +9,8 @@ use super::tls::{TlsConfig, TlsError};
 use crate::StoreError;
 use crate::projection::{Budgets, SHARD_MEMORY_BUDGETS};
 
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("CqlConfig({keyspace} at {contact_points:?})")]
 pub struct CqlConfig {
     /// `HOST:PORT` of some nodes of the database. The others are discovered automatically.
     pub contact_points: Vec<String>,
@@ -45,18 +45,11 @@ pub enum IfMissing {
     Fail,
 }
 
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("Credentials(user: {user:?})")]
 pub struct Credentials {
     pub user: String,
     pub password: String,
-}
-
-impl fmt::Debug for Credentials {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Credentials")
-            .field("user", &self.user)
-            .finish_non_exhaustive()
-    }
 }
 
 /// Timeouts of database requests. The timeouts in the configuration of the database should not be
@@ -108,15 +101,6 @@ impl CqlConfig {
             budgets: SHARD_MEMORY_BUDGETS,
             clock,
         }
-    }
-}
-
-impl fmt::Debug for CqlConfig {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("CqlConfig")
-            .field("contact_points", &self.contact_points)
-            .field("keyspace", &self.keyspace)
-            .finish_non_exhaustive()
     }
 }
 
@@ -179,4 +163,19 @@ fn list(points: &[Unreachable]) -> String {
         .iter()
         .map(|failure| format!("{} ({})", failure.contact_point, failure.reason));
     each.collect::<Vec<_>>().join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn debug_hides_the_password() {
+        let credentials = Credentials {
+            user: "zajil".to_owned(),
+            password: "hush".to_owned(),
+        };
+
+        assert_eq!(format!("{credentials:?}"), r#"Credentials(user: "zajil")"#);
+    }
 }

@@ -53,6 +53,8 @@ pub(super) fn next_backoff(pause: Duration) -> Duration {
     (pause * 2).min(MAX_BACKOFF)
 }
 
+#[derive(derive_more::Debug)]
+#[debug("CqlDatabase")]
 pub(super) struct CqlDatabase {
     pub(super) session: Session,
     pub(super) statements: Statements,
@@ -67,12 +69,6 @@ pub(super) struct CqlDatabase {
     /// Time since which every request has failed, in nanoseconds of the clock; 0 if the last one
     /// succeeded.
     failing: AtomicU64,
-}
-
-impl std::fmt::Debug for CqlDatabase {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("CqlDatabase").finish_non_exhaustive()
-    }
 }
 
 impl CqlDatabase {

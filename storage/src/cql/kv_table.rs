@@ -6,7 +6,6 @@
 //! permanently. Reads for queries fail after a timeout.
 
 use std::collections::BTreeSet;
-use std::fmt;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -43,20 +42,13 @@ const BLOCK_BYTES: usize = 256 << 10;
 const INITIAL_PAGE_SIZE: usize = 4;
 
 /// A shard with the resources for its database requests.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("ShardContext({shard})")]
 pub(super) struct ShardContext {
     pub(super) shard: Shard,
     pub(super) db: Arc<CqlDatabase>,
     pub(super) handle: Handle,
     pub(super) lifetime: Arc<ShardLifetime>,
-}
-
-impl fmt::Debug for ShardContext {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("ShardContext")
-            .field("shard", &self.shard)
-            .finish_non_exhaustive()
-    }
 }
 
 #[derive(Debug)]

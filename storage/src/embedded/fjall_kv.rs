@@ -53,6 +53,8 @@ const JOURNAL_BYTES: u64 = 128 << 20;
 /// Minimum size of values that are stored separately, so that compactions do not copy them.
 const SEPARATED_BYTES: u32 = 4 * 1024;
 
+#[derive(derive_more::Debug)]
+#[debug("FjallKv(periods: {:?})", self.periods())]
 pub(super) struct FjallKv {
     /// Dropped first, because `db` waits for its compaction.
     brake: CompactionBrake,
@@ -67,14 +69,6 @@ pub(super) struct FjallKv {
     failpoints: Failpoints,
     /// Size of an interrupted flush that is not written yet.
     unfinished_bytes: AtomicU64,
-}
-
-impl std::fmt::Debug for FjallKv {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("FjallKv")
-            .field("periods", &self.periods())
-            .finish_non_exhaustive()
-    }
 }
 
 fn main_options() -> KeyspaceCreateOptions {

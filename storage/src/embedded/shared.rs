@@ -51,6 +51,8 @@ impl Projection<FjallKv, LogChunkSource> {
     }
 }
 
+#[derive(derive_more::Debug)]
+#[debug("StoreInner(failure: {:?})", failure.get())]
 pub(super) struct StoreInner {
     pub(super) projection: Arc<Projection<FjallKv, LogChunkSource>>,
     pub(super) clock: Arc<dyn Clock>,
@@ -64,14 +66,6 @@ pub(super) struct StoreInner {
     failure: OnceLock<String>,
     on_fatal: OnStoreFailed,
     failpoints: Failpoints,
-}
-
-impl fmt::Debug for StoreInner {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("StoreInner")
-            .field("failure", &self.failure)
-            .finish_non_exhaustive()
-    }
 }
 
 /// Reports the step `name`, at which a crash test may inject an error.

@@ -1,6 +1,5 @@
 //! Settings of the client for Meta's Graph API: address, API version, proxy and authorities.
 
-use std::fmt;
 use std::path::PathBuf;
 
 use http::Uri;
@@ -10,7 +9,9 @@ pub const DEFAULT_BASE_URL: &str = "https://graph.facebook.com";
 /// Version of the Graph API. Meta supports it until July 2028.
 pub const DEFAULT_API_VERSION: &str = "v25.0";
 
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, derive_more::Debug, PartialEq, Eq)]
+// `Debug` leaves out the proxy, whose URL may contain a password.
+#[debug("CloudConfig({base_url}, {api_version}, tls_ca: {tls_ca:?})")]
 pub struct CloudConfig {
     /// Scheme and host. Change this only for a test server or your own gateway. With `http`, access
     /// tokens are sent unencrypted.
@@ -23,17 +24,6 @@ pub struct CloudConfig {
     pub tls_ca: Option<PathBuf>,
     /// Whether the marketing of a number waits while its callbacks have stopped.
     pub marketing_needs_callbacks: bool,
-}
-
-/// Leaves out the proxy, whose URL may contain a password.
-impl fmt::Debug for CloudConfig {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("CloudConfig")
-            .field("base_url", &self.base_url)
-            .field("api_version", &self.api_version)
-            .field("tls_ca", &self.tls_ca)
-            .finish_non_exhaustive()
-    }
 }
 
 impl Default for CloudConfig {

@@ -2,7 +2,6 @@
 //! connections.
 
 use std::error::Error;
-use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -30,6 +29,8 @@ pub(crate) const CALL_TIMEOUT: Duration = Duration::from_secs(25);
 /// Maximum size in bytes of the response to a message. Real ones have 200 to 1,000.
 pub(crate) const MAX_ANSWER: usize = 64 << 10;
 
+#[derive(derive_more::Debug)]
+#[debug("Graph({root})")]
 pub(crate) struct Graph {
     calls: Arc<Pool<Connector>>,
     /// Files have connections of their own, because a connection keeps its grown buffers.
@@ -52,12 +53,6 @@ pub(crate) enum NoReply {
     NotSent,
     /// The request may have been executed.
     Lost,
-}
-
-impl fmt::Debug for Graph {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Graph").field(&self.root).finish()
-    }
 }
 
 impl Graph {

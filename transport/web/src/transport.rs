@@ -1,6 +1,5 @@
 //! The engine's handle to a session.
 
-use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,6 +19,8 @@ const DRAIN_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Wait for the last write. With the drain, it stays below the 6 s that a handover waits.
 const STOP_TIMEOUT: Duration = Duration::from_secs(4);
 
+#[derive(derive_more::Debug)]
+#[debug("WebTransport({:?})", _0.instance)]
 pub(crate) struct WebTransport(Arc<Session>);
 
 impl WebTransport {
@@ -86,13 +87,5 @@ impl Transport for WebTransport {
 impl Drop for WebTransport {
     fn drop(&mut self) {
         self.0.ended.cancel();
-    }
-}
-
-impl fmt::Debug for WebTransport {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("WebTransport")
-            .field(&self.0.instance)
-            .finish()
     }
 }

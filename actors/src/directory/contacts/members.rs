@@ -1,7 +1,6 @@
 //! Reads the contacts and the sizes of groups.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use zajil_model::id::{AccountId, ContactId};
 use zajil_storage::StoreError;
@@ -17,6 +16,8 @@ use crate::rows::read_all;
 const DENSE: u64 = 4;
 
 /// Reads the contacts of a group, newest first.
+#[derive(derive_more::Debug)]
+#[debug("GroupMembers({:?})", index.group)]
 pub struct GroupMembers<'a> {
     index: GroupIndex<'a>,
     source: Source<'a>,
@@ -120,13 +121,5 @@ impl<'a> GroupMembers<'a> {
             index,
             source: Source::Entries(entries),
         }
-    }
-}
-
-impl fmt::Debug for GroupMembers<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("GroupMembers")
-            .field("group", &self.index.group)
-            .finish_non_exhaustive()
     }
 }

@@ -7,7 +7,6 @@
 //! actor has room for. The actor reads all other messages from the log.
 
 use serde::{Deserialize, Serialize};
-use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicU64, Ordering};
 
@@ -77,6 +76,8 @@ impl Default for NotifyCredit {
     }
 }
 
+#[derive(derive_more::Debug)]
+#[debug("InstanceHandle({instance})")]
 pub struct InstanceHandle {
     instance: InstanceId,
     account: AccountId,
@@ -91,14 +92,6 @@ pub struct InstanceHandle {
     stuck_since: Mutex<Option<Mono>>,
     actor: RwLock<Option<ActorRef<InstanceMsg>>>,
     pub(crate) reports: PendingReports,
-}
-
-impl fmt::Debug for InstanceHandle {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("InstanceHandle")
-            .field("instance", &self.instance)
-            .finish_non_exhaustive()
-    }
 }
 
 /// Keeps the actor running and the handle open.

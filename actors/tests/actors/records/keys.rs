@@ -251,3 +251,18 @@ async fn rotation_without_overlap_ends_older_secrets_on_any_clock() {
         assert_eq!(found.is_ok(), works);
     }
 }
+
+#[tokio::test]
+async fn debug_hides_the_password_key_and_session_token() {
+    let node = Node::new();
+    let made = node.directory.plan_bootstrap().await.unwrap().unwrap();
+    node.directory.apply_bootstrap(&made).await.unwrap();
+    let login = node.directory.login(&made.user.email, &made.password, HOME);
+    let login = login.await.unwrap();
+
+    let shown = format!("{made:?} {:?} {login:?}", made.key_text);
+
+    let (account, user) = (made.account.id, made.user.id);
+    let expected = format!("Bootstrap(account: {account}) KeySecret(…) Login(user: {user})");
+    assert_eq!(shown, expected);
+}

@@ -18,14 +18,9 @@ use zajil_storage::{
 mod store_impl;
 
 /// Appends that are not written yet.
-#[derive(Default)]
+#[derive(derive_more::Debug, Default)]
+#[debug("Waiting({})", _0.len())]
 struct Waiting(Vec<(Append, AppendCallback)>);
-
-impl std::fmt::Debug for Waiting {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_tuple("Waiting").field(&self.0.len()).finish()
-    }
-}
 
 /// The store that has the data.
 #[derive(Debug)]

@@ -19,6 +19,8 @@ pub(super) struct Call {
     pub(super) done: AppendCallback,
 }
 
+#[derive(derive_more::Debug)]
+#[debug("OwnedShard({epoch:?})")]
 pub(super) struct OwnedShard {
     pub(super) epoch: Epoch,
     pub(super) projection: Arc<MemoryStore>,
@@ -32,14 +34,6 @@ struct Waiting {
     calls: Vec<Call>,
     writing: bool,
     lost: bool,
-}
-
-impl std::fmt::Debug for OwnedShard {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("OwnedShard")
-            .field("epoch", &self.epoch)
-            .finish_non_exhaustive()
-    }
 }
 
 impl OwnedShard {

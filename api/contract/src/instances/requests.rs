@@ -67,14 +67,9 @@ request_body! {
     }
 }
 
-#[derive(Default)]
+#[derive(derive_more::Debug, Default)]
+#[debug("Pin(…)")]
 pub struct Pin(pub String);
-
-impl std::fmt::Debug for Pin {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("Pin")
-    }
-}
 
 impl FromValue for Pin {
     fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
@@ -86,5 +81,15 @@ impl FromValue for Pin {
             }
             _ => Err(problem::not_a_pin()),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn debug_hides_a_pin() {
+        assert_eq!(format!("{:?}", Pin("123456".to_owned())), "Pin(…)");
     }
 }

@@ -1,6 +1,5 @@
 //! A JSON object of a request, as a client writes it.
 
-use std::fmt;
 use std::marker::PhantomData;
 
 use serde::{Serialize, Serializer};
@@ -10,6 +9,9 @@ use serde_json::{Map, Value};
 ///
 /// The compiler checks the names of the fields, and the node checks their values. So a client can
 /// pass on what a person has typed, and gets all errors at once. `None` becomes `null`.
+#[derive(derive_more::Debug)]
+// `Debug` shows only the names, because values may be secret.
+#[debug("{:?}", Vec::from_iter(_0.keys()))]
 #[must_use]
 pub struct Fields<T>(Map<String, Value>, PhantomData<fn() -> T>);
 
@@ -63,13 +65,6 @@ impl<T> Clone for Fields<T> {
     }
 }
 
-/// Shows only the names, because values may be secret.
-impl<T> fmt::Debug for Fields<T> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_list().entries(self.0.keys()).finish()
-    }
-}
-
 impl<T> Serialize for Fields<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         self.0.serialize(serializer)
@@ -78,4 +73,16 @@ impl<T> Serialize for Fields<T> {
 
 pub(super) fn to_value(value: impl Serialize) -> Value {
     serde_json::to_value(value).expect("the keys of maps in requests are texts")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn debug_shows_the_names_without_their_values() {
+        let fields = Fields::<()>(Map::new(), PhantomData).with("password", "hush");
+
+        assert_eq!(format!("{fields:?}"), r#"["password"]"#);
+    }
 }

@@ -26,6 +26,8 @@ pub(super) struct Disk {
 }
 
 /// A disk as one process uses it.
+#[derive(derive_more::Debug)]
+#[debug("Mount")]
 pub(super) struct Mount {
     disk: Arc<Disk>,
     /// Cancelled when the process has died. Nothing that it does afterwards has an effect.
@@ -141,12 +143,6 @@ impl Written {
             Self::Append(_, _, entries) => entries,
             _ => &[],
         }
-    }
-}
-
-impl std::fmt::Debug for Mount {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Mount").finish_non_exhaustive()
     }
 }
 

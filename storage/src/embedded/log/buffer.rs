@@ -1,7 +1,5 @@
 //! Page-aligned byte buffer, which writes with `O_DIRECT` require.
 
-use std::fmt;
-
 /// Alignment in bytes that every device accepts.
 const ALIGNMENT: usize = 4096;
 
@@ -9,6 +7,8 @@ const ALIGNMENT: usize = 4096;
 ///
 /// It allocates one page more than needed and uses the memory from the first boundary on, because
 /// aligned allocation needs unsafe code.
+#[derive(derive_more::Debug)]
+#[debug("AlignedBuffer(used: {used})")]
 pub(super) struct AlignedBuffer {
     memory: Vec<u8>,
     first: usize,
@@ -79,14 +79,6 @@ impl AlignedBuffer {
 
     pub(super) fn as_mut_slice(&mut self) -> &mut [u8] {
         &mut self.memory[self.first..self.first + self.used]
-    }
-}
-
-impl fmt::Debug for AlignedBuffer {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("AlignedBuffer")
-            .field("used", &self.used)
-            .finish_non_exhaustive()
     }
 }
 

@@ -10,7 +10,6 @@
 //! Producers never block: a push is accepted or refused at once.
 
 use std::collections::VecDeque;
-use std::fmt;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
@@ -134,6 +133,8 @@ impl<I> CommitQueue<I> {
 }
 
 /// Queue in front of a [`FileLog`] with the thread that empties it.
+#[derive(derive_more::Debug)]
+#[debug("Committer")]
 pub struct Committer<I> {
     shared: Arc<Shared<I>>,
     thread: Mutex<Option<JoinHandle<()>>>,
@@ -143,12 +144,6 @@ pub struct Committer<I> {
 struct Shared<I> {
     queue: Mutex<CommitQueue<I>>,
     filled: Condvar,
-}
-
-impl<I> fmt::Debug for Committer<I> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Committer").finish_non_exhaustive()
-    }
 }
 
 impl<I: CommitItem> Committer<I> {

@@ -1,6 +1,5 @@
 //! Configuration of the file log: sizes, callbacks, and hooks for crash tests.
 
-use std::fmt;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -26,7 +25,8 @@ pub struct GroupWritten {
     pub took: Duration,
 }
 
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("LogConfig({dir:?}, segment_bytes: {segment_bytes}, direct: {direct})")]
 pub struct LogConfig {
     /// Directory of the log. It contains nothing else.
     pub dir: PathBuf,
@@ -62,20 +62,11 @@ impl LogConfig {
     }
 }
 
-impl fmt::Debug for LogConfig {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("LogConfig")
-            .field("dir", &self.dir)
-            .field("segment_bytes", &self.segment_bytes)
-            .field("direct", &self.direct)
-            .finish_non_exhaustive()
-    }
-}
-
 type FailpointHook = Arc<dyn Fn(&'static str) -> io::Result<()> + Send + Sync>;
 
 /// Named steps at which a crash test can end the process or inject an error.
-#[derive(Clone, Default)]
+#[derive(Clone, derive_more::Debug, Default)]
+#[debug("Failpoints({})", _0.is_some())]
 pub struct Failpoints(Option<FailpointHook>);
 
 impl Failpoints {
@@ -132,13 +123,5 @@ impl Failpoints {
     /// The error that the test injects.
     pub fn hit(&self, name: &'static str) -> io::Result<()> {
         self.0.as_ref().map_or(Ok(()), |hit| hit(name))
-    }
-}
-
-impl fmt::Debug for Failpoints {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Failpoints")
-            .field(&self.0.is_some())
-            .finish()
     }
 }

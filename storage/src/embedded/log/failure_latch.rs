@@ -2,12 +2,13 @@
 //!
 //! After a failed write, the content of the disk is unknown, so nothing more is written.
 
-use std::fmt;
 use std::sync::OnceLock;
 
 use super::{LogError, OnFatal};
 
 /// Stores the first failure of a log. It is never reset.
+#[derive(derive_more::Debug)]
+#[debug("FailureLatch({:?})", first.get())]
 pub(super) struct FailureLatch {
     first: OnceLock<String>,
     on_fatal: OnFatal,
@@ -37,13 +38,5 @@ impl FailureLatch {
             (self.on_fatal)(error);
         }
         LogError::Failed(reason)
-    }
-}
-
-impl fmt::Debug for FailureLatch {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("FailureLatch")
-            .field(&self.first.get())
-            .finish()
     }
 }

@@ -2,7 +2,6 @@
 
 use std::{
     collections::{BTreeMap, HashMap},
-    fmt,
     net::SocketAddr,
 };
 
@@ -18,17 +17,13 @@ use crate::{
     inbound::Written, noise::Identity, outbound::Route, pairing::Pairing, phones::Phones,
 };
 
+#[derive(derive_more::Debug)]
+#[debug("{address}")]
 pub(crate) struct Shared {
     pub(crate) address: SocketAddr,
     pub(crate) identity: Identity,
     pub(crate) state: Mutex<State>,
     pub(crate) tasks: Tasks,
-}
-
-impl fmt::Debug for Shared {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{}", self.address)
-    }
 }
 
 #[derive(Default)]

@@ -136,7 +136,7 @@ impl OptOuts {
         account: AccountId,
         entries: &[Suppression],
     ) -> Result<(usize, Barrier), EngineError> {
-        self.list.store().room().require_ample()?;
+        self.list.store().disk_pressure().require_none()?;
         let (set, mut seen) = (self.list.suppressions(account).await?, BTreeSet::new());
         let request = |entry: &Suppression| {
             let entered = set.consent(&entry.recipient).account;

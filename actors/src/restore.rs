@@ -1,6 +1,7 @@
 //! The steps after a restore or an import: carry-over, release and confirmation.
 //!
-//! Each can be repeated after a crash, because the hold ends last. The rules are in
+//! A restored store holds back sending until the operator has taken these steps. Each step can be
+//! repeated after a crash, because it ends that hold only after its other writes. The rules are in
 //! [`zajil_model::restore`].
 
 mod carry_over;
@@ -29,7 +30,8 @@ pub struct Restore {
     pub(crate) opt_outs: OptOuts,
 }
 
-/// `NotAlone` and `Refused` leave the store unchanged.
+/// Why a step has failed. `NotAlone` and `Refused` leave the store unchanged. After the other
+/// errors, a part of the step may be stored, and the operator can repeat it.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RestoreError {
     #[error("{}", problem::not_alone())]
@@ -45,6 +47,7 @@ pub enum RestoreError {
 }
 
 impl Restore {
+    /// Refuses a step unless this node owns all shards.
     fn require_alone(&self) -> Result<(), RestoreError> {
         self.instances
             .owns_every_shard()
@@ -52,7 +55,8 @@ impl Restore {
             .ok_or(RestoreError::NotAlone)
     }
 
-    /// Returns the instances that may have unsettled messages, also deleted ones.
+    /// Returns the instances that may have unsettled messages, also deleted ones. The store knows
+    /// the backlogs only of this node's shards, so in a cluster all stored instances are added.
     async fn senders(&self, includes_idle: bool) -> Result<BTreeSet<InstanceId>, StoreError> {
         let store = self.node.store.as_ref();
         let backlogs = store.backlogs().await?;

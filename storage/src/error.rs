@@ -9,7 +9,8 @@ use zajil_model::problem::{self, Problem};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum StoreError {
-    /// The disk is nearly full. [`Room`](crate::Room) says what is refused until space is freed.
+    /// The disk is nearly full. [`DiskPressure`](crate::DiskPressure) says what is refused until
+    /// space is freed.
     #[error("the disk is full")]
     Full,
     /// Too many appends wait. Nothing of this call was or will be written.

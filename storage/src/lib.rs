@@ -18,6 +18,7 @@ mod codec;
 #[cfg(feature = "cql")]
 pub mod cql;
 mod dated;
+pub mod disk_pressure;
 pub mod embedded;
 pub mod error;
 pub mod idempotency;
@@ -29,7 +30,6 @@ mod message_queries;
 pub mod metrics;
 mod projection;
 pub mod query;
-pub mod room;
 mod row;
 mod row_store;
 mod staged;
@@ -42,6 +42,7 @@ pub use change_feed::{
 #[cfg(feature = "cql")]
 pub use cql::{CqlConfig, CqlOpenError, CqlStore};
 pub use dated::DatedPartition;
+pub use disk_pressure::DiskPressure;
 pub use embedded::{EmbeddedConfig, EmbeddedStore, OpenError, RestoreError, restore};
 pub use error::StoreError;
 #[cfg(feature = "test-util")]
@@ -56,7 +57,6 @@ pub use query::{
     ChangePage, Cursor, DayFilter, ListFilter, ListPage, ListRequest, MessageRecord, StatusChange,
     StatusCounts, Totals, TotalsFilter, ZoneBacklog,
 };
-pub use room::Room;
 pub use row::{Condition, Row, RowKey, RowWrite, Table, WriteResult};
 pub use row_store::RowStore;
 pub use staged::{StageError, StagedFolder};

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use futures_util::future::try_join_all;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 
-use crate::{Room, Row, RowKey, RowWrite, StoreError, Table, WriteResult};
+use crate::{DiskPressure, Row, RowKey, RowWrite, StoreError, Table, WriteResult};
 
 /// Rows of a partition whose deletion fits into the reserve of a full disk. The links of a person
 /// and the parts of a file are fewer.
@@ -19,12 +19,12 @@ pub trait RowStore: Send + Sync + fmt::Debug {
     /// Writes all rows if every condition holds, otherwise none. If a write without conditions fails,
     /// some of its partitions may be written: rows that belong together go into an append.
     ///
-    /// Fails with [`StoreError::Full`] as [`Room::admit`] says.
+    /// Fails with [`StoreError::Full`] as [`DiskPressure::admit`] says.
     async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError>;
 
     /// Tells how full the disk is. The disks of a database are not seen.
-    fn room(&self) -> Room {
-        Room::Ample
+    fn disk_pressure(&self) -> DiskPressure {
+        DiskPressure::None
     }
 
     /// Reads one row.
@@ -100,7 +100,7 @@ pub trait RowStore: Send + Sync + fmt::Debug {
                 return Ok(());
             }
             if rows.len() > SMALL_PARTITION {
-                self.room().refuse_from(Room::Reserve)?;
+                self.disk_pressure().refuse_from(DiskPressure::Reserve)?;
             }
             let deletes = rows.into_iter().map(|row| RowWrite::delete(row.key));
             self.write(deletes.collect()).await?;

@@ -33,8 +33,8 @@ impl Acceptor {
         render: impl Fn(&ReservedIds) -> Vec<u8>,
     ) -> Result<Vec<u8>, KeyedError> {
         // The response is stored first, so clients that retry would use up a full disk.
-        let room = self.node.store.room();
-        room.require_ample().map_err(AcceptError::from)?;
+        let pressure = self.node.store.disk_pressure();
+        pressure.require_none().map_err(AcceptError::from)?;
         let count = request.messages.len() as u32;
         let mut refused = AcceptError::Sealed;
         for _ in 0..MAX_RESERVATIONS {

@@ -1,6 +1,6 @@
 //! Converts the opt-outs and inbound messages that versions 0.1 and 0.2 stored.
 
-use zajil_storage::{Room, StoreError};
+use zajil_storage::{DiskPressure, StoreError};
 
 use super::Engine;
 use crate::directory::{Account, DirectoryError};
@@ -25,7 +25,9 @@ impl Engine {
     }
 
     async fn convert_account(&self, account: &Account) -> Result<bool, StoreError> {
-        if !self.ownership().owns(account.id.shard()) || self.rows().room() > Room::Ample {
+        if !self.ownership().owns(account.id.shard())
+            || self.rows().disk_pressure() > DiskPressure::None
+        {
             return inbound::is_indexed(self.rows(), account.id).await;
         }
         self.people().convert_earlier(account).await?;

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, InstanceId, MessageId};
 use zajil_model::time::{Day, Timestamp};
-use zajil_storage::{Room, RowStore, RowWrite, StoreError, Table};
+use zajil_storage::{DiskPressure, RowStore, RowWrite, StoreError, Table};
 
 use super::tables::{DAYS, day_of};
 use super::{InboundQuery, InboundRecord, by_person};
@@ -110,7 +110,7 @@ pub(crate) async fn index_earlier(
             for record in rows.iter().filter_map(|row| row.value().ok()) {
                 by_person::add(&mut group, account, &record);
             }
-            store.room().refuse_from(Room::Last)?;
+            store.disk_pressure().refuse_from(DiskPressure::Exhausted)?;
             group.write(store).await?;
             page = SCAN_ROWS;
         }

@@ -12,7 +12,7 @@ use zajil_model::id::{AccountId, InstanceId, MessageId, Shard};
 use zajil_model::instance::Instance;
 use zajil_model::message::FileOrigin;
 use zajil_model::time::Timestamp;
-use zajil_storage::{Room, RowWrite, StoreError, Table};
+use zajil_storage::{DiskPressure, RowWrite, StoreError, Table};
 use zajil_transport::{ManagementError, SecretsError};
 
 use crate::directory::DirectoryError;
@@ -127,7 +127,10 @@ impl Duty for MediaLibrary {
         pending: Self::Row,
     ) -> Result<Next, DutyError> {
         let is_served = self.0.ports.ownership.owns(shard);
-        if !is_served || pending.next_at > self.now() || self.store().room() > Room::Ample {
+        if !is_served
+            || pending.next_at > self.now()
+            || self.store().disk_pressure() > DiskPressure::None
+        {
             return Ok(Next::Wait);
         }
         match self.fetch_and_store(&pending, message).await {

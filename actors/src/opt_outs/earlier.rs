@@ -5,7 +5,7 @@
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::suppression::OptOutRequest;
-use zajil_storage::{Room, RowStore, StoreError, Table};
+use zajil_storage::{DiskPressure, RowStore, StoreError, Table};
 
 use super::load::Progress;
 use super::{OptOuts, Suppression, requests};
@@ -29,7 +29,7 @@ impl OptOuts {
         while let Some(rows) = scan.next(store, 10 * SCAN_ROWS).await? {
             let entries = rows.iter().map(|row| Ok(row.value()?.request()));
             let entries = entries.collect::<Result<Vec<_>, StoreError>>()?;
-            store.room().refuse_from(Room::Last)?;
+            store.disk_pressure().refuse_from(DiskPressure::Exhausted)?;
             store.write(requests::rows_of(account, &entries)).await?;
         }
         mark.set(store, &()).await

@@ -33,7 +33,7 @@ static ADDING: &[&RouteInfo] = &[
 
 pub(crate) fn require(api: &ApiState, route: &RouteInfo) -> Answer<()> {
     if ADDING.iter().any(|adding| std::ptr::eq(*adding, route)) {
-        api.rows().room().require_ample()?;
+        api.rows().disk_pressure().require_none()?;
     }
     Ok(())
 }

@@ -24,10 +24,11 @@ use crate::form::Form;
 use crate::visit::Visit;
 use plan::Plan;
 
-/// Fields that concern one request, and are not saved.
-const PASSING: [&str; 6] = ["key", "step", "next", "origin", "filename", "typing"];
+/// Fields of a form that concern only one request, so a draft does not keep them.
+const UNSAVED_FIELDS: [&str; 6] = ["key", "step", "next", "origin", "filename", "typing"];
 
-/// Beside the form of each step, a draft has under this name the step at which it opens.
+/// A draft keeps each form under the name of its step. This further entry names the step at which
+/// the draft opens next time.
 const LAST_STEP: &str = "step";
 
 /// The drafts above the list of campaigns.
@@ -46,7 +47,7 @@ enum Step {
     Review,
 }
 
-/// Stores nothing: the first input creates the draft.
+/// Shows the first step of a new campaign. It stores nothing: the first input creates the draft.
 pub(crate) async fn blank(visit: &Visit) -> Outcome {
     let forms = Box::pin(origin::forms(visit, &visit.form)).await?;
     let draft = Draft {
@@ -59,8 +60,9 @@ pub(crate) async fn blank(visit: &Visit) -> Outcome {
 pub(crate) async fn create(visit: &Visit) -> Outcome {
     let link = Form::parse(visit.form.text("origin").as_bytes());
     let mut forms = Box::pin(origin::forms(visit, &link)).await?;
-    forms.extend(entered(visit, Step::Message).await?);
-    // The key of a form stays while its fields change.
+    forms.extend(store_step(visit, Step::Message).await?);
+    // Send no idempotency key: a form keeps its key while the user types, and the API refuses a key
+    // that is used again with other fields.
     let api = Api {
         idempotency_key: None,
         ..visit.api()
@@ -77,14 +79,14 @@ pub(crate) async fn create(visit: &Visit) -> Outcome {
 pub(crate) async fn show(visit: &Visit) -> Outcome {
     let draft = visit.api().get(GetDraft::call(&visit.id)).await?;
     let step = visit.form.optional("step");
-    let step = Step::named(step.unwrap_or(stored(&draft, LAST_STEP)));
+    let step = Step::named(step.unwrap_or(saved_text(&draft, LAST_STEP)));
     page::render(visit, draft, step).await
 }
 
-/// Saves a step, even a wrong one. Only the way to the next step is checked.
+/// Saves the form of a step, even if it is invalid. It is checked only when the user moves on.
 pub(crate) async fn save(visit: &Visit) -> Outcome {
     let step = Step::named(visit.form.text("step"));
-    let change = DraftChange::fields().forms(entered(visit, step).await?);
+    let change = DraftChange::fields().forms(store_step(visit, step).await?);
     let draft = visit
         .api()
         .get(UpdateDraft::call(&visit.id, change))
@@ -171,15 +173,20 @@ impl Step {
     }
 
     fn form(self, draft: &Draft) -> Form {
-        Form::parse(stored(draft, self.word()).as_bytes())
+        Form::parse(saved_text(draft, self.word()).as_bytes())
     }
 
+    /// Returns the name and the text under which a draft keeps the form of this step.
     fn entry(self, form: &Form) -> (String, String) {
-        (self.word().to_owned(), form.encoded_without(&PASSING))
+        (
+            self.word().to_owned(),
+            form.encoded_without(&UNSAVED_FIELDS),
+        )
     }
 }
 
-fn stored<'a>(draft: &'a Draft, name: &str) -> &'a str {
+/// Returns the entry of a draft with this name, such as the encoded form of a step.
+fn saved_text<'a>(draft: &'a Draft, name: &str) -> &'a str {
     draft.forms.get(name).map_or("", String::as_str)
 }
 
@@ -188,8 +195,9 @@ fn name(visit: &Visit, draft: &Draft) -> String {
     form.optional("name").unwrap_or(unnamed).to_owned()
 }
 
-/// Stores the file of the request, and returns what the draft keeps of its fields.
-async fn entered(visit: &Visit, step: Step) -> Result<BTreeMap<String, String>, Failure> {
+/// Uploads the list or the media file of a submitted step, if it has one. Returns the entries that
+/// the caller must save in the draft: the form of the step, and the step to open next.
+async fn store_step(visit: &Visit, step: Step) -> Result<BTreeMap<String, String>, Failure> {
     let mut form = Form::parse(visit.form.encoded_without(&[]).as_bytes());
     if step == Step::Recipients
         && let Some(file) = visit.form.take_file()

@@ -5,7 +5,7 @@ use zajil_model::id::{Epoch, Shard};
 use super::EmbeddedStore;
 use super::call::ReplyTo;
 use crate::codec::{self, Encoded};
-use crate::{Append, AppendCallback, Entry, Room, RowStore as _, StoreError, metrics};
+use crate::{Append, AppendCallback, DiskPressure, Entry, RowStore as _, StoreError, metrics};
 
 impl EmbeddedStore {
     /// Starts an append. `reply_to` is [`ReplyTo::Append`], or [`ReplyTo::AppendSoon`] if the
@@ -29,11 +29,11 @@ impl EmbeddedStore {
     fn admit(&self, append: Append) -> Result<Vec<Encoded>, StoreError> {
         self.shared.check()?;
         self.check_epoch(append.shard, append.epoch)?;
-        let room = self.room();
+        let pressure = self.disk_pressure();
         for entry in &append.entries {
             match entry {
-                Entry::Accept(_) if room > Room::Ample => return Err(StoreError::Full),
-                Entry::Rows(rows) => room.admit(rows)?,
+                Entry::Accept(_) if pressure > DiskPressure::None => return Err(StoreError::Full),
+                Entry::Rows(rows) => pressure.admit(rows)?,
                 _ => {}
             }
         }

@@ -23,9 +23,9 @@ use crate::kv::Direction;
 use crate::projection::Projection;
 use crate::projection::key::QueueKey;
 use crate::{
-    Append, AppendCallback, ChangeFeed, ChangePage, Condition, DatedPartition, ExpiryRange,
-    FeedItem, FeedQuery, Health, ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord,
-    QueueBacklog, QueuedChunk, Room, Row, RowKey, RowStore, RowWrite, ShardOpened, Store,
+    Append, AppendCallback, ChangeFeed, ChangePage, Condition, DatedPartition, DiskPressure,
+    ExpiryRange, FeedItem, FeedQuery, Health, ListPage, ListRequest, MessageLog, MessageQueries,
+    MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store,
     StoreError, Table, Totals, TotalsFilter, WriteResult, metrics,
 };
 
@@ -115,18 +115,18 @@ fn count_failure(error: &StoreError) {
 impl RowStore for EmbeddedStore {
     async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
         self.shared.check()?;
-        self.room().admit(&rows)?;
+        self.disk_pressure().admit(&rows)?;
         self.begin_write(rows)
             .await
             .map_err(|_| StoreError::Closed)?
     }
 
-    fn room(&self) -> Room {
+    fn disk_pressure(&self) -> DiskPressure {
         match self.log.bytes_left() {
-            Some(left) if left < self.log.segment_bytes() / LAST_SHARE => Room::Last,
-            Some(_) => Room::Reserve,
-            None if self.shared.space_monitor.level() > SpaceLevel::Normal => Room::Low,
-            None => Room::Ample,
+            Some(left) if left < self.log.segment_bytes() / LAST_SHARE => DiskPressure::Exhausted,
+            Some(_) => DiskPressure::Reserve,
+            None if self.shared.space_monitor.level() > SpaceLevel::Normal => DiskPressure::Low,
+            None => DiskPressure::None,
         }
     }
 
@@ -463,7 +463,7 @@ impl Store for EmbeddedStore {
         }
         match self.log.state() {
             LogState::Failed => Health::Failed("the log failed".to_owned()),
-            _ if self.room() == Room::Ample => Health::Ready,
+            _ if self.disk_pressure() == DiskPressure::None => Health::Ready,
             _ => Health::ReadOnly(self.shared.space_monitor.reason(self.log.bytes_wanted())),
         }
     }

@@ -186,7 +186,7 @@ async fn store_entries(
     ids: &[ContactId],
     is_member: bool,
 ) -> Result<(), DirectoryError> {
-    index.store.room().require_ample()?;
+    index.store.disk_pressure().require_none()?;
     for _ in 0..MAX_UPDATE_ATTEMPTS {
         let writes = index.set(ids, is_member).await?;
         if index.store.write(writes).await? == WriteResult::Applied {

@@ -58,7 +58,7 @@ impl Directory {
 impl ContactImport<'_> {
     /// Returns an outcome for each row, in any order. After an error, some rows may be stored.
     pub async fn store(&self, rows: Vec<NewContact>) -> Result<Vec<ImportOutcome>, DirectoryError> {
-        self.directory.store().room().require_ample()?;
+        self.directory.store().disk_pressure().require_none()?;
         self.directory.spread_contacts(self.account).await?;
         let find = |phone| self.directory.contact_id(self.account, phone);
         let ids = read_all(phones(&rows).into_iter().map(find)).await?;

@@ -66,7 +66,7 @@ impl Directory {
         contacts: Vec<ContactId>,
         membership: Membership,
     ) -> Result<u64, DirectoryError> {
-        self.store().room().require_ample()?;
+        self.store().disk_pressure().require_none()?;
         let change = move |contact: &mut Contact| {
             let was_member = contact.is_in(group);
             match membership {

@@ -8,7 +8,7 @@ use zajil_model::message::{MessageRef, Purpose};
 use zajil_model::send_window::BlockedBy;
 use zajil_model::time::{Mono, Timestamp};
 use zajil_model::wait::{WaitDetail, WaitReason, WaitStatus};
-use zajil_storage::{MessageRecord, Room};
+use zajil_storage::{DiskPressure, MessageRecord};
 
 use crate::batch::{PartContent, PartOutlook};
 use crate::instance::actor::InstanceState;
@@ -168,7 +168,7 @@ impl InstanceState {
     }
 
     pub(super) fn is_disk_full(&self) -> bool {
-        self.me.context.node.store.room() == Room::Last
+        self.me.context.node.store.disk_pressure() == DiskPressure::Exhausted
     }
 
     fn stall(&self) -> Option<WaitStatus> {

@@ -7,7 +7,7 @@ use zajil_actors::directory::DirectoryError;
 use zajil_actors::runtime::EngineError;
 use zajil_model::lifecycle::Status;
 use zajil_model::wait::WaitDetail;
-use zajil_storage::{Room, StoreError};
+use zajil_storage::{DiskPressure, StoreError};
 
 use super::seconds;
 use crate::support::batches::new_batch;
@@ -22,12 +22,12 @@ async fn batch_waits_for_the_disk_says_so_and_resumes() {
     let id = world
         .start_batch(new_batch(std::slice::from_ref(&world.instance)), 200)
         .await;
-    *store.room.lock() = Room::Reserve;
+    *store.disk_pressure.lock() = DiskPressure::Reserve;
     seconds(5).await;
     let sent = world.whatsapp.frames().len();
     assert!((30..100).contains(&sent), "{sent}");
 
-    *store.room.lock() = Room::Last;
+    *store.disk_pressure.lock() = DiskPressure::Exhausted;
     seconds(90).await;
 
     let view = world.batch(id).await;
@@ -38,7 +38,7 @@ async fn batch_waits_for_the_disk_says_so_and_resumes() {
         (None, 0)
     );
 
-    *store.room.lock() = Room::Low;
+    *store.disk_pressure.lock() = DiskPressure::Low;
     seconds(30).await;
     assert_eq!(world.whatsapp.frames().len(), 200);
 }
@@ -53,7 +53,7 @@ async fn running_imports_end_when_space_gets_low() {
         .import_contacts(world.account, Default::default());
     let entries = [opt_out("+966501234567", world.clock.now())];
 
-    *store.room.lock() = Room::Low;
+    *store.disk_pressure.lock() = DiskPressure::Low;
 
     assert_eq!(
         import.store(Vec::new()).await,

@@ -13,7 +13,7 @@ use zajil_contract::media::{GetMedia, MediaChoice};
 use zajil_contract::route::Fields;
 
 use super::schedule::Schedule;
-use super::{Step, stored};
+use super::{Step, saved_text};
 use crate::failure::Failure;
 use crate::form::Form;
 use crate::pages::composer::{Composer, parameter};
@@ -39,7 +39,7 @@ pub(super) struct Plan {
 impl Plan {
     /// Reads as much as the step needs.
     pub(super) async fn read(request: &Visit, draft: Draft, step: Step) -> Result<Self, Failure> {
-        let forms = [Step::Message, Step::Recipients].map(|step| stored(&draft, step.word()));
+        let forms = [Step::Message, Step::Recipients].map(|step| saved_text(&draft, step.word()));
         let visit = request.with_form(Form::parse(forms.join("&").as_bytes()));
         let file = match visit.form.number("media_id").as_u64() {
             Some(id) => visit.api().find(GetMedia::call(id)).await?,

@@ -10,7 +10,7 @@ use zajil_contract::instances::Rate;
 use zajil_contract::route::Fields;
 use zajil_contract::time::ApiTime;
 
-use super::{Step, stored};
+use super::{Step, saved_text};
 use crate::pages::rules::{self, Rules};
 use crate::visit::Visit;
 
@@ -54,7 +54,7 @@ pub(super) fn copied(rules: &Rules<'_>) -> (String, String) {
 
 impl Schedule {
     pub(super) fn of(draft: &Draft) -> Self {
-        let json = stored(draft, Step::Schedule.word());
+        let json = saved_text(draft, Step::Schedule.word());
         let entered: Entered = serde_json::from_str(json).unwrap_or_default();
         Self {
             sending_hours: valid(&entered.sending_hours),

@@ -16,8 +16,8 @@ use zajil_model::message::Queue;
 use zajil_storage::embedded::disk_space::{DiskSpace, FreeSpace};
 use zajil_storage::embedded::log::Failpoints;
 use zajil_storage::{
-    Budgets, EmbeddedConfig, EmbeddedStore, Entry, Health, Room, RowKey, RowWrite, StoreError,
-    Table, WriteResult,
+    Budgets, DiskPressure, EmbeddedConfig, EmbeddedStore, Entry, Health, RowKey, RowWrite,
+    StoreError, Table, WriteResult,
 };
 
 use crate::conformance::compare::assert_matches_model;
@@ -296,7 +296,9 @@ fn flush_waits_until_all_of_it_fits() {
 
         world.store.write(vec![row_of(0, 800_000)]).await.unwrap();
 
-        eventually("it refuses", || world.store.room() > Room::Ample);
+        eventually("it refuses", || {
+            world.store.disk_pressure() > DiskPressure::None
+        });
         world.apply_retention(Duration::ZERO).await;
         assert_eq!(flushes.load(Ordering::SeqCst), before);
         space.set_free(100 * MIB);
@@ -322,7 +324,7 @@ fn store_starts_again_after_its_log_is_used_up() {
                 written += 1;
             }
         }
-        assert_eq!(world.store.room(), Room::Last);
+        assert_eq!(world.store.disk_pressure(), DiskPressure::Exhausted);
 
         world.release();
         world.store = Arc::new(open(world.dir.path(), &space, &flushes));

@@ -1,7 +1,9 @@
-//! The end of a person's rows: their erasure, or a year without a message.
+//! Deletes what a linked phone has stored about a person: when the person is erased, or after a
+//! year without a message.
 //!
-//! Writes mark a person as active, and a monthly sweep replaces the mark by its own number. Age is
-//! counted in sweeps, so a wrong clock cannot empty the store.
+//! A write that concerns a person marks the person as active in the table `LastActive`. A monthly
+//! sweep replaces that mark by the number of the sweep, and deletes the rows of people whose mark
+//! is too many sweeps old. Age is counted in sweeps, so that a wrong clock cannot empty the store.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -15,7 +17,8 @@ use super::cache::Cache;
 use super::{Store, Table};
 use crate::person::{Person, jid_of};
 
-/// Tables whose key is an address, or its user. A sweep needs the last three to the end.
+/// Tables whose key is an address, or the digits of an address. Keep the links and `LastActive`
+/// last: the sweep deletes in this order, and reads those tables to judge the other rows.
 const PERSONAL: &[Table] = &[
     Table::Contacts,
     Table::PrivacyTokens,
@@ -26,10 +29,12 @@ const PERSONAL: &[Table] = &[
     Table::LastActive,
 ];
 
-/// These outlast an erasure: without them, the person's next message, such as a STOP, is unreadable.
-/// A session goes with the identity of its address, because sessions are too large to be listed.
+/// Tables that only a sweep deletes from. An erasure keeps them, because the person's next message,
+/// such as a STOP, could not be decrypted without them. Sessions are too large to be listed, so the
+/// sweep deletes a session together with the identity that has the same key.
 const ENCRYPTION: &[Table] = &[Table::Identities, Table::SenderKeys, Table::NumbersWithKeys];
 
+/// A write to one of these tables shows that a message was exchanged with a person.
 const SIGNS_OF_ACTIVITY: [RowKind; 4] = [
     Table::Sessions.kind(),
     Table::SenderKeys.kind(),
@@ -40,18 +45,22 @@ const SIGNS_OF_ACTIVITY: [RowKind; 4] = [
 /// The mark of a person who was active since the last sweep.
 const ACTIVE: [u8; 4] = u32::MAX.to_be_bytes();
 
+/// Key of the row with the number and the time of the last sweep.
 const LAST_SWEEP: &str = "last_sweep";
 
-/// A sweep reads the small rows of all people.
+/// Time between two sweeps. It is long, because a sweep reads rows of every known person.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(30 * 86_400);
 
-/// More than a year, so that a customer of one season stays known.
+/// Number of sweeps for which the rows of an inactive person are kept. This is more than a year, so
+/// that a customer who writes once a year stays known.
 const KEPT_SWEEPS: u32 = 13;
 
-/// Messages of the shard wait behind an append.
+/// Number of rows that a sweep checks before it stores its changes. The appends must stay small,
+/// because the messages of the shard wait behind each of them.
 const ROWS_PER_FLUSH: usize = 500;
 
 impl Store {
+    /// Deletes the rows of a person, except for the keys that decrypt their messages.
     pub(crate) async fn erase(
         &self,
         addresses: &[Address],
@@ -60,7 +69,7 @@ impl Store {
         erased.map_err(|error| DeviceError::Store(error.to_string()))
     }
 
-    /// Returns the number of the sweep that is due.
+    /// Returns the number of the next sweep, if it is due. The first call only starts the interval.
     pub(crate) async fn due_sweep(&self, now: Timestamp) -> Result<Option<u32>> {
         let last: Option<(u32, Timestamp)> = self.read(Table::Singles, LAST_SWEEP).await?;
         let Some((number, at)) = last else {
@@ -71,7 +80,8 @@ impl Store {
         Ok((now.since(at).max(at.since(now)) >= SWEEP_INTERVAL).then_some(number + 1))
     }
 
-    /// A sweep that is interrupted can be repeated.
+    /// Deletes the rows of inactive people, but never those of the phone itself (`own`). A sweep
+    /// that is interrupted can be repeated.
     pub(crate) async fn sweep(&self, number: u32, own: &Person, now: Timestamp) -> Result<()> {
         let mut marks: HashMap<_, _> = self.scan(Table::LastActive).await?.into_iter().collect();
         for &table in ENCRYPTION.iter().chain(PERSONAL) {
@@ -96,12 +106,14 @@ impl Store {
                 self.flush().await?;
             }
         }
-        // In case that a notice was lost.
+        // WhatsApp announces when the devices of a person change, but such a notice can be lost. So
+        // have all lists of devices requested again.
         self.outdate_device_lists(None).await?;
         self.put(Table::Singles, LAST_SWEEP, &(number, now))
     }
 
-    /// Looks at both addresses of the person, as they are now.
+    /// Whether a person was inactive under both their phone number and their hidden id. It reads
+    /// the marks again, because a message may have arrived since the sweep began.
     async fn is_inactive(&self, user: &str, sweep: u32) -> Result<bool> {
         let other = self.linked_user(user).await?;
         for user in [other.as_deref().unwrap_or(user), user] {
@@ -130,7 +142,7 @@ impl Store {
             writes.push(Table::NumberChecks.deletion(format!("+{user}")));
             writes.push(Table::Erased.row(user, vec![1]));
         }
-        // No change that has read one of the rows may write it back.
+        // Wait for running changes. One that has read a row could otherwise write it back.
         let changing = self.common.changing.lock().await;
         self.write(writes)?;
         drop(changing);
@@ -138,7 +150,8 @@ impl Store {
     }
 }
 
-/// Adds the marks that the cache does not show as stored.
+/// Adds a write that marks the person as active for each sign of activity in `writes`. Skips people
+/// whom the cache already shows as active.
 pub(super) fn mark_active(cache: &mut Cache, writes: &mut Vec<DeviceWrite>) {
     let mut marks = Vec::new();
     for write in &*writes {
@@ -158,6 +171,7 @@ pub(super) fn user_of(key: &str) -> &str {
     key.split([':', '@', ' ']).next().unwrap_or(key)
 }
 
+/// Returns the digits of the person to whom a row belongs. A sender key begins with its group.
 fn owner(kind: RowKind, key: &[u8]) -> &str {
     let key = str::from_utf8(key).unwrap_or_default();
     match key.split_once(':') {
@@ -166,6 +180,7 @@ fn owner(kind: RowKind, key: &[u8]) -> &str {
     }
 }
 
+/// Whether a mark is at least [`KEPT_SWEEPS`] older than this sweep. A damaged mark is not old.
 fn is_old(mark: &[u8], sweep: u32) -> bool {
     sweep.saturating_sub(mark.try_into().map_or(u32::MAX, u32::from_be_bytes)) >= KEPT_SWEEPS
 }

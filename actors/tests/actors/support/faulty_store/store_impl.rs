@@ -30,8 +30,8 @@ fn unreachable_error(operation: &'static str) -> StoreError {
 
 #[async_trait]
 impl RowStore for FaultyStore {
-    fn room(&self) -> zajil_storage::Room {
-        *self.room.lock()
+    fn disk_pressure(&self) -> zajil_storage::DiskPressure {
+        *self.disk_pressure.lock()
     }
 
     async fn write(&self, mut rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {

@@ -12,9 +12,9 @@ use zajil_model::id::{BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
 use zajil_storage::{
-    Append, AppendCallback, ChangeFeed, ChangePage, DatedPartition, Entry, ExpiryRange, FeedItem,
-    FeedQuery, Health, ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord,
-    QueueBacklog, QueuedChunk, Room, Row, RowKey, RowStore, RowWrite, ShardOpened, Store,
+    Append, AppendCallback, ChangeFeed, ChangePage, DatedPartition, DiskPressure, Entry,
+    ExpiryRange, FeedItem, FeedQuery, Health, ListPage, ListRequest, MessageLog, MessageQueries,
+    MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store,
     StoreError, Table, Totals, TotalsFilter, WriteResult,
 };
 
@@ -47,7 +47,7 @@ impl Mount {
 #[async_trait]
 impl RowStore for Mount {
     async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
-        match self.admit(self.room().admit(&rows).is_err()) {
+        match self.admit(self.disk_pressure().admit(&rows).is_err()) {
             Some(admitted) => admitted?,
             None => std::future::pending().await,
         }
@@ -57,11 +57,11 @@ impl RowStore for Mount {
         Ok(result)
     }
 
-    fn room(&self) -> Room {
+    fn disk_pressure(&self) -> DiskPressure {
         if self.disk.is_full.load(Ordering::Relaxed) {
-            Room::Low
+            DiskPressure::Low
         } else {
-            Room::Ample
+            DiskPressure::None
         }
     }
 

@@ -245,7 +245,7 @@ async fn repeated_resume_does_not_undo_a_later_pause() {
         command: BatchCommand::Resume,
         after: seen.life.commands,
     };
-    let first = send_request(cluster.engine(owner), id.shard(), resume).await;
+    let first = send_request(cluster.engine(owner), id.shard(), resume.clone()).await;
     assert_eq!(first.unwrap().view.record.life.state, BatchState::Running);
     batches
         .command(account, id, BatchCommand::Pause)

@@ -6,6 +6,7 @@
 //! `messages.3.recipient`. The fields that remain are reported as ignored.
 
 use std::cell::RefCell;
+use std::collections::HashSet;
 
 use zajil_lists::is_time_of_sending;
 use zajil_model::problem::{self, Problem};
@@ -241,13 +242,16 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
         }
     }
 
-    /// Refuses the remaining parameters of a query.
-    fn finish_strict(self) {
+    /// Refuses the remaining parameters of a query. A parameter remains if the route does not know
+    /// it, or if its name is among the `repeated` ones.
+    fn finish_strict(self, repeated: &HashSet<String>) {
         for (name, _) in self.members.iter().filter(|(_, value)| !value.is_blank()) {
-            self.report.borrow_mut().add_error(
-                FieldPath::Member(&self.path, name),
-                problem::unknown_filter(),
-            );
+            let problem = if repeated.contains(&**name) {
+                problem::given_twice()
+            } else {
+                problem::unknown_filter()
+            };
+            self.error(name, problem);
         }
     }
 }
@@ -281,6 +285,9 @@ pub fn parameters<T>(
     pairs: Vec<(String, String)>,
     read: impl FnOnce(&mut ObjectReader<'_, '_>) -> T,
 ) -> Result<T, InvalidRequest> {
+    let mut seen = HashSet::new();
+    let names = pairs.iter().map(|(name, _)| name);
+    let repeated = names.filter(|name| !seen.insert(*name)).cloned().collect();
     let members = pairs.into_iter().map(|(name, text)| {
         let value = (!text.is_empty()).then(|| JsonValue::Text(text.into()));
         (name.into(), value.unwrap_or(JsonValue::Null))
@@ -292,7 +299,7 @@ pub fn parameters<T>(
         report: &report,
     };
     let result = read(&mut form);
-    form.finish_strict();
+    form.finish_strict(&repeated);
     report.into_inner().into_warnings().map(|_| result)
 }
 

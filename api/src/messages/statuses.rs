@@ -2,6 +2,7 @@
 
 use futures_util::future::join_all;
 use zajil_contract::messages::{GetMessageStatuses, MessageStatuses};
+use zajil_model::problem;
 
 use super::view::{find_by_id, show_message_status};
 use crate::call::Call;
@@ -14,7 +15,8 @@ const MAX_CONCURRENT_READS: usize = 20;
 pub(super) async fn get_message_statuses(
     call: &Call<GetMessageStatuses>,
 ) -> Answer<MessageStatuses> {
-    let ids = &call.query.ids.as_ref().ok_or(ApiError::INTERNAL)?.0;
+    let missing = || ApiError::field("ids", problem::required());
+    let ids = &call.query.ids.as_ref().ok_or_else(missing)?.0;
     let mut statuses = MessageStatuses::default();
     for some in ids.chunks(MAX_CONCURRENT_READS) {
         let reads = some.iter().map(|id| find_by_id(call, *id));

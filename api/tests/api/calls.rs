@@ -1,16 +1,20 @@
 //! Tests of what every route gets from its declaration: the order of the checks, and the response.
 
 use axum::body::Body;
+use http::Request;
 use serde_json::{Value, json};
+use zajil_model::problem;
 
-use crate::support::{TestResponse, TestServer, request};
+use crate::support::{TestResponse, TestServer};
 
 const JSON: &str = "application/json";
 const CONTACTS: &str = "/integration/v1/contacts";
 
 async fn send(server: &TestServer, target: &str, media_type: &str, body: &str) -> TestResponse {
     let (method, path) = target.split_once(' ').unwrap();
-    let request = request(method, path)
+    let request = Request::builder()
+        .method(method)
+        .uri(path)
         .header("x-api-key", &server.key)
         .header("content-type", media_type);
     let body = Body::from(body.to_owned());
@@ -100,4 +104,26 @@ async fn report_ignores_unknown_parameters_but_not_repeated_ones() {
 
     assert_eq!(unknown.status, 200);
     assert_eq!(repeated.invalid_fields(), ["status"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn repeated_filter_is_not_called_unknown() {
+    let server = TestServer::new().await;
+
+    let response = server.get("/messages?status=sent&status=read").await;
+
+    let expected = problem::given_twice().in_field("status").to_string();
+    assert_eq!(response.json()["errors"], json!({ "status": [expected] }));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn malformed_batch_of_a_draft_is_not_found() {
+    let server = TestServer::new().await;
+    let draft = server.dashboard("POST", "/drafts", json!({})).await.data();
+
+    for (query, code) in [("batch_id=x", "not_found"), ("", "validation")] {
+        let path = format!("/drafts/{}/rows?{query}", draft["id"]);
+        let response = server.dashboard("POST", &path, Value::Null).await;
+        assert_eq!(response.code(), code);
+    }
 }

@@ -4,21 +4,23 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+use utoipa::openapi::{RefOr, Schema};
 use zajil_model::access::Role::{Sender, Viewer};
 use zajil_model::id::BatchId;
 use zajil_model::message::limits::MAX_FILE_NAME;
 use zajil_model::phone::Country;
-use zajil_model::problem;
+use zajil_model::problem::{self, Problem};
 
 use super::new_batch::read_new_batch;
 use super::{Audience, MAX_NAME, NewBatch, Preview, Recipients, TestMessage};
 use crate::causes::Cause;
+use crate::json::JsonValue;
 use crate::lists::{IncludesHiddenRows, ListName, RefusedRowBody, RowNumber, UploadResult};
 use crate::route::Access::User;
 use crate::route::{Content, Nothing, about, routes};
 use crate::sends::Parameters;
 use crate::time::ApiTime;
-use crate::validate::typed::read_strictly;
+use crate::validate::typed::{FromValue, read_strictly};
 use crate::validate::values::Text;
 use crate::validate::{ObjectReader, request_body};
 
@@ -143,7 +145,7 @@ routes! {
         audit: BatchRowsAdded,
         path: [id: BatchId = ID],
         query: [
-            batch_id: BatchId = (about::BATCH) (required),
+            batch_id: TargetBatch = (about::BATCH) (required),
             worksheet: ListName = (about::WORKSHEET),
             hidden_rows: IncludesHiddenRows = "What happens to hidden and filtered rows. Default: \
                 skip",
@@ -220,6 +222,21 @@ pub struct EqualRefusals {
     pub first: RefusedRowBody,
     /// The cause under which the rows are counted. The first row may have further ones.
     pub cause: Option<Cause>,
+}
+
+/// The batch that gets the rows of a draft. As in a path, a text that is no id counts as an unknown
+/// batch: the value is then `None`, and the response is 404.
+#[derive(Clone, Copy, Debug)]
+pub struct TargetBatch(pub Option<BatchId>);
+
+impl FromValue for TargetBatch {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
+        Ok(Self(BatchId::from_value(value).ok()))
+    }
+
+    fn value_schema() -> RefOr<Schema> {
+        BatchId::value_schema()
+    }
 }
 
 request_body! {

@@ -44,8 +44,9 @@
 /// | `message: "…"` | The `message` of a success. |
 /// | `reference: "Tag" [200 = "…"]` | Tag and statuses in the API reference, if it has the route. |
 ///
-/// `(example "…")` may follow a parameter or a body, and `(required)` a parameter of the query. A
-/// description that is not a literal needs parentheses, as in `= (about::CURSOR)`.
+/// `(example "…")` may follow a parameter or a body. `(required)` marks a parameter of the query as
+/// required in the API reference; the handler refuses a request without it. A description that is
+/// not a literal needs parentheses, as in `= (about::CURSOR)`.
 macro_rules! routes {
     ($(
         $(#[doc = $line:literal])+
@@ -87,8 +88,7 @@ macro_rules! routes {
                 use $crate::route::{self, routes};
 
                 routes!(
-                    @query $route [$($page_key)?] [$($query_rule)?]
-                    $($($filter: $filter_type [$($($filter_detail)+)*])+)?
+                    @query $route [$($page_key)?] [$($query_rule)?] $($($filter: $filter_type,)+)?
                 );
 
                 impl route::Route for $route {
@@ -166,10 +166,7 @@ macro_rules! routes {
     (@audit $($other:tt)+) => { compile_error!("this route needs either `audit` or `no_audit`") };
 
     (@query $route:ident [] []) => { type Query = (); };
-    (
-        @query $route:ident [$($page_key:ty)?] [$($rule:expr)?]
-        $($filter:ident: $type:ty [$($detail:tt)*])*
-    ) => {
+    (@query $route:ident [$($page_key:ty)?] [$($rule:expr)?] $($filter:ident: $type:ty,)*) => {
         #[derive(Debug)]
         pub struct Query {
             $(pub page: $crate::page::PageQuery<$page_key>,)?
@@ -178,9 +175,12 @@ macro_rules! routes {
 
         impl route::FromQuery for Query {
             fn read(form: &mut $crate::validate::ObjectReader<'_, '_>) -> Self {
+                #[allow(unused_imports, reason = "a route may have a page but no other parameter")]
+                use $crate::validate::typed::FromValue;
+
                 let query = Self {
                     $(page: $crate::page::PageQuery::<$page_key>::read(form),)?
-                    $($filter: routes!(@filter form $filter $($detail)*),)*
+                    $($filter: form.optional(stringify!($filter), FromValue::from_value),)*
                 };
                 $(route::apply_rule(&query, form, $rule);)?
                 query
@@ -191,13 +191,6 @@ macro_rules! routes {
             $(routes!(@setters $page_key: page per_page cursor);)?
             $(routes!(@setters $type: $filter);)*
         }
-    };
-
-    (@filter $form:ident $name:ident required $($others:tt)*) => {
-        $form.required(stringify!($name), $crate::validate::typed::FromValue::from_value)
-    };
-    (@filter $form:ident $name:ident $($others:tt)*) => {
-        $form.optional(stringify!($name), $crate::validate::typed::FromValue::from_value)
     };
 
     (@setters $type:ty: $($name:ident)+) => {

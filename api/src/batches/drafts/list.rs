@@ -10,7 +10,7 @@ use http::header::CONTENT_TYPE;
 use http::{HeaderMap, HeaderValue};
 use zajil_actors::drafts::{DraftId, DraftRecord, KeptList};
 use zajil_contract::batches::drafts::{
-    AddDraftRows, Draft, DraftColumns, GetDraftColumns, UploadDraftList,
+    AddDraftRows, Draft, DraftColumns, GetDraftColumns, TargetBatch, UploadDraftList,
 };
 use zajil_contract::lists::UploadResult;
 use zajil_lists::{ListError, ListOptions, is_workbook, read_list};
@@ -82,7 +82,9 @@ pub(super) async fn add_draft_rows(call: &Call<AddDraftRows>) -> Answer<UploadRe
         ),
     };
     let draft = find(call, call.id).await?;
-    let batch = query.batch_id.ok_or(ApiError::INTERNAL)?;
+    let missing = || ApiError::field("batch_id", problem::required());
+    let TargetBatch(batch) = query.batch_id.ok_or_else(missing)?;
+    let batch = batch.ok_or(ApiError::NOT_FOUND)?;
     let origin = origin(call, &draft).await?;
     let mut request = Request::new(open(call, &draft).await?);
     request.headers_mut().insert(CONTENT_TYPE, ANY_FORMAT);

@@ -14,25 +14,16 @@ use zajil_model::time::Timestamp;
 use zajil_transport::device::{DeviceError, DeviceWrite, RowKind};
 
 use super::cache::Cache;
+use super::rows::{Kept, Personal};
 use super::{Store, Table};
 use crate::person::{Person, jid_of};
 
-/// Tables whose key is an address, or the digits of an address. Keep the links and `LastActive`
-/// last: the sweep deletes in this order, and reads those tables to judge the other rows.
-const PERSONAL: &[Table] = &[
-    Table::Contacts,
-    Table::PrivacyTokens,
-    Table::DeviceLists,
-    Table::TextKeys,
+/// The sweep reads these tables to judge the rows of the others, so it deletes from them last.
+const SWEPT_LAST: [Table; 3] = [
     Table::LinksByNumber,
     Table::LinksByHiddenId,
     Table::LastActive,
 ];
-
-/// Tables that only a sweep deletes from. An erasure keeps them, because the person's next message,
-/// such as a STOP, could not be decrypted without them. Sessions are too large to be listed, so the
-/// sweep deletes a session together with the identity that has the same key.
-const ENCRYPTION: &[Table] = &[Table::Identities, Table::SenderKeys, Table::NumbersWithKeys];
 
 /// A write to one of these tables shows that a message was exchanged with a person.
 const SIGNS_OF_ACTIVITY: [RowKind; 4] = [
@@ -84,7 +75,10 @@ impl Store {
     /// that is interrupted can be repeated.
     pub(crate) async fn sweep(&self, number: u32, own: &Person, now: Timestamp) -> Result<()> {
         let mut marks: HashMap<_, _> = self.scan(Table::LastActive).await?.into_iter().collect();
-        for &table in ENCRYPTION.iter().chain(PERSONAL) {
+        let mut tables = Table::ALL.to_vec();
+        tables.retain(|table| table.declaration().0 == Kept::WhileActive);
+        tables.sort_by_key(|table| SWEPT_LAST.iter().position(|last| last == table));
+        for table in tables {
             for rows in self.scan(table).await?.chunks(ROWS_PER_FLUSH) {
                 for (key, _) in rows {
                     let user = owner(table.kind(), key);
@@ -136,8 +130,10 @@ impl Store {
         let mut writes = self.unreported_links_of(&jids).await?;
         for jid in &jids {
             let user = jid.user.as_str();
-            for table in PERSONAL {
-                writes.extend([table.deletion(user), table.deletion(jid.to_string())]);
+            for table in Table::ALL {
+                if table.declaration().1 == Personal::Deleted {
+                    writes.extend([table.deletion(user), table.deletion(jid.to_string())]);
+                }
             }
             writes.push(Table::NumberChecks.deletion(format!("+{user}")));
             writes.push(Table::Erased.row(user, vec![1]));

@@ -7,57 +7,121 @@ use serde::Serialize;
 use whatsapp_rust::wacore::store::error::{Result, StoreError};
 use zajil_transport::device::{DeviceWrite, RowKind};
 
-/// The numbers are stored.
+zajil_model::listed_enum! {
+    /// The numbers are stored. Each table also has a [declaration](Table::declaration).
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub(crate) enum Table {
+        /// Records of which a device has one, by name.
+        Singles = 0,
+        Sessions = 1,
+        Identities = 2,
+        Prekeys = 3,
+        SenderKeys = 4,
+        /// Numbers under which a session or an identity was stored.
+        NumbersWithKeys = 5,
+        /// For each group, the devices that have this device's sender key.
+        KeyHolders = 6,
+        SyncKeys = 7,
+        SyncVersions = 8,
+        MutationMacs = 9,
+        DeviceLists = 10,
+        LinksByHiddenId = 11,
+        LinksByNumber = 12,
+        UnreportedLinks = 13,
+        PrivacyTokens = 14,
+        Contacts = 15,
+        /// For each person, the key of their `Texts`.
+        TextKeys = 16,
+        /// For each person, the first sweep after their last message.
+        LastActive = 17,
+        /// One row, which every message reads.
+        DeviceChanges = 18,
+        /// The notices of the parts that are still to be read.
+        HistoryParts = 19,
+        /// Written only by version 0.3, like `Excerpts`.
+        SentMessages = 64,
+        PendingInbound = 65,
+        MessageSecrets = 66,
+        BaseKeys = 67,
+        Excerpts = 68,
+        Uploads = 69,
+        NumberChecks = 70,
+        /// Sent messages, and the beginnings of inbound texts for quotes.
+        Texts = 71,
+        /// People whose `SentMessages` and `Excerpts` must not be used.
+        Erased = 72,
+    }
+}
+
+/// How long the rows of a table live at most.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Table {
-    /// Records of which a device has one, by name.
-    Singles = 0,
-    Sessions = 1,
-    Identities = 2,
-    Prekeys = 3,
-    SenderKeys = 4,
-    /// Numbers under which a session or an identity was stored.
-    NumbersWithKeys = 5,
-    /// For each group, the devices that have this device's sender key.
-    KeyHolders = 6,
-    SyncKeys = 7,
-    SyncVersions = 8,
-    MutationMacs = 9,
-    DeviceLists = 10,
-    LinksByHiddenId = 11,
-    LinksByNumber = 12,
-    UnreportedLinks = 13,
-    PrivacyTokens = 14,
-    Contacts = 15,
-    /// For each person, the key of their `Texts`.
-    TextKeys = 16,
-    /// For each person, the first sweep after their last message.
-    LastActive = 17,
-    /// One row, which every message reads.
-    DeviceChanges = 18,
-    /// The notices of the parts that are still to be read.
-    HistoryParts = 19,
-    // The tables from here on expire.
-    /// Written only by version 0.3, like `Excerpts`.
-    SentMessages = 64,
-    PendingInbound = 65,
-    MessageSecrets = 66,
-    BaseKeys = 67,
-    Excerpts = 68,
-    Uploads = 69,
-    NumberChecks = 70,
-    /// Sent messages, and the beginnings of inbound texts for quotes.
-    Texts = 71,
-    /// People whose `SentMessages` and `Excerpts` must not be used.
-    Erased = 72,
+pub(super) enum Kept {
+    /// Until the pairing ends, unless the protocol deletes a row earlier.
+    WithPairing,
+    /// Until the [sweep](super::people) finds that their person is no longer active.
+    WhileActive,
+    /// Until the sweep deletes the row of `Identities` with the same key. The rows are too large
+    /// to be listed.
+    WithIdentity,
+    /// Between 7 and 14 days. The engine deletes them.
+    Briefly,
+}
+
+/// Whether the rows of a table concern a person, and what an erasure does with them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Personal {
+    No,
+    /// An erasure deletes the rows whose key is an address of the person, or its digits.
+    Deleted,
+    /// The keys have another form, so the erasure has code for this table.
+    DeletedByOwnCode,
+    /// An erasure leaves the rows. `docs/PERSONAL_DATA.md` lists them.
+    Stays,
 }
 
 impl Table {
+    /// Sweeps and erasures follow this. Whether a table is kept `Briefly` decides where its rows
+    /// are stored, so that never changes.
+    pub(super) const fn declaration(self) -> (Kept, Personal) {
+        match self {
+            Self::Singles
+            | Self::Prekeys
+            | Self::SyncKeys
+            | Self::SyncVersions
+            | Self::MutationMacs
+            | Self::DeviceChanges => (Kept::WithPairing, Personal::No),
+            Self::Contacts
+            | Self::PrivacyTokens
+            | Self::DeviceLists
+            | Self::TextKeys
+            | Self::LinksByNumber
+            | Self::LinksByHiddenId
+            | Self::LastActive => (Kept::WhileActive, Personal::Deleted),
+            Self::UnreportedLinks => (Kept::WithPairing, Personal::DeletedByOwnCode),
+            // Without these keys, the person's next message, such as a STOP, cannot be decrypted.
+            Self::Identities | Self::SenderKeys | Self::NumbersWithKeys => {
+                (Kept::WhileActive, Personal::Stays)
+            }
+            Self::Sessions => (Kept::WithIdentity, Personal::Stays),
+            // A row is about a whole group, or about many chats.
+            Self::KeyHolders | Self::HistoryParts => (Kept::WithPairing, Personal::Stays),
+            Self::Uploads => (Kept::Briefly, Personal::No),
+            Self::NumberChecks => (Kept::Briefly, Personal::DeletedByOwnCode),
+            // These cannot be found by person. `Texts` become unreadable without their `TextKeys`.
+            Self::SentMessages
+            | Self::PendingInbound
+            | Self::MessageSecrets
+            | Self::BaseKeys
+            | Self::Excerpts
+            | Self::Texts
+            | Self::Erased => (Kept::Briefly, Personal::Stays),
+        }
+    }
+
     pub(super) const fn kind(self) -> RowKind {
-        if self as u8 >= Self::SentMessages as u8 {
-            RowKind::Expiring(self as u8)
-        } else {
-            RowKind::Lasting(self as u8)
+        match self.declaration().0 {
+            Kept::Briefly => RowKind::Expiring(self as u8),
+            _ => RowKind::Lasting(self as u8),
         }
     }
 
@@ -90,4 +154,17 @@ impl Table {
 /// Joins the parts of a key. Only the last may contain a space.
 pub(super) fn key(parts: &[&str]) -> String {
     parts.join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stored_kinds_of_tables_stay_the_same() {
+        let lasting = (0..=19).map(RowKind::Lasting);
+        let expected = Vec::from_iter(lasting.chain((64..=72).map(RowKind::Expiring)));
+
+        assert_eq!(Table::ALL.map(Table::kind).to_vec(), expected);
+    }
 }

@@ -18,7 +18,9 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{RowWrite, StoreError, Table};
 
 use crate::directory::DirectoryError;
-use crate::rows::{Scan, TypedTable};
+use crate::rows::{
+    Age, Export, Kept, OnErasure, Personal, Scan, Sweep, Sweeper, Swept, TypedTable,
+};
 use crate::runtime::context::NodeContext;
 
 mod filter;
@@ -45,15 +47,35 @@ const HOUR_MICROS: u64 = 3_600_000_000;
 type Position = (u64, u64);
 
 /// By the number of their hour, counted from 1970.
-const LINES: TypedTable<(AccountId, u64), Position, AuditLine> =
-    TypedTable::new(Table::Audit, "audit line").prefixed("lines");
+pub(crate) const LINES: TypedTable<(AccountId, u64), Position, AuditLine> = TypedTable::new(
+    Table::Audit,
+    "audit line",
+    Kept::For(Age::Fixed(KEPT), Sweeper::EachAccount(delete_old_hours)),
+    Personal::Yes(
+        Export::Omits("the audit log has only masked numbers"),
+        OnErasure::Stays("it shows that the erasure took place"),
+    ),
+)
+.prefixed("lines");
 
-const HOURS: TypedTable<AccountId, u64, ()> =
-    TypedTable::plain(Table::Audit, "hour of audit lines").prefixed("hours");
+pub(crate) const HOURS: TypedTable<AccountId, u64, ()> = TypedTable::plain(
+    Table::Audit,
+    "hour of audit lines",
+    Kept::With(&LINES.declaration),
+    Personal::No,
+)
+.prefixed("hours");
 
-/// Lines of the formats 1 and 2. They stay, because this partition no longer grows.
-const EARLIER_LINES: TypedTable<AccountId, Position, AuditLine> =
-    TypedTable::new(Table::Audit, "audit line");
+/// Lines that versions 0.1 and 0.2 wrote.
+pub(crate) const EARLIER_LINES: TypedTable<AccountId, Position, AuditLine> = TypedTable::new(
+    Table::Audit,
+    "audit line",
+    Kept::Forever("the partition no longer grows"),
+    Personal::Yes(
+        Export::Omits("the audit log has only masked numbers"),
+        OnErasure::Stays("it shows that the erasure took place"),
+    ),
+);
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditLine {
@@ -176,23 +198,6 @@ impl AuditLog {
         Ok(found)
     }
 
-    pub(crate) async fn delete_expired(
-        &self,
-        account: AccountId,
-        now: Timestamp,
-    ) -> Result<(), StoreError> {
-        let store = &*self.node.store;
-        let oldest_kept = (now - KEPT).as_micros().unsigned_abs() / HOUR_MICROS;
-        let mut scan = HOURS.scan(account);
-        while let Some(row) = scan.next(store, 1).await?.and_then(|mut rows| rows.pop())
-            && let Some(hour) = row.sort().filter(|hour| *hour < oldest_kept)
-        {
-            LINES.delete_partition(store, (account, hour)).await?;
-            store.write(vec![row.delete()]).await?;
-        }
-        Ok(())
-    }
-
     /// Returns the newest `limit` lines before a position, and possibly more.
     async fn of_hours(
         &self,
@@ -232,6 +237,23 @@ impl AuditLog {
         }
         Ok(found)
     }
+}
+
+/// Deletes the lines of the hours that are too old. An hour leaves the list last, so that an
+/// interrupted deletion continues.
+fn delete_old_hours(sweep: Sweep<'_>, account: AccountId) -> Swept<'_> {
+    let store = sweep.store;
+    let oldest_kept = sweep.oldest_kept.as_micros().unsigned_abs() / HOUR_MICROS;
+    Box::pin(async move {
+        let mut scan = HOURS.scan(account);
+        while let Some(row) = scan.next(store, 1).await?.and_then(|mut rows| rows.pop())
+            && let Some(hour) = row.sort().filter(|hour| *hour < oldest_kept)
+        {
+            LINES.delete_partition(store, (account, hour)).await?;
+            store.write(vec![row.delete()]).await?;
+        }
+        Ok(())
+    })
 }
 
 const fn hour_of((at, _): Position) -> u64 {

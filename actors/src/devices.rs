@@ -26,12 +26,11 @@ mod cipher;
 mod erase;
 mod history;
 mod open_device;
-mod record;
-mod rows;
+pub(crate) mod record;
+pub(crate) mod rows;
 mod writer;
 
 pub(crate) use record::Opening;
-pub(crate) use rows::delete_expired;
 
 /// Logins that a node has in progress. At a second each, 900 sessions are back within a minute.
 const MAX_CONNECTS: usize = 32;

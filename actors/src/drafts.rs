@@ -15,7 +15,9 @@ use zajil_storage::{RowStore, StoreError, Table};
 
 use crate::directory::{DirectoryError, stored_accounts};
 use crate::media::{MediaError, MediaLibrary, UPLOAD_LIFETIME};
-use crate::rows::{Change, SCAN_ROWS, TypedTable};
+use crate::rows::{
+    Age, Change, Export, Kept, OnErasure, Personal, SCAN_ROWS, Sweep, Sweeper, Swept, TypedTable,
+};
 use crate::runtime::context::NodeContext;
 
 /// All drafts of an account are read together, and shown on one page.
@@ -27,8 +29,16 @@ const MAX_FORM_BYTES: usize = 128 << 10;
 /// For so long, an open page or a repeated start still finds the batch of its draft.
 const CLOSED_LIFETIME: Duration = Duration::from_secs(86_400);
 
-const DRAFTS: TypedTable<AccountId, DraftId, DraftRecord> =
-    TypedTable::new(Table::Meta, "draft").prefixed("drafts");
+pub(crate) const DRAFTS: TypedTable<AccountId, DraftId, DraftRecord> = TypedTable::new(
+    Table::Meta,
+    "draft",
+    Kept::For(Age::StatedInRow, Sweeper::EachAccount(delete_expired)),
+    Personal::Yes(
+        Export::Omits("Zajil does not read the forms of a draft"),
+        OnErasure::Stays("Zajil does not read the forms of a draft"),
+    ),
+)
+.prefixed("drafts");
 
 /// No batch has the id of a draft.
 pub type DraftId = BatchId;
@@ -182,7 +192,8 @@ impl Drafts {
         Ok(())
     }
 
-    pub(crate) async fn delete_expired(
+    /// Deletes expired drafts, and the expired lists of the other drafts.
+    async fn delete_expired(
         &self,
         account: AccountId,
         now: Timestamp,
@@ -267,6 +278,11 @@ pub(crate) async fn mark_restored(rows: &dyn RowStore) -> Result<(), StoreError>
         }
     }
     Ok(())
+}
+
+fn delete_expired(sweep: Sweep<'_>, account: AccountId) -> Swept<'_> {
+    let deleted = sweep.feature::<Drafts>().delete_expired(account, sweep.now);
+    Box::pin(async move { Ok(deleted.await?) })
 }
 
 fn check_size(forms: &BTreeMap<String, String>) -> Result<(), DirectoryError> {

@@ -32,6 +32,7 @@ mod retention;
 mod server;
 pub(crate) mod shards;
 mod start;
+pub mod tables;
 pub(crate) mod upgrade;
 
 pub use server::OwnerRequestServer;

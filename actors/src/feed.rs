@@ -16,7 +16,7 @@ use crate::runtime::context::NodeContext;
 use events::{AccountEvent, EventCursor};
 
 mod cursor;
-mod earlier;
+pub(crate) mod earlier;
 pub mod events;
 pub(crate) mod new_shard;
 mod owned_shards;

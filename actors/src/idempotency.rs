@@ -38,7 +38,7 @@ mod owner;
 pub(crate) mod read;
 pub(crate) mod replace;
 pub(crate) mod reservation;
-mod sweep;
+pub(crate) mod sweep;
 mod ticket;
 
 use owner::KeyOwner;

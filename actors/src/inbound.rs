@@ -9,21 +9,20 @@ use zajil_model::inbound::InboundMessage;
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, RowWrite, StoreError};
 
-mod by_person;
-mod earlier;
+pub(crate) mod by_person;
+pub(crate) mod earlier;
 mod list;
 mod recent;
 mod retention;
-mod tables;
-mod votes;
-mod window;
+pub(crate) mod tables;
+pub(crate) mod votes;
+pub(crate) mod window;
 mod write;
 
 pub use by_person::of_person;
 pub(crate) use earlier::{index_earlier, is_indexed};
 pub use list::{InboundQuery, count, list};
 pub(crate) use recent::since;
-pub(crate) use retention::{delete_old_indexes, delete_old_messages};
 pub(crate) use tables::dismissal_row;
 pub use votes::votes;
 pub use window::last_written;
@@ -72,7 +71,8 @@ pub(crate) async fn replace(
     Ok(None)
 }
 
-/// Deletes a message. The counts stay.
+/// Deletes a message, its entries in the indexes, and the reply window that it has opened. The
+/// counts stay.
 pub(crate) async fn delete(
     store: &dyn RowStore,
     account: AccountId,
@@ -85,6 +85,7 @@ pub(crate) async fn delete(
         of_instance.delete(),
     ];
     rows.extend(earlier::deletions(account, record).chain(votes::delete(record)));
+    rows.extend(window::deletions(record));
     store.write(rows).await?;
     // Last, because an interrupted erasure finds the message through this row.
     store

@@ -25,7 +25,7 @@ use crate::runtime::shard_router::ShardRouter;
 use actor::{QuotaCounter, QuotaMsg};
 use kind::QuotaKind;
 
-mod actor;
+pub(crate) mod actor;
 pub(crate) mod check;
 mod kind;
 

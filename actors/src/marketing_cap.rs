@@ -4,6 +4,7 @@
 //! places stay in the store, so memory does not grow with the people.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, MessageId};
@@ -12,6 +13,7 @@ use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 
 use crate::identity::Identity;
+use crate::rows::{Sweep, Swept};
 use crate::runtime::EngineError;
 use crate::runtime::context::NodeContext;
 use crate::runtime::group_queues::{GroupQueues, Request};
@@ -19,8 +21,12 @@ use change::{Change, ChangePlaces};
 use pages::{Pages, Person};
 use setting::KnownCaps;
 
+/// A sweep has to read all places of an account, which are 1.2 GB for 50 million. So only every
+/// fourth sweep does it.
+const SWEEP_INTERVAL: Duration = Duration::from_secs(23 * 3_600);
+
 pub(crate) mod change;
-mod pages;
+pub(crate) mod pages;
 pub(crate) mod setting;
 
 #[derive(Clone, Debug)]
@@ -94,12 +100,9 @@ impl MarketingCaps {
             .collect())
     }
 
-    /// Deletes places that count no more. Each change does that for its own pages.
-    pub(crate) async fn delete_expired(
-        &self,
-        account: AccountId,
-        now: Timestamp,
-    ) -> Result<(), EngineError> {
+    /// Deletes the places that no longer count toward the cap. A change of a page also does that,
+    /// so this only matters for pages that nobody changes.
+    async fn delete_expired(&self, account: AccountId, now: Timestamp) -> Result<(), EngineError> {
         let Some(cap) = self.caps.last_of(account) else {
             return Ok(());
         };
@@ -169,4 +172,12 @@ impl MarketingCaps {
             .map(|addresses| Person::of(addresses))
             .collect())
     }
+}
+
+fn delete_expired(sweep: Sweep<'_>, account: AccountId) -> Swept<'_> {
+    let deleted = sweep
+        .feature::<MarketingCaps>()
+        .delete_expired(account, sweep.now);
+    let work = Box::pin(async move { Ok(deleted.await?) });
+    sweep.at_most_every(SWEEP_INTERVAL, account.get(), "delete places", work)
 }

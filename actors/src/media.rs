@@ -34,7 +34,7 @@ use channel_files::ChannelFiles;
 use draft::MAX_PART_WRITES;
 use transfer_slots::TransferSlots;
 
-mod channel_files;
+pub(crate) mod channel_files;
 mod container;
 mod contents;
 mod disposition;
@@ -46,7 +46,7 @@ mod inbound_file;
 mod links;
 mod metrics;
 mod read;
-mod rows;
+pub(crate) mod rows;
 mod save;
 #[cfg(test)]
 mod tests;

@@ -1,10 +1,15 @@
 //! Typed tables: the way in which features read and write their rows.
 //!
-//! A feature declares a table with the types of its partition key, sort key and value:
+//! A feature declares a table with the types of its partition key, sort key and value. It also
+//! says [how long the rows live](Kept), and whether they are [personal data](Personal):
 //!
 //! ```text
-//! const CONTACTS: TypedTable<AccountId, ContactId, Contact> =
-//!     TypedTable::new(Table::Contacts, "contact");
+//! pub(crate) const CONTACTS: TypedTable<AccountId, ContactId, Contact> = TypedTable::new(
+//!     Table::Contacts,
+//!     "contact",
+//!     Kept::Until("the account deletes the contact"),
+//!     Personal::Yes(Export::Includes, OnErasure::Deleted),
+//! );
 //!
 //! let contact = CONTACTS.row(account, id).get(store).await?;
 //! let newest = CONTACTS.scan(account).reversed().page(store, 20).await?;
@@ -13,6 +18,9 @@
 //!
 //! A key of several parts is a tuple, and an empty key is `()`. Keys are stored, so their types
 //! never change: pin each table with `testing::assert_key`.
+//!
+//! Every table is listed in [`engine::tables`](crate::engine::tables), which is the only reason why
+//! tables are visible outside their feature.
 
 use std::marker::PhantomData;
 
@@ -21,12 +29,15 @@ use serde::de::DeserializeOwned;
 use zajil_storage::{RowKey, RowStore, StoreError, Table};
 
 mod concurrent;
+mod declaration;
 mod expiring;
 mod format;
 mod group;
+mod key_pattern;
 mod plain;
 mod row;
 mod scan;
+pub(crate) mod sweep;
 #[cfg(test)]
 pub(crate) mod testing;
 #[cfg(test)]
@@ -34,21 +45,22 @@ mod tests;
 mod update;
 
 pub(crate) use concurrent::{read_all, run_all};
-pub(crate) use expiring::ExpiringTable;
+pub use declaration::{Age, Declaration, Export, Kept, OnErasure, Personal, Sweeper};
+pub(crate) use expiring::{ExpiringTable, delete_periods_before};
 use format::Format;
 pub(crate) use format::{decode, encode};
 pub(crate) use group::{KnownPeriods, RowGroup};
+pub use key_pattern::{KeyPattern, Shape};
 pub(crate) use plain::{FromBytes, PersonKey, Terminated, ToBytes, bucket_of};
 pub(crate) use row::{TypedRow, Version};
 pub(crate) use scan::{SCAN_ROWS, Scan, ScannedRow};
+pub use sweep::{Sweep, Swept};
 pub(crate) use update::{Change, MAX_UPDATE_ATTEMPTS, UpdateError};
 
 /// Rows with partition keys `P`, sort keys `S` and values `V`. Several typed tables can share a
-/// [`Table`] if their keys differ in a prefix or in length.
+/// [`Table`] if their keys [cannot be the same](KeyPattern).
 pub(crate) struct TypedTable<P, S, V> {
-    table: Table,
-    partition_prefix: &'static str,
-    sort_name: &'static str,
+    pub(crate) declaration: Declaration,
     format: Format<V>,
     keys: PhantomData<fn(P, S)>,
 }
@@ -56,44 +68,54 @@ pub(crate) struct TypedTable<P, S, V> {
 impl<P: ToBytes, S: ToBytes, V> TypedTable<P, S, V> {
     /// Declares a table whose values are MessagePack with field names, so that fields can be added.
     /// `what` names a row in errors.
-    pub(crate) const fn new(table: Table, what: &'static str) -> Self
+    pub(crate) const fn new(
+        table: Table,
+        what: &'static str,
+        kept: Kept,
+        personal: Personal,
+    ) -> Self
     where
         V: Serialize + DeserializeOwned,
     {
-        Self::with_format(table, Format::message_pack(what))
+        Self::with_format(table, Format::message_pack(what), kept, personal)
     }
 
     /// Declares a table whose values are written like keys, such as the ids of an index.
-    pub(crate) const fn plain(table: Table, what: &'static str) -> Self
+    pub(crate) const fn plain(
+        table: Table,
+        what: &'static str,
+        kept: Kept,
+        personal: Personal,
+    ) -> Self
     where
         V: ToBytes + FromBytes,
     {
-        Self::with_format(table, Format::plain(what))
+        Self::with_format(table, Format::plain(what), kept, personal)
     }
 
     /// Puts a fixed text before every partition key.
     pub(crate) const fn prefixed(mut self, prefix: &'static str) -> Self {
-        self.partition_prefix = prefix;
+        self.declaration.partition.prefix = prefix;
         self
     }
 
     pub(crate) fn row(&self, partition: P, sort: S) -> TypedRow<V> {
-        let sort = join(self.sort_name, sort);
-        let key = RowKey::new(self.table, join(self.partition_prefix, partition), sort);
+        let mut key = self.partition(partition);
+        key.sort = join(self.declaration.sort.prefix, sort);
         TypedRow::new(key, self.format)
     }
 
     /// Begins to read a partition in ascending order of the sort keys.
     pub(crate) fn scan(&self, partition: P) -> Scan<S, V> {
-        let partition = join(self.partition_prefix, partition);
-        Scan::new(self.table, partition, self.format)
+        let key = self.partition(partition);
+        Scan::new(key.table, key.partition, self.format)
     }
 
     /// Returns the beginning that all keys of a partition have.
     pub(crate) fn partition(&self, partition: P) -> RowKey {
         RowKey::new(
-            self.table,
-            join(self.partition_prefix, partition),
+            self.declaration.table,
+            join(self.declaration.partition.prefix, partition),
             Vec::new(),
         )
     }
@@ -106,7 +128,10 @@ impl<P: ToBytes, S: ToBytes, V> TypedTable<P, S, V> {
     /// Whether a key has the [`Table`] and the prefix of this table. Tells which write of a group
     /// had a conflict.
     pub(crate) fn matches(&self, key: &RowKey) -> bool {
-        key.table == self.table && key.partition.starts_with(self.partition_prefix.as_bytes())
+        let Declaration {
+            table, partition, ..
+        } = self.declaration;
+        key.table == table && key.partition.starts_with(partition.prefix.as_bytes())
     }
 
     /// Deletes a whole partition. Only for tables without conditional writes: a CQL store refuses
@@ -122,11 +147,16 @@ impl<P: ToBytes, S: ToBytes, V> TypedTable<P, S, V> {
         scan.delete_partition(store).await
     }
 
-    const fn with_format(table: Table, format: Format<V>) -> Self {
+    const fn with_format(table: Table, format: Format<V>, kept: Kept, personal: Personal) -> Self {
         Self {
-            table,
-            partition_prefix: "",
-            sort_name: "",
+            declaration: Declaration {
+                what: format.what,
+                table,
+                partition: P::SHAPE.without_prefix(),
+                sort: S::SHAPE.without_prefix(),
+                kept,
+                personal,
+            },
             format,
             keys: PhantomData,
         }
@@ -136,7 +166,7 @@ impl<P: ToBytes, S: ToBytes, V> TypedTable<P, S, V> {
 impl<P, V> TypedTable<P, (), V> {
     /// Uses a fixed text as the sort key, so that the row can share its partition with others.
     pub(crate) const fn named(mut self, name: &'static str) -> Self {
-        self.sort_name = name;
+        self.declaration.sort.prefix = name;
         self
     }
 }

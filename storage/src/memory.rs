@@ -109,6 +109,16 @@ impl MemoryStore {
         }
     }
 
+    /// Returns every row, ordered by table and partition.
+    pub fn all_rows(&self) -> Result<Vec<Row>, StoreError> {
+        let mut rows = Vec::new();
+        self.projection.all_rows(&mut |row| {
+            rows.push(row);
+            Ok(())
+        })?;
+        Ok(rows)
+    }
+
     fn try_append(&self, append: Append) -> Result<(), StoreError> {
         if self.discards_appends {
             return Ok(());

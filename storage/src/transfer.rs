@@ -40,7 +40,22 @@ pub struct TransferCounts {
 /// Called repeatedly with the progress.
 pub type Progress<'a> = &'a mut (dyn FnMut(TransferCounts) + Send);
 
-fn meta(name: &str) -> RowKey {
+/// Names of the rows that a store keeps about itself in [`Table::Meta`]. Each name is a partition
+/// key, which the tables of the engine must avoid.
+pub const META_ROWS: [&str; 9] = [
+    "backup_time",
+    CEILING,
+    EPOCH,
+    "imported",
+    "importing",
+    "last_restore",
+    "restored",
+    STORE,
+    "wa_id_key",
+];
+
+pub(crate) fn meta(name: &str) -> RowKey {
+    debug_assert!(META_ROWS.contains(&name), "add {name} to META_ROWS");
     RowKey::new(Table::Meta, name, Vec::new())
 }
 

@@ -11,7 +11,7 @@ use zajil_model::message::Message;
 use zajil_storage::{ListFilter, ListRequest, MessageQueries, RowWrite, StoreError, Table};
 
 use super::{BLOCK_ROWS, BatchError, BatchRecord, Batches, store};
-use crate::rows::{TypedTable, decode, encode};
+use crate::rows::{Export, Kept, OnErasure, Personal, TypedTable, decode, encode};
 
 /// Texts by the names of their columns, in the order of the list.
 pub type Cells = Vec<(String, String)>;
@@ -28,8 +28,13 @@ const EXPORT_STEP: usize = 200;
 const WHAT: &str = "cells of a list";
 
 /// Pieces as MessagePack and lz4, by their page and their first row.
-const PIECES: TypedTable<(BatchId, u64), u64, Vec<u8>> =
-    TypedTable::plain(Table::RefusedRows, WHAT).prefixed("cells");
+pub(crate) const PIECES: TypedTable<(BatchId, u64), u64, Vec<u8>> = TypedTable::plain(
+    Table::RefusedRows,
+    WHAT,
+    Kept::With(&store::REFUSED.declaration),
+    Personal::Yes(Export::Includes, OnErasure::Hidden),
+)
+.prefixed("cells");
 
 /// Rows of one page that were uploaded together.
 #[derive(Debug, Default, Serialize, Deserialize)]

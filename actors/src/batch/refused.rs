@@ -9,11 +9,16 @@ use zajil_storage::{StoreError, Table};
 use super::store::{BATCHES, Further, PROGRESS, REFUSED, REFUSED_TOGETHER};
 use super::{BatchError, BatchRecord, Batches, RefusedRow};
 use crate::directory::DirectoryError;
-use crate::rows::{SCAN_ROWS, Scan, TypedTable};
+use crate::rows::{Kept, Personal, SCAN_ROWS, Scan, Sweep, Swept, TypedTable};
 
 /// The newest batch of an account whose refused rows and cells are deleted.
-const EXPIRED: TypedTable<AccountId, (), BatchId> =
-    TypedTable::plain(Table::Meta, "last batch without refused rows").prefixed("refused");
+pub(crate) const EXPIRED: TypedTable<AccountId, (), BatchId> = TypedTable::plain(
+    Table::Meta,
+    "last batch without refused rows",
+    Kept::Forever("each account has one small row"),
+    Personal::No,
+)
+.prefixed("refused");
 
 impl Batches {
     /// Returns refused rows in order, starting after the row `after`, and none only at their end.
@@ -93,7 +98,7 @@ impl Batches {
     }
 
     /// Deletes the refused rows and the cells of older batches.
-    pub(crate) async fn delete_lists_before(
+    async fn delete_lists_before(
         &self,
         account: AccountId,
         oldest_kept: Timestamp,
@@ -170,6 +175,15 @@ impl Batches {
     }
 }
 
+pub(super) fn delete_old_lists(sweep: Sweep<'_>, account: AccountId) -> Swept<'_> {
+    let deleted = sweep
+        .feature::<Batches>()
+        .delete_lists_before(account, sweep.oldest_kept);
+    Box::pin(async move { Ok(deleted.await?) })
+}
+
+/// Whether a refused row names a person.
+///
 /// Looks at all cells and their parts, because a refused row is often shifted, kept as one text, or
 /// lacks its `+`.
 pub(super) fn names(

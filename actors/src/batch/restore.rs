@@ -17,12 +17,17 @@ use super::job::BatchJob;
 use super::{BatchError, BatchRecord, BatchUpdate, Batches, store};
 use crate::directory::stored_accounts;
 use crate::drafts;
-use crate::rows::{SCAN_ROWS, TypedTable};
+use crate::rows::{Kept, Personal, SCAN_ROWS, TypedTable};
 use crate::runtime::shard_router::owner_request;
 
 /// The time of the restore whose batches are all marked as unconfirmed.
-const MARKED: TypedTable<(), (), Timestamp> =
-    TypedTable::new(Table::Meta, "mark of restored batches").prefixed("unconfirmed");
+pub(crate) const MARKED: TypedTable<(), (), Timestamp> = TypedTable::new(
+    Table::Meta,
+    "mark of restored batches",
+    Kept::Forever("one row says that a step was done"),
+    Personal::No,
+)
+.prefixed("unconfirmed");
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum RestoreStep {

@@ -20,18 +20,23 @@ use super::copy::{CopiedRow, CopyRows};
 use super::create::{check_end, check_not_past};
 use super::record::{BatchRecord, Duplicates};
 use super::{BLOCK_ROWS, BatchError, BatchView, Batches, notify, store};
-use crate::rows::TypedTable;
+use crate::rows::{Kept, Personal, TypedTable};
 
 mod copies;
-mod follow_ups;
+pub(crate) mod follow_ups;
 mod plan;
 
 pub(super) use copies::Copies;
 pub use plan::RetryPlan;
 
 /// Oldest first. Only the last may be incomplete.
-const RETRIES: TypedTable<BatchId, (), Vec<Retry>> =
-    TypedTable::new(Table::Batches, "retries of a batch").prefixed("retries");
+pub(crate) const RETRIES: TypedTable<BatchId, (), Vec<Retry>> = TypedTable::new(
+    Table::Batches,
+    "retries of a batch",
+    Kept::With(&super::store::BATCHES.declaration),
+    Personal::No,
+)
+.prefixed("retries");
 
 #[derive(Debug, Default)]
 pub struct RetryRequest {
@@ -42,7 +47,7 @@ pub struct RetryRequest {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Retry {
+pub(crate) struct Retry {
     batch: BatchId,
     selection: Selection,
 }

@@ -17,7 +17,9 @@ use super::port::{PartPhase, PartState};
 use super::record::{BatchRecord, Progress, RefusedRow};
 use super::{BatchPorts, PartRules};
 use crate::directory::{Page, PageRequest};
-use crate::rows::{ToBytes, TypedRow, TypedTable, bucket_of};
+use crate::rows::{
+    Age, Export, Kept, OnErasure, Personal, Sweeper, ToBytes, TypedRow, TypedTable, bucket_of,
+};
 
 /// Number of batches that are read at a time.
 const BATCH_PAGE_SIZE: usize = 500;
@@ -26,12 +28,29 @@ const BATCH_PAGE_SIZE: usize = 500;
 /// other is needed.
 const BLOCK_PAGE_SIZE: usize = 4;
 
-pub(super) const BATCHES: TypedTable<AccountId, BatchId, BatchRecord> =
-    TypedTable::new(Table::Batches, "batch");
-pub(super) const PROGRESS: TypedTable<BatchId, (), Progress> =
-    TypedTable::new(Table::Batches, "progress of a batch").prefixed("progress");
-pub(super) const ACCOUNTS: TypedTable<BatchId, (), AccountId> =
-    TypedTable::plain(Table::BatchOwners, "owner of a batch");
+/// A batch that forwards the file of a person has their address, as the origin of that file.
+pub(crate) const BATCHES: TypedTable<AccountId, BatchId, BatchRecord> = TypedTable::new(
+    Table::Batches,
+    "batch",
+    Kept::Forever("batches stay in the list, with their totals"),
+    Personal::Yes(
+        Export::HasTheOriginal,
+        OnErasure::Stays("the batch must know whose file it may no longer send"),
+    ),
+);
+pub(crate) const PROGRESS: TypedTable<BatchId, (), Progress> = TypedTable::new(
+    Table::Batches,
+    "progress of a batch",
+    Kept::With(&BATCHES.declaration),
+    Personal::No,
+)
+.prefixed("progress");
+pub(crate) const ACCOUNTS: TypedTable<BatchId, (), AccountId> = TypedTable::plain(
+    Table::BatchOwners,
+    "owner of a batch",
+    Kept::With(&BATCHES.declaration),
+    Personal::No,
+);
 
 /// Partitions of [`ACTIVE`] besides the first. A database keeps a deleted row for ten days, so each
 /// has room for 10,000 batches a day. Every search for work reads all.
@@ -41,19 +60,36 @@ const ACTIVE_LISTS: u64 = 16;
 pub(super) const REFUSED_TOGETHER: u64 = 50_000;
 
 /// Unfinished batches, by [`active_list`].
-const ACTIVE: TypedTable<Further, BatchId, AccountId> =
-    TypedTable::plain(Table::Meta, "unfinished batch").prefixed("active batches");
+pub(crate) const ACTIVE: TypedTable<Further, BatchId, AccountId> = TypedTable::plain(
+    Table::Meta,
+    "unfinished batch",
+    Kept::Until("the batch has ended"),
+    Personal::No,
+)
+.prefixed("active batches");
 
 /// Progress of a part after each block, by the id of the block's last message.
-const PARTS: TypedTable<(BatchId, InstanceId), u64, PartProgressRow> =
-    TypedTable::new(Table::Batches, "progress of a batch part").prefixed("filled");
+pub(crate) const PARTS: TypedTable<(BatchId, InstanceId), u64, PartProgressRow> = TypedTable::new(
+    Table::Batches,
+    "progress of a batch part",
+    Kept::With(&BATCHES.declaration),
+    Personal::No,
+)
+.prefixed("filled");
 
 /// Refused rows of an upload, by their number.
-pub(super) const REFUSED: TypedTable<(BatchId, Further), u64, RefusedRow> =
-    TypedTable::new(Table::RefusedRows, "refused row");
+pub(crate) const REFUSED: TypedTable<(BatchId, Further), u64, RefusedRow> = TypedTable::new(
+    Table::RefusedRows,
+    "refused row",
+    Kept::For(
+        Age::Retention,
+        Sweeper::EachAccount(super::refused::delete_old_lists),
+    ),
+    Personal::Yes(Export::Includes, OnErasure::Hidden),
+);
 
 /// Number of a partition. The first has the key that version 0.3 uses for all rows.
-pub(super) struct Further(pub(super) u64);
+pub(crate) struct Further(pub(super) u64);
 
 impl ToBytes for Further {
     fn write_to(&self, bytes: &mut Vec<u8>) {
@@ -89,7 +125,7 @@ pub(super) struct PartProgress {
 /// entry. Differences of row numbers wrap around, because the numbers decrease where a repeated
 /// block added a missing row.
 #[derive(Serialize, Deserialize)]
-struct PartProgressRow {
+pub(crate) struct PartProgressRow {
     upto: u64,
     /// `complete_from`. Version 0.1 did not store it.
     #[serde(default)]

@@ -6,17 +6,25 @@ use zajil_model::time::Day;
 use zajil_storage::{RowStore, StoreError, Table};
 
 use super::ids::{ChannelId, Hash};
-use crate::rows::{TypedRow, TypedTable, read_all};
+use crate::rows::{Export, Kept, OnErasure, Personal, Sweeper, TypedRow, TypedTable, read_all};
 use crate::runtime::cache::Cache;
 
 /// Number of days of instances for which a node remembers whether they have rows.
 const CACHED_DAYS: usize = 100_000;
 
 /// Both directions share their partitions.
-const MESSAGE_IDS: TypedTable<(InstanceId, Day), Hash, MessageId> =
-    TypedTable::plain(Table::ChannelIds, "id of a message");
-const CHANNEL_IDS: TypedTable<(InstanceId, Day), MessageId, String> =
-    TypedTable::plain(Table::ChannelIds, "channel's id of a message");
+pub(crate) const MESSAGE_IDS: TypedTable<(InstanceId, Day), Hash, MessageId> = TypedTable::plain(
+    Table::ChannelIds,
+    "id of a message",
+    Kept::For(super::ids::KEPT, Sweeper::Days),
+    Personal::No,
+);
+pub(crate) const CHANNEL_IDS: TypedTable<(InstanceId, Day), MessageId, String> = TypedTable::plain(
+    Table::ChannelIds,
+    "channel's id of a message",
+    Kept::With(&MESSAGE_IDS.declaration),
+    Personal::Yes(Export::Includes, OnErasure::Hidden),
+);
 
 /// Remembers which days have rows, so that the replies of all other days need no second read.
 #[derive(Debug)]

@@ -6,12 +6,17 @@ use zajil_model::time::Day;
 use zajil_storage::{RowStore, StoreError, Table};
 
 use super::ids::NEIGHBOUR_BITS;
-use crate::rows::{ExpiringTable, RowGroup, decode, encode};
+use crate::rows::{Age, ExpiringTable, Export, OnErasure, Personal, RowGroup, decode, encode};
 
 /// By the day on which the message was accepted. If a tenth of 1,000 messages a second fail, a
 /// period of a week adds 15,000 rows to each partition.
-const ERRORS: ExpiringTable<MessageId, Vec<u8>> =
-    ExpiringTable::new(Table::ChannelIds, "errors", 7);
+pub(crate) const ERRORS: ExpiringTable<MessageId, Vec<u8>> = ExpiringTable::new(
+    Table::ChannelIds,
+    "errors",
+    7,
+    Age::Retention,
+    Personal::Yes(Export::Includes, OnErasure::Hidden),
+);
 
 pub(crate) fn put(id: MessageId, error: &ChannelError, group: &mut RowGroup) {
     let (day, hash) = place(id);
@@ -31,10 +36,6 @@ pub(crate) async fn of(
     let bytes = ERRORS.row(day, hash, id).get(store).await?;
     let error = bytes.and_then(|bytes| decode::<ChannelError>("error of a channel", &bytes).ok());
     Ok(error.filter(|error| error.code == failure.code))
-}
-
-pub(crate) async fn delete_before(store: &dyn RowStore, day: Day) -> Result<(), StoreError> {
-    ERRORS.delete_before(store, day).await
 }
 
 fn place(id: MessageId) -> (Day, u64) {

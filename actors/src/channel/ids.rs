@@ -2,17 +2,20 @@
 //!
 //! The mapping is used to detect repeated events, and to resolve replies, quotes and reactions.
 
+use std::time::Duration;
+
 use sha2::{Digest, Sha256};
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::time::Day;
 use zajil_storage::{RowStore, StoreError, Table};
 
 use super::earlier::{self, EarlierIds};
-use crate::rows::{ExpiringTable, RowGroup, read_all};
+use crate::rows::{Age, ExpiringTable, Export, OnErasure, Personal, RowGroup, read_all};
 
 /// Number of days for which the rows are stored. Meta repeats an event for up to 7 days, and most
 /// replies arrive within that time.
-pub(crate) const RETENTION_DAYS: i32 = 8;
+const RETENTION_DAYS: i32 = 8;
+pub(super) const KEPT: Age = Age::Fixed(Duration::from_secs(RETENTION_DAYS as u64 * 86_400));
 
 /// Length of the hash that replaces a channel's id in the key, because the length of these ids is
 /// not limited.
@@ -25,12 +28,18 @@ pub(super) const NEIGHBOUR_BITS: u32 = 22;
 pub(super) type Hash = [u8; HASH_BYTES];
 
 /// Our ids by the hash of the channel's id.
-const MESSAGE_IDS: ExpiringTable<(InstanceId, Hash), MessageId> =
-    ExpiringTable::new(Table::ChannelIds, "ours", 1);
+pub(crate) const MESSAGE_IDS: ExpiringTable<(InstanceId, Hash), MessageId> =
+    ExpiringTable::new(Table::ChannelIds, "ours", 1, KEPT, Personal::No);
 
-/// The channel's ids by ours.
-const CHANNEL_IDS: ExpiringTable<(InstanceId, MessageId), String> =
-    ExpiringTable::new(Table::ChannelIds, "theirs", 1);
+/// The channel's ids by ours. They are personal data, because Meta encodes the number of the
+/// recipient in them. They are only found through their message, so an erasure hides both.
+pub(crate) const CHANNEL_IDS: ExpiringTable<(InstanceId, MessageId), String> = ExpiringTable::new(
+    Table::ChannelIds,
+    "theirs",
+    1,
+    KEPT,
+    Personal::Yes(Export::Includes, OnErasure::Hidden),
+);
 
 /// The id that the channel gave a message of an instance, and the day on which it was sent.
 #[derive(Clone, Copy, Debug)]
@@ -109,13 +118,6 @@ pub(crate) async fn channel_id_of(
 /// Returns the days whose ids are still stored on a day, beginning with that one.
 pub(crate) fn kept_days(newest: Day) -> impl Iterator<Item = Day> {
     (0..RETENTION_DAYS).map(move |ago| Day(newest.0 - ago))
-}
-
-/// Deletes the expired ids of all instances.
-pub(crate) async fn delete_expired(store: &dyn RowStore, today: Day) -> Result<(), StoreError> {
-    let oldest_kept = Day(today.0 - RETENTION_DAYS);
-    MESSAGE_IDS.delete_before(store, oldest_kept).await?;
-    CHANNEL_IDS.delete_before(store, oldest_kept).await
 }
 
 #[cfg(test)]

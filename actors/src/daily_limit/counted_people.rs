@@ -5,12 +5,20 @@ use zajil_model::id::InstanceId;
 use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{RowStore, StoreError, Table};
 
-use crate::rows::{ExpiringTable, RowGroup};
+use crate::rows::{Age, ExpiringTable, Export, OnErasure, Personal, RowGroup};
 
 /// Since when a person counts, by the hash of their address. An instance adds at most its limit to
 /// one partition a day, and as many again whose messages fail.
-const PEOPLE: ExpiringTable<(InstanceId, u64), Timestamp> =
-    ExpiringTable::new(Table::Conversations, "first contacts", 1);
+pub(crate) const PEOPLE: ExpiringTable<(InstanceId, u64), Timestamp> = ExpiringTable::new(
+    Table::Conversations,
+    "first contacts",
+    1,
+    Age::Fixed(COUNTED_FOR),
+    Personal::Yes(
+        Export::Omits("limits store only a hash of the address"),
+        OnErasure::Stays("the daily limit must still count the person"),
+    ),
+);
 
 /// Replaces the time of a person who no longer counts. A deletion would slow down the next scan.
 pub(super) const NEVER: Timestamp = Timestamp::from_micros(0);
@@ -35,10 +43,6 @@ pub(crate) async fn read(
         people.extend(found.await?.into_iter().map(|(person, at)| (at, person)));
     }
     Ok(people)
-}
-
-pub(super) async fn delete_expired(store: &dyn RowStore, now: Timestamp) -> Result<(), StoreError> {
-    PEOPLE.delete_before(store, (now - COUNTED_FOR).day()).await
 }
 
 fn put(key: (InstanceId, u64), day: Day, value: Timestamp) -> RowGroup {

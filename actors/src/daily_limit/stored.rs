@@ -10,24 +10,37 @@ use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
 use super::Business;
-use super::counted_people::{self, NEVER};
-use crate::rows::{ExpiringTable, RowGroup, TypedTable};
+use super::counted_people::NEVER;
+use crate::rows::{Age, ExpiringTable, Export, Kept, OnErasure, Personal, RowGroup, TypedTable};
 
 type BusinessKey = (AccountId, u64);
 
 /// The fields of a [`Contact`], with `u64::MAX` for no message.
 type StoredContact = (Timestamp, u64);
 
-const LIMITS: TypedTable<BusinessKey, (), Option<u32>> =
-    TypedTable::new(Table::Conversations, "daily limit").prefixed("daily limit");
+pub(crate) const LIMITS: TypedTable<BusinessKey, (), Option<u32>> = TypedTable::new(
+    Table::Conversations,
+    "daily limit",
+    Kept::Forever("each business has one small row"),
+    Personal::No,
+)
+.prefixed("daily limit");
 
 /// Partitions of a business in a day. The highest limit puts 25,000 people into each, besides those
 /// whose messages fail.
 const PARTS: u64 = 4;
 
 /// By the hash of their address.
-const PEOPLE: ExpiringTable<(BusinessKey, u64), StoredContact> =
-    ExpiringTable::new(Table::Conversations, "business people", 1);
+pub(crate) const PEOPLE: ExpiringTable<(BusinessKey, u64), StoredContact> = ExpiringTable::new(
+    Table::Conversations,
+    "business people",
+    1,
+    Age::Fixed(COUNTED_FOR),
+    Personal::Yes(
+        Export::Omits("limits store only a hash of the address"),
+        OnErasure::Stays("the daily limit must still count the person"),
+    ),
+);
 
 /// The last value of each row that a group changes.
 #[derive(Debug, Default)]
@@ -90,11 +103,6 @@ pub(super) async fn read(
         }
     }
     Ok(Some(count))
-}
-
-pub(crate) async fn delete_expired(store: &dyn RowStore, now: Timestamp) -> Result<(), StoreError> {
-    counted_people::delete_expired(store, now).await?;
-    PEOPLE.delete_before(store, (now - COUNTED_FOR).day()).await
 }
 
 #[cfg(test)]

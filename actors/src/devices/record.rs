@@ -22,10 +22,15 @@ use super::open_device::OpenDevice;
 use super::rows::{DeviceRows, delete_lasting};
 use super::writer::RowWriter;
 use super::{DeviceOwner, Devices, failed};
-use crate::rows::{TypedRow, TypedTable};
+use crate::rows::{Kept, Personal, TypedRow, TypedTable};
 
-const RECORDS: TypedTable<Shard, InstanceId, DeviceRecord> =
-    TypedTable::new(Table::Checkpoints, "device").prefixed("devices");
+pub(crate) const RECORDS: TypedTable<Shard, InstanceId, DeviceRecord> = TypedTable::new(
+    Table::Checkpoints,
+    "device",
+    Kept::Until("the instance is deleted"),
+    Personal::No,
+)
+.prefixed("devices");
 
 const DISCARD_RETRY_DELAY: Duration = Duration::from_secs(1);
 
@@ -37,7 +42,7 @@ pub(crate) enum Opening {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(super) struct DeviceRecord {
+pub(crate) struct DeviceRecord {
     /// Random number in the keys of its rows. `None` if it has no rows.
     pairing: Option<u64>,
     /// Sealed with the key of the node that has the id `sealed_with`.

@@ -2,24 +2,48 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
-use zajil_model::time::{Day, Timestamp};
+use zajil_model::time::Day;
 use zajil_storage::{RowStore, StoreError, Table};
 use zajil_transport::device::{DeviceError, DeviceWrite, RowKind};
 
 use super::cipher::{DeviceCipher, RowName};
 use super::failed;
 use super::writer::RowWriter;
-use crate::rows::{ExpiringTable, FromBytes, RowGroup, TypedRow, TypedTable, bucket_of, read_all};
+use crate::rows::{
+    Age, ExpiringTable, Export, FromBytes, Kept, OnErasure, Personal, RowGroup, TypedRow,
+    TypedTable, bucket_of, read_all,
+};
 use crate::runtime::context::NodeContext;
 
 /// By the random number of a pairing and a bucket, so that no pairing finds rows of an earlier one.
-const LASTING: TypedTable<(u64, u16), (u16, RowName), Vec<u8>> =
-    TypedTable::plain(Table::DeviceRows, "row of a device").prefixed("lasting");
+///
+/// Both tables hold the tables of the channel, which declares and erases its own: see `Table` in
+/// the crate `zajil-web`. What an erasure leaves of them is declared here.
+pub(crate) const LASTING: TypedTable<(u64, u16), (u16, RowName), Vec<u8>> = TypedTable::plain(
+    Table::DeviceRows,
+    "row of a device",
+    Kept::Until("the pairing ends, or the channel deletes the row"),
+    Personal::Yes(
+        Export::Omits("the rows of a linked phone are encrypted"),
+        OnErasure::Stays("without them, their next message, such as a STOP, may be unreadable"),
+    ),
+)
+.prefixed("lasting");
 
-/// An empty value hides the row of the period before.
-const EXPIRING: ExpiringTable<RowName, Vec<u8>> =
-    ExpiringTable::new(Table::DeviceRows, "expiring", KEPT_DAYS);
+/// A read looks at the current period and the one before. So a deletion is stored as an empty
+/// value, which hides the older row.
+pub(crate) const EXPIRING: ExpiringTable<RowName, Vec<u8>> = ExpiringTable::new(
+    Table::DeviceRows,
+    "expiring",
+    KEPT_DAYS,
+    Age::Fixed(Duration::from_secs(KEPT_DAYS as u64 * 86_400)),
+    Personal::Yes(
+        Export::Omits("the rows of a linked phone are encrypted"),
+        OnErasure::Stays("they are encrypted, and expire within 14 days"),
+    ),
+);
 
 /// A recipient may ask for a message again for this long.
 const KEPT_DAYS: i32 = 7;
@@ -36,12 +60,6 @@ pub(super) struct DeviceRows {
     pub(super) pairing: u64,
     pub(super) cipher: DeviceCipher,
     pub(super) writer: Arc<RowWriter>,
-}
-
-pub(crate) async fn delete_expired(store: &dyn RowStore, now: Timestamp) -> Result<(), StoreError> {
-    EXPIRING
-        .delete_before(store, Day(now.day().0 - KEPT_DAYS))
-        .await
 }
 
 pub(super) async fn delete_lasting(store: &dyn RowStore, pairing: u64) -> Result<(), StoreError> {

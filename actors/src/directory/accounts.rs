@@ -10,12 +10,21 @@ use zajil_storage::{RowStore, RowWrite, StoreError, Table, WriteResult};
 use super::records::{Account, AccountDefaults};
 use super::{Directory, DirectoryError, check_length};
 use crate::directory::already_taken;
-use crate::rows::{Change, TypedTable};
+use crate::rows::{Change, Kept, Personal, TypedTable};
 
-pub(super) const ACCOUNTS: TypedTable<(), AccountId, Account> =
-    TypedTable::new(Table::Accounts, "account");
-const NAMES: TypedTable<String, (), AccountId> =
-    TypedTable::plain(Table::UniqueNames, "account name").prefixed("account\0");
+pub(crate) const ACCOUNTS: TypedTable<(), AccountId, Account> = TypedTable::new(
+    Table::Accounts,
+    "account",
+    Kept::Forever("an account cannot be deleted"),
+    Personal::No,
+);
+pub(crate) const NAMES: TypedTable<String, (), AccountId> = TypedTable::plain(
+    Table::UniqueNames,
+    "account name",
+    Kept::With(&ACCOUNTS.declaration),
+    Personal::No,
+)
+.prefixed("account\0");
 
 /// Time after which other nodes know new stop words: the bound of a STOP.
 pub(super) const RULES_TTL: Duration = Duration::from_secs(1);

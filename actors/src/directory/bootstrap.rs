@@ -19,11 +19,16 @@ use super::records::{Account, DEFAULT_RATE_LIMIT, Permission, User};
 use super::requests::{Bootstrap, NewInstance, NewKey};
 use super::users::user_rows;
 use super::{Directory, DirectoryError, Role, secret};
-use crate::rows::TypedTable;
+use crate::rows::{Kept, Personal, TypedTable};
 
 /// Only one node can insert this row, so only one creates a first account.
-const FIRST_START: TypedTable<(), (), AccountId> =
-    TypedTable::new(Table::Meta, "first start").prefixed("first start");
+pub(crate) const FIRST_START: TypedTable<(), (), AccountId> = TypedTable::new(
+    Table::Meta,
+    "first start",
+    Kept::Forever("one row says that a step was done"),
+    Personal::No,
+)
+.prefixed("first start");
 
 const INSTANCE_NAME: &str = "my-instance";
 

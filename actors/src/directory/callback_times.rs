@@ -10,19 +10,39 @@ use zajil_storage::{StoreError, Table};
 use zajil_transport::{SessionEvent, TransportEvent};
 
 use super::Directory;
-use crate::rows::{TypedRow, TypedTable};
+use crate::rows::{Kept, Personal, TypedRow, TypedTable};
 
-const ARRIVED: TypedTable<InstanceId, (), Timestamp> =
-    TypedTable::plain(Table::Checkpoints, "time of the last callback").named("callback");
+pub(crate) const ARRIVED: TypedTable<InstanceId, (), Timestamp> = TypedTable::plain(
+    Table::Checkpoints,
+    "time of the last callback",
+    Kept::Forever("each instance has one small row, which also outlasts the instance"),
+    Personal::No,
+)
+.named("callback");
 
-const BAN_STATED: TypedTable<InstanceId, (), Timestamp> =
-    TypedTable::plain(Table::Checkpoints, "time of a ban or its end").named("ban");
+pub(crate) const BAN_STATED: TypedTable<InstanceId, (), Timestamp> = TypedTable::plain(
+    Table::Checkpoints,
+    "time of a ban or its end",
+    Kept::Forever("each instance has one small row, which also outlasts the instance"),
+    Personal::No,
+)
+.named("ban");
 
-const RESTRICTION_STATED: TypedTable<InstanceId, (), Timestamp> =
-    TypedTable::plain(Table::Checkpoints, "time of a restriction or its end").named("restriction");
+pub(crate) const RESTRICTION_STATED: TypedTable<InstanceId, (), Timestamp> = TypedTable::plain(
+    Table::Checkpoints,
+    "time of a restriction or its end",
+    Kept::Forever("each instance has one small row, which also outlasts the instance"),
+    Personal::No,
+)
+.named("restriction");
 
-const LIMIT_STATED: TypedTable<InstanceId, (), Timestamp> =
-    TypedTable::plain(Table::Checkpoints, "time of a messaging limit").named("limit stated");
+pub(crate) const LIMIT_STATED: TypedTable<InstanceId, (), Timestamp> = TypedTable::plain(
+    Table::Checkpoints,
+    "time of a messaging limit",
+    Kept::Forever("each instance has one small row, which also outlasts the instance"),
+    Personal::No,
+)
+.named("limit stated");
 
 /// `None` for the scopes about which channels make no statements.
 fn stated_row(instance: InstanceId, scope: HoldScope) -> Option<TypedRow<Timestamp>> {

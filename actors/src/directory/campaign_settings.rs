@@ -8,10 +8,15 @@ use zajil_model::results::Prices;
 use zajil_storage::{StoreError, Table};
 
 use super::{Directory, DirectoryError};
-use crate::rows::TypedTable;
+use crate::rows::{Kept, Personal, TypedTable};
 
-const SETTINGS: TypedTable<AccountId, (), CampaignSettings> =
-    TypedTable::new(Table::Meta, "settings for batches").prefixed("campaigns");
+pub(crate) const SETTINGS: TypedTable<AccountId, (), CampaignSettings> = TypedTable::new(
+    Table::Meta,
+    "settings for batches",
+    Kept::Forever("each account has one row"),
+    Personal::No,
+)
+.prefixed("campaigns");
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]

@@ -7,18 +7,34 @@ use zajil_model::instance::Instance;
 use zajil_storage::{RowWrite, StoreError, Table};
 
 use super::Directory;
-use crate::rows::{Terminated, TypedRow, TypedTable};
+use crate::rows::{Kept, Personal, Terminated, TypedRow, TypedTable};
 
 /// Templates by name and language.
-const TEMPLATES: TypedTable<InstanceId, (Terminated, String), ChannelTemplate> =
-    TypedTable::new(Table::ChannelTemplates, "channel template");
+pub(crate) const TEMPLATES: TypedTable<InstanceId, (Terminated, String), ChannelTemplate> =
+    TypedTable::new(
+        Table::ChannelTemplates,
+        "channel template",
+        Kept::Until("the channel no longer has the template"),
+        Personal::No,
+    );
 
-const MOVED: TypedTable<InstanceId, (), MovedToMarketing> =
-    TypedTable::new(Table::Checkpoints, "templates that became marketing").named("marketing");
+pub(crate) const MOVED: TypedTable<InstanceId, (), MovedToMarketing> = TypedTable::new(
+    Table::Checkpoints,
+    "templates that became marketing",
+    Kept::Forever("each instance has one small row, which also outlasts the instance"),
+    Personal::No,
+)
+.named("marketing");
 
 /// The latest rejection of each template, by name and language.
-const REJECTIONS: TypedTable<InstanceId, (Terminated, String), Rejection> =
-    TypedTable::new(Table::Checkpoints, "rejection of a template").prefixed("rejections");
+pub(crate) const REJECTIONS: TypedTable<InstanceId, (Terminated, String), Rejection> =
+    TypedTable::new(
+        Table::Checkpoints,
+        "rejection of a template",
+        Kept::With(&TEMPLATES.declaration),
+        Personal::No,
+    )
+    .prefixed("rejections");
 
 /// Number of rows per write. A business account has up to 6,000 templates of several kilobytes
 /// each, which is too much for one write.

@@ -10,11 +10,17 @@ use zajil_model::instance::Instance;
 use zajil_storage::{RowWrite, StoreError, Table};
 
 use super::Directory;
-use crate::rows::{SCAN_ROWS, TypedTable};
+use crate::rows::{Kept, Personal, SCAN_ROWS, TypedTable};
 
 /// Each kind has its own row, because a violation and its ban may arrive at the same time.
-const WARNINGS: TypedTable<AccountId, (InstanceId, String), RecentWarnings> =
-    TypedTable::new(Table::Checkpoints, "warnings of a channel").prefixed("warnings");
+pub(crate) const WARNINGS: TypedTable<AccountId, (InstanceId, String), RecentWarnings> =
+    TypedTable::new(
+        Table::Checkpoints,
+        "warnings of a channel",
+        Kept::Forever("a row has only the latest warnings of its kind"),
+        Personal::No,
+    )
+    .prefixed("warnings");
 
 impl Directory {
     /// Returns the warnings of an instance, newest first.

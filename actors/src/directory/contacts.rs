@@ -12,30 +12,40 @@ use zajil_storage::{RowWrite, StoreError, Table, WriteResult};
 
 use super::{Contact, Directory, DirectoryError, NewContact, check_at_most};
 use crate::directory::already_taken;
-use crate::rows::{MAX_UPDATE_ATTEMPTS, TypedRow, TypedTable};
+use crate::rows::{Export, Kept, MAX_UPDATE_ATTEMPTS, OnErasure, Personal, TypedRow, TypedTable};
 
 mod change;
-mod earlier;
+pub(crate) mod earlier;
 mod find;
-mod generations;
-pub(super) mod groups;
+pub(crate) mod generations;
+pub(crate) mod groups;
 pub(super) mod import;
-mod index;
+pub(crate) mod index;
 mod list;
 pub(super) mod members;
 pub(super) mod membership;
 mod newest_first;
-mod partitions;
+pub(crate) mod partitions;
 
 use partitions::{SPREAD, SPREAD_FROM};
 
 /// Keeps the phone numbers of an account's contacts unique.
-const PHONES: TypedTable<(AccountId, u64), (), ContactId> =
-    TypedTable::plain(Table::UniqueNames, "phone of a contact").prefixed("contact\0");
+pub(crate) const PHONES: TypedTable<(AccountId, u64), (), ContactId> = TypedTable::plain(
+    Table::UniqueNames,
+    "phone of a contact",
+    Kept::With(&partitions::FIRST.declaration),
+    Personal::Yes(Export::Includes, OnErasure::Deleted),
+)
+.prefixed("contact\0");
 
 /// Numbers of contacts by [`part_of`]. A damaged number counts as 0, so that it blocks no change.
-const COUNTS: TypedTable<AccountId, u64, u64> =
-    TypedTable::plain(Table::Meta, "number of contacts").prefixed("contacts");
+pub(crate) const COUNTS: TypedTable<AccountId, u64, u64> = TypedTable::plain(
+    Table::Meta,
+    "number of contacts",
+    Kept::Forever("each account has a fixed number of rows"),
+    Personal::No,
+)
+.prefixed("contacts");
 
 /// Number of rows over which the contact count of an account is split.
 const COUNT_PARTS: u64 = 16;

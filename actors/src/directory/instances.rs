@@ -18,7 +18,7 @@ use super::instance_count::InstanceCount;
 use super::requests::NewInstance;
 use super::{Directory, DirectoryError, check_length};
 use crate::directory::already_taken;
-use crate::rows::{Change, SCAN_ROWS, TypedRow, TypedTable, UpdateError};
+use crate::rows::{Change, Kept, Personal, SCAN_ROWS, TypedRow, TypedTable, UpdateError};
 use crate::runtime::read_cache::{Lifetime, ReadCache};
 use crate::runtime::shard_locks::ShardLocks;
 
@@ -34,15 +34,33 @@ const RECENT: Lifetime = Lifetime {
 /// Maximum length of a name, in characters.
 const MAX_NAME: usize = 100;
 
-pub(super) const INSTANCES: TypedTable<AccountId, InstanceId, Instance> =
-    TypedTable::new(Table::Instances, "instance");
+pub(crate) const INSTANCES: TypedTable<AccountId, InstanceId, Instance> = TypedTable::new(
+    Table::Instances,
+    "instance",
+    Kept::Until("the account deletes the instance"),
+    Personal::No,
+);
 /// Without secrets and pairing. Events in Meta's format still need the ids of the number.
-const DELETED: TypedTable<AccountId, InstanceId, Instance> =
-    TypedTable::new(Table::Instances, "deleted instance").prefixed("deleted\0");
-const ACCOUNTS: TypedTable<InstanceId, (), AccountId> =
-    TypedTable::plain(Table::InstanceOwners, "instance account");
-const NAMES: TypedTable<(AccountId, String), (), InstanceId> =
-    TypedTable::plain(Table::UniqueNames, "instance name").prefixed("instance\0");
+pub(crate) const DELETED: TypedTable<AccountId, InstanceId, Instance> = TypedTable::new(
+    Table::Instances,
+    "deleted instance",
+    Kept::Forever("later events still name the deleted instance"),
+    Personal::No,
+)
+.prefixed("deleted\0");
+pub(crate) const ACCOUNTS: TypedTable<InstanceId, (), AccountId> = TypedTable::plain(
+    Table::InstanceOwners,
+    "instance account",
+    Kept::With(&INSTANCES.declaration),
+    Personal::No,
+);
+pub(crate) const NAMES: TypedTable<(AccountId, String), (), InstanceId> = TypedTable::plain(
+    Table::UniqueNames,
+    "instance name",
+    Kept::With(&INSTANCES.declaration),
+    Personal::No,
+)
+.prefixed("instance\0");
 
 /// The change feed of a cluster, which reads only the shards that an account uses.
 #[async_trait]

@@ -11,15 +11,24 @@ use zajil_storage::{RowWrite, StoreError, Table, WriteResult};
 use super::records::{ApiKey, FormerHash, MAX_RATE_LIMIT};
 use super::requests::{KeySecret, NewKey};
 use super::{Directory, DirectoryError, check_length, secret};
-use crate::rows::{Change, TypedTable};
+use crate::rows::{Change, Kept, Personal, TypedTable};
 
 mod authenticate;
 
 pub(super) use authenticate::KeyCache;
 
-const KEYS: TypedTable<AccountId, KeyId, ApiKey> = TypedTable::new(Table::Keys, "key");
-const HASHES: TypedTable<[u8; 32], (), (AccountId, KeyId)> =
-    TypedTable::plain(Table::KeyHashes, "key hash");
+pub(crate) const KEYS: TypedTable<AccountId, KeyId, ApiKey> = TypedTable::new(
+    Table::Keys,
+    "key",
+    Kept::Forever("a revoked key stays in the list of its account"),
+    Personal::No,
+);
+pub(crate) const HASHES: TypedTable<[u8; 32], (), (AccountId, KeyId)> = TypedTable::plain(
+    Table::KeyHashes,
+    "key hash",
+    Kept::Until("a change of the key ends this secret"),
+    Personal::No,
+);
 
 /// Maximum length of a name, in characters.
 const MAX_NAME: usize = 255;

@@ -10,15 +10,28 @@ use zajil_storage::{RowWrite, StoreError, Table};
 
 use super::apps::AppKey;
 use super::{Directory, DirectoryError};
-use crate::rows::{Terminated, TypedRow, TypedTable};
+use crate::rows::{Kept, Personal, Terminated, TypedRow, TypedTable};
 
 /// Routes by transport and app, sorted by number and instance.
-const ROUTES: TypedTable<(Terminated, String), (Terminated, InstanceId), Route> =
-    TypedTable::new(Table::WebhookRoutes, "webhook route");
+pub(crate) const ROUTES: TypedTable<(Terminated, String), (Terminated, InstanceId), Route> =
+    TypedTable::new(
+        Table::WebhookRoutes,
+        "webhook route",
+        Kept::With(&super::instances::INSTANCES.declaration),
+        Personal::No,
+    );
 
 /// Instances by transport, account and number. Prevents an account from connecting a number twice.
-const NUMBERS: TypedTable<(Terminated, AccountId, String), (), InstanceId> =
-    TypedTable::plain(Table::UniqueNames, "number of an instance");
+///
+/// The name of the transport takes the place of a prefix. So no transport may be named like the
+/// prefix of another table in `UniqueNames`, such as `account` or `email`.
+pub(crate) const NUMBERS: TypedTable<(Terminated, AccountId, String), (), InstanceId> =
+    TypedTable::plain(
+        Table::UniqueNames,
+        "number of an instance",
+        Kept::With(&super::instances::INSTANCES.declaration),
+        Personal::No,
+    );
 
 /// A longer text is not looked up as the id of a number. Meta's have up to 17 digits.
 const MAX_NUMBER_ID: usize = 32;

@@ -10,14 +10,24 @@ use zajil_storage::{RowWrite, Table};
 
 use super::requests::{Login, SessionUser};
 use super::{Directory, DirectoryError, secret};
-use crate::rows::TypedTable;
+use crate::rows::{Kept, Personal, TypedTable};
 
 /// Sessions by the hash of their token.
-const SESSIONS: TypedTable<[u8; 32], (), SessionRow> = TypedTable::new(Table::Sessions, "session");
+pub(crate) const SESSIONS: TypedTable<[u8; 32], (), SessionRow> = TypedTable::new(
+    Table::Sessions,
+    "session",
+    Kept::Until("the user signs out, or a later sign-in finds the session ended"),
+    Personal::OnlyOfUsers,
+);
 
 /// Hashes of the sessions of a user, sorted by the end of the session.
-const LISTED: TypedTable<UserId, (Timestamp, [u8; 32]), [u8; 32]> =
-    TypedTable::plain(Table::Sessions, "session of a user").prefixed("user");
+pub(crate) const LISTED: TypedTable<UserId, (Timestamp, [u8; 32]), [u8; 32]> = TypedTable::plain(
+    Table::Sessions,
+    "session of a user",
+    Kept::With(&SESSIONS.declaration),
+    Personal::OnlyOfUsers,
+)
+.prefixed("user");
 
 /// Duration of a session: a working day.
 const SESSION_LENGTH: Duration = Duration::from_secs(12 * 3_600);
@@ -26,7 +36,7 @@ const SESSION_LENGTH: Duration = Duration::from_secs(12 * 3_600);
 const SESSIONS_PER_USER: usize = 100;
 
 #[derive(Debug, Serialize, Deserialize)]
-struct SessionRow {
+pub(crate) struct SessionRow {
     account: AccountId,
     user: UserId,
     expires_at: Timestamp,

@@ -7,14 +7,20 @@ use zajil_model::problem;
 use zajil_storage::{StoreError, Table};
 
 use super::{Directory, DirectoryError};
-use crate::rows::{SCAN_ROWS, Terminated, TypedRow, TypedTable};
+use crate::rows::{Kept, Personal, SCAN_ROWS, Terminated, TypedRow, TypedTable};
 
 /// Two for each of the 6,000 templates that Meta allows. A list of templates reads all: about 1 MB.
 const MAX_BUTTONS: usize = 12_000;
 
 /// By [`label_key`] and the name of the template.
-const BUTTONS: TypedTable<AccountId, (Terminated, String), DeclaredButton> =
-    TypedTable::new(Table::People, "stop button").prefixed("stop buttons");
+pub(crate) const BUTTONS: TypedTable<AccountId, (Terminated, String), DeclaredButton> =
+    TypedTable::new(
+        Table::People,
+        "stop button",
+        Kept::Until("the account removes the button"),
+        Personal::No,
+    )
+    .prefixed("stop buttons");
 
 impl Directory {
     /// Makes later taps on a button opt out, on all nodes. The template need not be stored.

@@ -13,7 +13,7 @@ use zajil_storage::{Table, WriteResult};
 use super::records::{Page, PageRequest, StoredTemplate};
 use super::{Directory, DirectoryError, check_length};
 use crate::directory::already_taken;
-use crate::rows::{SCAN_ROWS, TypedTable};
+use crate::rows::{Kept, Personal, SCAN_ROWS, TypedTable};
 
 /// Maximum number of cached templates. With texts of usual length, they take a few megabytes.
 pub(super) const CACHE_CAPACITY: usize = 5_000;
@@ -24,10 +24,19 @@ const MAX_TEMPLATES: u64 = 10_000;
 /// Maximum length of a name, in characters.
 const MAX_NAME: usize = 255;
 
-const TEMPLATES: TypedTable<AccountId, TemplateId, StoredTemplate> =
-    TypedTable::new(Table::Templates, "template");
-const NAMES: TypedTable<(AccountId, String), (), TemplateId> =
-    TypedTable::plain(Table::UniqueNames, "template name").prefixed("template\0");
+pub(crate) const TEMPLATES: TypedTable<AccountId, TemplateId, StoredTemplate> = TypedTable::new(
+    Table::Templates,
+    "template",
+    Kept::Forever("a template cannot be changed or deleted"),
+    Personal::No,
+);
+pub(crate) const NAMES: TypedTable<(AccountId, String), (), TemplateId> = TypedTable::plain(
+    Table::UniqueNames,
+    "template name",
+    Kept::With(&TEMPLATES.declaration),
+    Personal::No,
+)
+.prefixed("template\0");
 
 impl Directory {
     /// Creates a template. Its name is unique in its account.

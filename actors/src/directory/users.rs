@@ -9,11 +9,21 @@ use super::accounts::MAX_NAME;
 use super::records::User;
 use super::{Directory, DirectoryError, Role, check_length};
 use crate::directory::already_taken;
-use crate::rows::{Change, TypedTable};
+use crate::rows::{Change, Kept, Personal, TypedTable};
 
-pub(super) const USERS: TypedTable<AccountId, UserId, User> = TypedTable::new(Table::Users, "user");
-pub(super) const EMAILS: TypedTable<String, (), (AccountId, UserId)> =
-    TypedTable::plain(Table::UniqueNames, "email").prefixed("email\0");
+pub(crate) const USERS: TypedTable<AccountId, UserId, User> = TypedTable::new(
+    Table::Users,
+    "user",
+    Kept::Until("the user is removed"),
+    Personal::OnlyOfUsers,
+);
+pub(crate) const EMAILS: TypedTable<String, (), (AccountId, UserId)> = TypedTable::plain(
+    Table::UniqueNames,
+    "email",
+    Kept::With(&USERS.declaration),
+    Personal::OnlyOfUsers,
+)
+.prefixed("email\0");
 
 /// Maximum length of an email address, in characters (RFC 5321).
 pub(super) const MAX_EMAIL: usize = 254;

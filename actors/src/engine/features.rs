@@ -1,6 +1,7 @@
 //! The features of an engine. The API gets each by its method, and a request of another node by its
 //! type.
 
+use std::any::Any;
 use std::sync::Arc;
 
 use super::Engine;
@@ -34,6 +35,13 @@ macro_rules! features {
             pub(super) node: Arc<NodeContext>,
             pub(super) queries: WithoutErased,
             $(pub(super) $name: $feature,)*
+        }
+
+        impl Features {
+            /// Returns every feature, for code that finds one by its type.
+            pub(super) fn all(&self) -> Vec<&(dyn Any + Send + Sync)> {
+                vec![$(&self.$name),*]
+            }
         }
 
         impl Engine {

@@ -10,7 +10,7 @@ use zajil_model::lease::NodeId;
 use zajil_storage::{StoreError, Table};
 
 use super::Engine;
-use crate::rows::TypedTable;
+use crate::rows::{Kept, Personal, TypedTable};
 use crate::runtime::context::NodeContext;
 use crate::runtime::shard_router::{READ_TIMEOUT, StoredOwnership, owner_request};
 
@@ -19,12 +19,22 @@ const NEWEST_FORMAT: u32 = 4;
 
 /// Says that all nodes before version 0.4 have left. A node of 0.4 waits for this mark before it
 /// writes format 4.
-const FORMAT_4: TypedTable<(), (), ()> =
-    TypedTable::plain(Table::Meta, "mark of format 4").prefixed("format_4");
+pub(crate) const FORMAT_4: TypedTable<(), (), ()> = TypedTable::plain(
+    Table::Meta,
+    "mark of format 4",
+    Kept::Forever("one row says that a step was done"),
+    Personal::No,
+)
+.prefixed("format_4");
 
 /// Holds the number 3. A node of 0.4 reads it when it joins, as this version reads [`FORMAT_4`].
-const FORMAT_3: TypedTable<(), (), u32> =
-    TypedTable::plain(Table::Meta, "stored format").prefixed("written_format");
+pub(crate) const FORMAT_3: TypedTable<(), (), u32> = TypedTable::plain(
+    Table::Meta,
+    "stored format",
+    Kept::Forever("one row says that a step was done"),
+    Personal::No,
+)
+.prefixed("written_format");
 
 /// Why a node must not join its cluster.
 #[derive(Debug, thiserror::Error)]

@@ -11,15 +11,23 @@ use zajil_storage::{Cursor, FEED_RETENTION, StoreError, Table};
 
 use super::FeedRequest;
 use super::events::{AccountEvent, EventCursor, EventPage};
-use crate::rows::{SCAN_ROWS, TypedTable};
+use crate::rows::{Age, Export, Kept, OnErasure, Personal, SCAN_ROWS, Sweeper, TypedTable};
 use crate::runtime::context::NodeContext;
 
 /// How far into the future rows are read, because the clock of their writer may have been ahead.
 const AHEAD: Duration = Duration::from_secs(86_400);
 
 /// Events by the time and serial of their [`EventCursor`].
-const EVENTS: TypedTable<(AccountId, Day), (Timestamp, u64), AccountEvent> =
-    TypedTable::new(Table::Events, "event");
+pub(crate) const EVENTS: TypedTable<(AccountId, Day), (Timestamp, u64), AccountEvent> =
+    TypedTable::new(
+        Table::Events,
+        "event",
+        Kept::For(Age::Fixed(FEED_RETENTION), Sweeper::Days),
+        Personal::Yes(
+            Export::HasTheOriginal,
+            OnErasure::Stays("stored events are not rewritten"),
+        ),
+    );
 
 /// Adds rows to a page. Behind the last row, moves the page to the start of the logs.
 pub(super) async fn read(

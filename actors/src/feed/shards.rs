@@ -20,7 +20,7 @@ use super::events::home_shard;
 use super::owned_shards::OwnedShards;
 use super::owners::{RETRY_DELAY, ask_node};
 use crate::directory::instance_shards;
-use crate::rows::{SCAN_ROWS, TypedTable};
+use crate::rows::{Kept, Personal, SCAN_ROWS, TypedTable};
 use crate::runtime::cache::Cache;
 use crate::runtime::context::NodeContext;
 use crate::runtime::read_cache::{Lifetime, ReadCache};
@@ -33,13 +33,23 @@ const CACHE_CAPACITY: usize = 20_000;
 const SEARCH_ROUNDS: usize = 3;
 
 /// Shards that were added for a new instance.
-const ADDED: TypedTable<AccountId, Shard, Vec<Shard>> =
-    TypedTable::new(Table::Meta, "shard of a feed").prefixed(FEED_SHARDS);
+pub(crate) const ADDED: TypedTable<AccountId, Shard, Vec<Shard>> = TypedTable::new(
+    Table::Meta,
+    "shard of a feed",
+    Kept::Forever("an account has at most one row for each shard"),
+    Personal::No,
+)
+.prefixed(FEED_SHARDS);
 
 /// Shards that a search has found. Without this row, the list lacks those that the account used
 /// under version 0.2, or before an import.
-const FOUND: TypedTable<AccountId, (), Vec<Shard>> =
-    TypedTable::new(Table::Meta, "shards of a feed").prefixed(FEED_SHARDS);
+pub(crate) const FOUND: TypedTable<AccountId, (), Vec<Shard>> = TypedTable::new(
+    Table::Meta,
+    "shards of a feed",
+    Kept::Forever("each account has one small row"),
+    Personal::No,
+)
+.prefixed(FEED_SHARDS);
 
 #[derive(Debug)]
 pub(super) struct AccountShards {

@@ -21,7 +21,7 @@ use zajil_storage::{LoggedEvent, RowWrite, StoreError, Table, WriteResult};
 
 use super::Feed;
 use super::events::{AccountEvent, AppendEvents, encode_all};
-use crate::rows::TypedTable;
+use crate::rows::{Kept, Personal, TypedTable};
 use crate::runtime::EngineError;
 use crate::runtime::duties::{self, Driver, Duties, Duty, DutyError, Job, Next};
 use crate::runtime::group_queues::{GroupQueues, Grouped, Groups, Queue};
@@ -89,8 +89,13 @@ impl Duty for Feed {
     type Row = (AccountId, LoggedEvent);
 
     const NAME: &'static str = "feed_events";
-    const ROWS: TypedTable<Shard, RowId, (AccountId, LoggedEvent)> =
-        TypedTable::new(Table::Events, "unsent event").prefixed("unsent");
+    const ROWS: TypedTable<Shard, RowId, (AccountId, LoggedEvent)> = TypedTable::new(
+        Table::Events,
+        "unsent event",
+        Kept::Until("the event is in the log"),
+        Personal::No,
+    )
+    .prefixed("unsent");
     /// The events must enter their queues in the order in which they were written.
     const AT_ONCE: usize = 1;
     const RETRY: Backoff = Backoff::doubling(Duration::from_secs(1), Duration::from_secs(4));

@@ -4,27 +4,80 @@
 //! Each key is listed under the day on which it was used. A sweep reads the lists of old days, and
 //! deletes the responses of their keys.
 
-use zajil_model::time::Timestamp;
-use zajil_storage::idempotency::RESPONSE_TTL;
-use zajil_storage::{Condition, RowWrite, StoreError, Table};
+use zajil_model::time::{Day, Timestamp};
+use zajil_storage::idempotency::{KeyHash, RESPONSE_TTL};
+use zajil_storage::{Condition, DatedPartition, RowWrite, StoreError, Table};
 
 use super::{Idempotency, StoredResponse};
-use crate::rows::{ScannedRow, TypedTable, decode};
+use crate::rows::{
+    Age, Export, FromBytes, Kept, OnErasure, Personal, Scan, ScannedRow, Sweep, Sweeper, Swept,
+    TypedTable, decode,
+};
 
 /// Number of list entries that are read and deleted together.
 const SWEEP_ROWS: usize = 200;
 
+/// The keys that were used on a day, in several partitions. The store builds the keys of all three
+/// tables, in [`zajil_storage::idempotency`], because its import and its expiry depend on them.
+pub(crate) const LISTS: TypedTable<(Day, [u8; 1]), Vec<u8>, ()> = TypedTable::plain(
+    Table::IdempotencyDays,
+    "listed idempotency key",
+    Kept::For(Age::Fixed(RESPONSE_TTL), Sweeper::EachDay(sweep_list)),
+    Personal::No,
+);
+
+/// The lists of version 0.1.
+pub(crate) const EARLIER_LISTS: TypedTable<Day, Vec<u8>, ()> = TypedTable::plain(
+    Table::Idempotency,
+    "listed idempotency key",
+    Kept::For(
+        Age::Fixed(RESPONSE_TTL),
+        Sweeper::EachDay(sweep_earlier_list),
+    ),
+    Personal::No,
+)
+.prefixed("day");
+
+/// By the hash of their key. In a cluster, the database itself deletes them after the same time.
+pub(crate) const RESPONSES: TypedTable<KeyHash, Vec<u8>, Vec<u8>> = TypedTable::plain(
+    Table::Idempotency,
+    "idempotency key",
+    Kept::With(&LISTS.declaration),
+    Personal::Yes(
+        Export::HasTheOriginal,
+        OnErasure::Stays("a repeated request must not be carried out again"),
+    ),
+);
+
+fn sweep_list<'a>(sweep: Sweep<'a>, list: &'a DatedPartition) -> Swept<'a> {
+    Box::pin(async move {
+        let key = FromBytes::from_bytes(&list.key).ok_or("the key of a list is damaged")?;
+        let (idempotency, mut scan) = (sweep.feature::<Idempotency>(), LISTS.scan(key));
+        idempotency.delete_listed(&mut scan, sweep.now).await?;
+        // Delete the whole partition, too. Its single tombstone replaces those of the entries,
+        // which the next sweep would otherwise read.
+        Ok(scan.delete_partition(sweep.store).await?)
+    })
+}
+
+/// `Table::Idempotency` has conditional writes, so these partitions cannot be deleted as a whole.
+fn sweep_earlier_list<'a>(sweep: Sweep<'a>, list: &'a DatedPartition) -> Swept<'a> {
+    Box::pin(async move {
+        let (idempotency, mut scan) =
+            (sweep.feature::<Idempotency>(), EARLIER_LISTS.scan(list.day));
+        Ok(idempotency.delete_listed(&mut scan, sweep.now).await?)
+    })
+}
+
 impl Idempotency {
-    pub(crate) async fn sweep_list(
+    /// Deletes the entries of a list, and the expired responses of their keys.
+    async fn delete_listed(
         &self,
-        table: Table,
-        partition: Vec<u8>,
+        list: &mut Scan<Vec<u8>, ()>,
         now: Timestamp,
     ) -> Result<(), StoreError> {
-        // The store defines the bytes of these keys, because its import and expiry depend on them.
-        let lists = TypedTable::<Vec<u8>, Vec<u8>, ()>::plain(table, "listed idempotency key");
-        let (store, mut scan) = (&*self.0.store, lists.scan(partition));
-        while let Some(entries) = scan.next(store, SWEEP_ROWS).await? {
+        let store = &*self.0.store;
+        while let Some(entries) = list.next(store, SWEEP_ROWS).await? {
             for entry in &entries {
                 self.delete_old(&entry.raw.key.sort, now).await?;
             }
@@ -32,12 +85,6 @@ impl Idempotency {
             // again.
             let entries = entries.into_iter().map(ScannedRow::delete);
             store.write(entries.collect()).await?;
-        }
-        // Delete the whole partition, too. Its single tombstone replaces those of the entries,
-        // which the next sweep would otherwise read. `Table::Idempotency` has conditional writes,
-        // so its partitions must not be deleted.
-        if table == Table::IdempotencyDays {
-            scan.delete_partition(store).await?;
         }
         Ok(())
     }

@@ -10,18 +10,28 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{Row, RowKey, RowStore, RowWrite, StoreError, Table};
 
 use super::{Links, earlier};
-use crate::rows::{PersonKey, TypedTable};
+use crate::rows::{Export, Kept, OnErasure, PersonKey, Personal, TypedTable};
 
 /// Leading digits that make a range of numbers: about a country and its carrier.
 const RANGE_DIGITS: u32 = 5;
 
 /// By the address that they lead from, then the one that they lead to and the time of a move. The
 /// row with an empty sort key is that of format 2.
-const LINKS: TypedTable<(AccountId, Address), (PersonKey, Timestamp), AddressLink> =
-    TypedTable::new(Table::People, "link between addresses");
+pub(crate) const LINKS: TypedTable<(AccountId, Address), (PersonKey, Timestamp), AddressLink> =
+    TypedTable::new(
+        Table::People,
+        "link between addresses",
+        Kept::Until("the person is erased"),
+        Personal::Yes(Export::Includes, OnErasure::Deleted),
+    );
 
-const JOINED_RANGES: TypedTable<AccountId, u64, ()> =
-    TypedTable::plain(Table::People, "range with linked numbers").prefixed("joined");
+pub(crate) const JOINED_RANGES: TypedTable<AccountId, u64, ()> = TypedTable::plain(
+    Table::People,
+    "range with linked numbers",
+    Kept::Forever("there are few ranges, and each has millions of numbers"),
+    Personal::No,
+)
+.prefixed("joined");
 
 /// The ranges in which a number is linked to another number. That happens where a country has
 /// changed its numbers, so most rows of a list need no lookup.

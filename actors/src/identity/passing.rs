@@ -11,7 +11,9 @@ use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{Row, RowKey, RowStore, RowWrite, StoreError, Table};
 
 use super::MAX_LINKS;
-use crate::rows::{ExpiringTable, FromBytes as _, PersonKey, RowGroup};
+use crate::rows::{
+    Age, ExpiringTable, Export, FromBytes as _, OnErasure, PersonKey, Personal, RowGroup,
+};
 
 /// Time for which a link is kept at least, unless the retention is shorter. Meta may hide the number
 /// of a person from 30 days after the last message.
@@ -21,22 +23,17 @@ const KEPT: Duration = Duration::from_secs(90 * 86_400);
 const PERIOD_DAYS: i32 = 45;
 
 /// By the address that they lead from, then the one that they lead to.
-const LINKS: ExpiringTable<((AccountId, PersonKey), String), ()> =
-    ExpiringTable::new(Table::People, "named", PERIOD_DAYS);
+pub(crate) const LINKS: ExpiringTable<((AccountId, PersonKey), String), ()> = ExpiringTable::new(
+    Table::People,
+    "named",
+    PERIOD_DAYS,
+    Age::RetentionUpTo(KEPT),
+    Personal::Yes(Export::Includes, OnErasure::Deleted),
+);
 
 pub(crate) fn add(group: &mut RowGroup, account: AccountId, link: &AddressLink, today: Day) {
     let (hash, first) = key(account, &link.from);
     group.put(&LINKS, today, hash, (first, link.to.to_string()), &());
-}
-
-pub(crate) async fn delete_expired(
-    store: &dyn RowStore,
-    now: Timestamp,
-    retention: Duration,
-) -> Result<(), StoreError> {
-    LINKS
-        .delete_before(store, (now - retention.min(KEPT)).day())
-        .await
 }
 
 pub(super) fn list_of_periods() -> RowKey {

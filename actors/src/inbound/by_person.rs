@@ -10,11 +10,17 @@ use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
 use super::tables::{self, day_of};
 use super::{InboundRecord, find_all};
-use crate::rows::{ExpiringTable, PersonKey, RowGroup};
+use crate::rows::{Age, ExpiringTable, Export, OnErasure, PersonKey, Personal, RowGroup};
 
 /// Messages by the main address of their sender, in weeks like sent messages.
-pub(super) const BY_PERSON: ExpiringTable<((AccountId, PersonKey), MessageId), InstanceId> =
-    ExpiringTable::new(Table::Inbound, "people", 7);
+pub(crate) const BY_PERSON: ExpiringTable<((AccountId, PersonKey), MessageId), InstanceId> =
+    ExpiringTable::new(
+        Table::Inbound,
+        "people",
+        7,
+        Age::Retention,
+        Personal::Yes(Export::Includes, OnErasure::Deleted),
+    );
 
 pub(super) fn add(group: &mut RowGroup, account: AccountId, record: &InboundRecord) {
     let Some(address) = record.message.sender.main_address() else {

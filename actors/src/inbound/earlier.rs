@@ -10,26 +10,40 @@ use zajil_storage::{DiskPressure, RowStore, RowWrite, StoreError, Table};
 use super::tables::{DAYS, day_of};
 use super::{InboundQuery, InboundRecord, by_person};
 use crate::directory::Account;
-use crate::rows::{RowGroup, SCAN_ROWS, TypedRow, TypedTable};
+use crate::rows::{Export, Kept, OnErasure, Personal, RowGroup, SCAN_ROWS, TypedRow, TypedTable};
 
 /// Number of days after today that are searched for messages. Their ids are ahead if a clock was.
 const DAYS_AHEAD: i32 = 31;
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-struct Conversation {
+pub(crate) struct Conversation {
     /// By the channel's clock.
     last_inbound_at: Timestamp,
 }
 
-const MESSAGES: TypedTable<(AccountId, Day), MessageId, InboundRecord> =
-    TypedTable::new(Table::Inbound, "inbound message");
+pub(crate) const MESSAGES: TypedTable<(AccountId, Day), MessageId, InboundRecord> = TypedTable::new(
+    Table::Inbound,
+    "inbound message",
+    Kept::With(&DAYS.declaration),
+    Personal::Yes(Export::Includes, OnErasure::Deleted),
+);
 
-const CONVERSATIONS: TypedTable<(InstanceId, Address), (), Conversation> =
-    TypedTable::new(Table::Conversations, "conversation");
+pub(crate) const CONVERSATIONS: TypedTable<(InstanceId, Address), (), Conversation> =
+    TypedTable::new(
+        Table::Conversations,
+        "conversation",
+        Kept::With(&DAYS.declaration),
+        Personal::Yes(Export::HasTheOriginal, OnErasure::Deleted),
+    );
 
 /// Accounts for which [`index_earlier`] has finished.
-const INDEXED: TypedTable<AccountId, (), ()> =
-    TypedTable::plain(Table::Inbound, "mark of indexed messages").prefixed("earlier");
+pub(crate) const INDEXED: TypedTable<AccountId, (), ()> = TypedTable::plain(
+    Table::Inbound,
+    "mark of indexed messages",
+    Kept::Forever("one row says that a step was done"),
+    Personal::No,
+)
+.prefixed("earlier");
 
 pub(super) fn message_row(account: AccountId, id: MessageId) -> TypedRow<InboundRecord> {
     MESSAGES.row((account, day_of(id)), id)

@@ -1,17 +1,19 @@
-//! Deletes inbound messages and their indexes after their retention.
+//! Deletes inbound messages and their lists after their retention.
 
 use zajil_model::id::AccountId;
-use zajil_model::time::{Day, Timestamp};
+use zajil_model::time::Day;
 use zajil_storage::{RowStore, StoreError};
 
-use super::by_person::BY_PERSON;
 use super::earlier;
 use super::tables::{self, ALL_INSTANCES, BY_INSTANCE, COUNTS, DAYS, DISMISSED, MESSAGES, SLOTS};
-use super::votes::VOTES;
-use super::window::{self, WINDOWS};
+use crate::rows::{Sweep, Swept};
 
-/// Deletes the messages of an account that are from before a day.
-pub(crate) async fn delete_old_messages(
+/// Deletes all that is filed under the old [days](DAYS) of an account.
+pub(super) fn delete_old_days(sweep: Sweep<'_>, account: AccountId) -> Swept<'_> {
+    Box::pin(async move { Ok(delete_before(sweep.store, account, sweep.oldest_kept.day()).await?) })
+}
+
+async fn delete_before(
     store: &dyn RowStore,
     account: AccountId,
     oldest_kept: Day,
@@ -39,16 +41,4 @@ pub(crate) async fn delete_old_messages(
         store.write(vec![DAYS.row(account, day).delete()]).await?;
     }
     Ok(())
-}
-
-/// Deletes old rows of the tables that all accounts share. `oldest_kept` is that of the messages.
-pub(crate) async fn delete_old_indexes(
-    store: &dyn RowStore,
-    now: Timestamp,
-    oldest_kept: Day,
-) -> Result<(), StoreError> {
-    let oldest_window = (now - window::KEPT).day();
-    WINDOWS.delete_before(store, oldest_window).await?;
-    VOTES.delete_before(store, oldest_kept).await?;
-    BY_PERSON.delete_before(store, oldest_kept).await
 }

@@ -8,7 +8,9 @@ use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{RowStore, StoreError, Table};
 
 use super::InboundRecord;
-use crate::rows::{SCAN_ROWS, Scan, TypedRow, TypedTable};
+use crate::rows::{
+    Age, Export, Kept, OnErasure, Personal, SCAN_ROWS, Scan, Sweeper, TypedRow, TypedTable,
+};
 
 /// Length of a slot, the time whose messages share a partition: 60,000 rows at 1,000 a second.
 const SLOT_SECONDS: i64 = 60;
@@ -19,28 +21,62 @@ pub(super) type Slot = u64;
 /// In [`SLOTS`], stands for all instances of the account. No instance has this id.
 pub(super) const ALL_INSTANCES: u64 = 0;
 
-pub(super) const MESSAGES: TypedTable<(AccountId, Slot), MessageId, InboundRecord> =
-    TypedTable::new(Table::Inbound, "inbound message").prefixed("messages");
+pub(crate) const MESSAGES: TypedTable<(AccountId, Slot), MessageId, InboundRecord> =
+    TypedTable::new(
+        Table::Inbound,
+        "inbound message",
+        Kept::With(&DAYS.declaration),
+        Personal::Yes(Export::Includes, OnErasure::Deleted),
+    )
+    .prefixed("messages");
 
 /// Ids of the messages of one instance.
-pub(super) const BY_INSTANCE: TypedTable<(InstanceId, Slot), MessageId, ()> =
-    TypedTable::plain(Table::Inbound, "inbound id").prefixed("instance");
+pub(crate) const BY_INSTANCE: TypedTable<(InstanceId, Slot), MessageId, ()> = TypedTable::plain(
+    Table::Inbound,
+    "inbound id",
+    Kept::With(&DAYS.declaration),
+    Personal::No,
+)
+.prefixed("instance");
 
 /// Slots with messages, by the number of an instance or [`ALL_INSTANCES`].
-pub(super) const SLOTS: TypedTable<(AccountId, Day, u64), Slot, ()> =
-    TypedTable::plain(Table::Inbound, "slot of inbound messages").prefixed("slots");
+pub(crate) const SLOTS: TypedTable<(AccountId, Day, u64), Slot, ()> = TypedTable::plain(
+    Table::Inbound,
+    "slot of inbound messages",
+    Kept::With(&DAYS.declaration),
+    Personal::No,
+)
+.prefixed("slots");
 
 /// Number of messages of each instance.
-pub(super) const COUNTS: TypedTable<(AccountId, Day), InstanceId, u64> =
-    TypedTable::plain(Table::Inbound, "count of inbound messages").prefixed("counts");
+pub(crate) const COUNTS: TypedTable<(AccountId, Day), InstanceId, u64> = TypedTable::plain(
+    Table::Inbound,
+    "count of inbound messages",
+    Kept::With(&DAYS.declaration),
+    Personal::No,
+)
+.prefixed("counts");
 
 /// Days with messages.
-pub(super) const DAYS: TypedTable<AccountId, Day, ()> =
-    TypedTable::plain(Table::Inbound, "day of inbound messages").prefixed("days");
+pub(crate) const DAYS: TypedTable<AccountId, Day, ()> = TypedTable::plain(
+    Table::Inbound,
+    "day of inbound messages",
+    Kept::For(
+        Age::Retention,
+        Sweeper::EachAccount(super::retention::delete_old_days),
+    ),
+    Personal::No,
+)
+.prefixed("days");
 
 /// Messages that need no answer.
-pub(super) const DISMISSED: TypedTable<(AccountId, Day), MessageId, ()> =
-    TypedTable::plain(Table::Inbound, "dismissed reply").prefixed("dismissed");
+pub(crate) const DISMISSED: TypedTable<(AccountId, Day), MessageId, ()> = TypedTable::plain(
+    Table::Inbound,
+    "dismissed reply",
+    Kept::With(&DAYS.declaration),
+    Personal::No,
+)
+.prefixed("dismissed");
 
 pub(crate) fn dismissal_row(account: AccountId, id: MessageId) -> TypedRow<()> {
     DISMISSED.row((account, day_of(id)), id)

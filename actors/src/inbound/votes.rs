@@ -6,11 +6,16 @@ use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
 use super::tables::day_of;
 use super::{InboundRecord, find_all};
-use crate::rows::{ExpiringTable, RowGroup};
+use crate::rows::{Age, ExpiringTable, Export, OnErasure, Personal, RowGroup};
 
 /// By poll and voter, in the week of the poll. Each voter has one row, however often they vote.
-pub(super) const VOTES: ExpiringTable<(MessageId, u64), MessageId> =
-    ExpiringTable::new(Table::Inbound, "votes", 7);
+pub(crate) const VOTES: ExpiringTable<(MessageId, u64), MessageId> = ExpiringTable::new(
+    Table::Inbound,
+    "votes",
+    7,
+    Age::Retention,
+    Personal::Yes(Export::HasTheOriginal, OnErasure::Deleted),
+);
 
 /// The 1,024 members of a full group under both of their addresses, and as many who have left it.
 const MAX_VOTERS: usize = 4_096;

@@ -9,20 +9,26 @@ use std::time::Duration;
 use zajil_model::address::Address;
 use zajil_model::id::InstanceId;
 use zajil_model::time::{Day, Timestamp};
-use zajil_storage::{RowStore, StoreError, Table};
+use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
 use super::{InboundRecord, earlier};
-use crate::rows::{ExpiringTable, PersonKey, RowGroup};
+use crate::rows::{Age, ExpiringTable, Export, OnErasure, PersonKey, Personal, RowGroup};
 
 /// Lifetime of the rows: twice the longest window of a channel.
-pub(super) const KEPT: Duration = Duration::from_secs(2 * 86_400);
+const KEPT: Duration = Duration::from_secs(2 * 86_400);
 
 /// Time by which the clock of a channel may be ahead of that of a node.
 const CLOCK_TOLERANCE: Duration = Duration::from_secs(600);
 
 /// Times of messages by the channel's clock.
-pub(super) const WINDOWS: ExpiringTable<((InstanceId, PersonKey), Timestamp), ()> =
-    ExpiringTable::new(Table::Conversations, "windows", 1);
+pub(crate) const WINDOWS: ExpiringTable<((InstanceId, PersonKey), Timestamp), ()> =
+    ExpiringTable::new(
+        Table::Conversations,
+        "windows",
+        1,
+        Age::Fixed(KEPT),
+        Personal::Yes(Export::HasTheOriginal, OnErasure::Deleted),
+    );
 
 pub(super) fn add(group: &mut RowGroup, record: &InboundRecord) {
     let (message, instance) = (&record.message, record.instance);
@@ -35,6 +41,17 @@ pub(super) fn add(group: &mut RowGroup, record: &InboundRecord) {
         let sort = ((instance, person), message.at);
         group.put(&WINDOWS, message.at.day(), hash, sort, &());
     }
+}
+
+/// Returns the deletions of the rows that [`add`] has written for a message.
+pub(super) fn deletions(record: &InboundRecord) -> impl Iterator<Item = RowWrite> {
+    let (message, instance) = (&record.message, record.instance);
+    message.sender.addresses().map(move |address| {
+        let person = PersonKey::of(&address);
+        let hash = instance.get() ^ person.hash();
+        let sort = ((instance, person), message.at);
+        WINDOWS.row(message.at.day(), hash, sort).delete()
+    })
 }
 
 /// Returns when a person last wrote to an instance, if that was within `window` before `now`. Finds

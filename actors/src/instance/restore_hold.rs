@@ -13,7 +13,7 @@ use zajil_storage::{RowKey, RowStore, RowWrite, StoreError, Table};
 
 use crate::instance::Instances;
 use crate::instance::actor::InstanceMsg;
-use crate::rows::TypedTable;
+use crate::rows::{Kept, Personal, TypedTable};
 use crate::runtime::EngineError;
 
 async fn read_time(store: &dyn RowStore, mark: RowKey) -> Result<Option<Timestamp>, StoreError> {
@@ -43,8 +43,13 @@ pub(crate) async fn read(store: &dyn RowStore) -> Result<Option<RestoreHold>, St
 type Sources = BTreeMap<String, bool>;
 
 /// Has the start of the hold, because a backup may contain the row of an earlier restore.
-const CARRIED_OVER: TypedTable<(), (), (Option<Timestamp>, Sources)> =
-    TypedTable::new(Table::Meta, "sources of a carry-over").prefixed("carried");
+pub(crate) const CARRIED_OVER: TypedTable<(), (), (Option<Timestamp>, Sources)> = TypedTable::new(
+    Table::Meta,
+    "sources of a carry-over",
+    Kept::Forever("one row says that a step was done"),
+    Personal::No,
+)
+.prefixed("carried");
 
 impl Instances {
     /// Returns the sources of a carry-over that were read during this hold.

@@ -18,10 +18,14 @@ use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::{RowStore, StoreError, Table, WriteResult};
 
 use super::{Quota, QuotaError, QuotaOperation, QuotaRequest};
-use crate::rows::{TypedRow, TypedTable, Version};
+use crate::rows::{Kept, Personal, TypedRow, TypedTable, Version};
 
-const RESERVATIONS: TypedTable<KeyId, (), QuotaReservation> =
-    TypedTable::new(Table::Buckets, "bucket");
+pub(crate) const RESERVATIONS: TypedTable<KeyId, (), QuotaReservation> = TypedTable::new(
+    Table::Buckets,
+    "bucket",
+    Kept::Forever("each key has one small row"),
+    Personal::No,
+);
 
 #[derive(Clone, Debug)]
 pub(super) struct QuotaPorts {

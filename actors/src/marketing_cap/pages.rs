@@ -13,7 +13,10 @@ use zajil_model::marketing_cap::{MarketingCap, Place};
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
-use crate::rows::{FromBytes, SCAN_ROWS, ToBytes, TypedTable, read_all};
+use crate::rows::{
+    Age, Export, FromBytes, Kept, OnErasure, Personal, SCAN_ROWS, Sweeper, ToBytes, TypedTable,
+    read_all,
+};
 
 /// Partitions for phone numbers, of 65,536 pages each. A group reads and writes each once. With 50
 /// million places, a page has 1.1 kB and a partition 75 MB.
@@ -22,8 +25,19 @@ const PARTITIONS: u16 = 16;
 /// The partition for people whose number was not known.
 const USER_IDS: u16 = PARTITIONS;
 
-const PAGES: TypedTable<(AccountId, u16), u16, Page> =
-    TypedTable::plain(Table::People, "places of the marketing cap").prefixed("places");
+pub(crate) const PAGES: TypedTable<(AccountId, u16), u16, Page> = TypedTable::plain(
+    Table::People,
+    "places of the marketing cap",
+    Kept::For(
+        Age::StatedInRow,
+        Sweeper::EachAccount(super::delete_expired),
+    ),
+    Personal::Yes(
+        Export::Omits("limits store only a hash of the address"),
+        OnErasure::Stays("the cap still protects the person"),
+    ),
+)
+.prefixed("places");
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct PageId(u16, u16);
@@ -40,7 +54,7 @@ pub(super) struct Pages {
 }
 
 #[derive(Debug, Default)]
-struct Page(Vec<Place>);
+pub(crate) struct Page(Vec<Place>);
 
 impl Person {
     pub(super) fn of(addresses: &[Address]) -> Self {

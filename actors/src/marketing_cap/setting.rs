@@ -11,17 +11,22 @@ use zajil_storage::{StoreError, Table};
 
 use super::MarketingCaps;
 use crate::directory::DirectoryError;
-use crate::rows::TypedTable;
+use crate::rows::{Kept, Personal, TypedTable};
 use crate::runtime::shard_router::{READ_TIMEOUT, owner_request};
 
-const SETTINGS: TypedTable<(), AccountId, Setting> =
-    TypedTable::new(Table::Meta, "marketing cap").prefixed("marketing_caps");
+pub(crate) const SETTINGS: TypedTable<(), AccountId, Setting> = TypedTable::new(
+    Table::Meta,
+    "marketing cap",
+    Kept::Forever("each account has one small row"),
+    Personal::No,
+)
+.prefixed("marketing_caps");
 
 #[derive(Debug, Default)]
 pub(super) struct KnownCaps(RwLock<FxHashMap<AccountId, Setting>>);
 
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-struct Setting {
+pub(crate) struct Setting {
     /// Rises with each change, so that a slow read cannot bring an old cap back.
     version: u64,
     /// Stays when the cap is turned off: its places are deleted after its days.

@@ -17,15 +17,22 @@ use zajil_storage::{StoreError, Table};
 use zajil_transport::{MediaIdError, MediaIds};
 
 use super::{MediaLibrary, MediaPorts};
-use crate::rows::TypedTable;
+use crate::rows::{Age, Kept, Personal, Sweeper, TypedTable};
 use crate::runtime::cache::Cache;
 use crate::runtime::read_cache::{Lifetime, ReadCache};
 
 mod upload;
 
 /// Uploaded files by their SHA-256.
-const CHANNEL_FILES: TypedTable<InstanceId, [u8; 32], ChannelFile> =
-    TypedTable::new(Table::ChannelMedia, "file at the channel");
+pub(crate) const CHANNEL_FILES: TypedTable<InstanceId, [u8; 32], ChannelFile> = TypedTable::new(
+    Table::ChannelMedia,
+    "file at the channel",
+    Kept::For(
+        Age::StatedInRow,
+        Sweeper::EachInstance(upload::delete_expired_ids),
+    ),
+    Personal::No,
+);
 
 /// An id is not used in the last hour of its validity, because the message with the id may still
 /// wait before it is sent.
@@ -60,7 +67,7 @@ type FileKey = (InstanceId, [u8; 32]);
 type UploadResult = Result<Box<str>, MediaIdError>;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct ChannelFile {
+pub(crate) struct ChannelFile {
     id: Box<str>,
     /// End of the time in which messages can refer to the id.
     until: Timestamp,

@@ -19,7 +19,7 @@ use crate::directory::DirectoryError;
 use crate::inbound::{self, InboundRecord};
 use crate::media::save::NewFile;
 use crate::media::{MediaError, MediaLibrary, MediaSource};
-use crate::rows::{TypedRow, TypedTable};
+use crate::rows::{Kept, Personal, TypedRow, TypedTable};
 use crate::runtime::duties::{self, Driver, Duty, DutyError, Next};
 
 /// Pauses between the attempts for one file. A file gets about 35 attempts in a week.
@@ -103,8 +103,12 @@ impl Duty for MediaLibrary {
     type Row = PendingDownload;
 
     const NAME: &'static str = "downloads";
-    const ROWS: TypedTable<Shard, MessageId, PendingDownload> =
-        TypedTable::new(Table::MediaDownloads, "missing file");
+    const ROWS: TypedTable<Shard, MessageId, PendingDownload> = TypedTable::new(
+        Table::MediaDownloads,
+        "missing file",
+        Kept::Until("the file is downloaded or given up"),
+        Personal::No,
+    );
     /// About 30 files a second, without delaying the messages that share the connection.
     const AT_ONCE: usize = 8;
     /// Each file has its own [`PAUSES`], so a search only looks for the files that are due.

@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use zajil_model::id::{AccountId, MediaId};
 use zajil_model::time::{Day, Timestamp};
-use zajil_storage::{StoreError, WriteResult};
+use zajil_storage::{DatedPartition, StoreError, WriteResult};
 
 use super::rows::{CONTENTS, DAY_LISTS, FILES, FileRecord, SPACE, UsedSpace, part_count};
 use super::{MAX_FILE_BYTES, MediaLibrary};
-use crate::rows::MAX_UPDATE_ATTEMPTS;
+use crate::rows::{MAX_UPDATE_ATTEMPTS, Sweep, Swept};
 
 /// Time from the expiry of a file to its deletion, and from the end of a day to the search in its
 /// list. Covers messages that are being sent, downloads in progress, and the difference between the
@@ -23,9 +23,19 @@ const GRACE: Duration = Duration::from_secs(3_600);
 /// Number of list entries that are read at a time.
 const LIST_ROWS: usize = 200;
 
+pub(super) fn sweep_day<'a>(sweep: Sweep<'a>, list: &'a DatedPartition) -> Swept<'a> {
+    Box::pin(async move {
+        let account = AccountId::new(list.owner).ok_or("the key of a list has no account")?;
+        Ok(sweep
+            .feature::<MediaLibrary>()
+            .sweep_list(account, list.day)
+            .await?)
+    })
+}
+
 impl MediaLibrary {
     /// Checks the files in the list of a day if that has ended, and empties the list.
-    pub(crate) async fn sweep_list(&self, account: AccountId, day: Day) -> Result<(), StoreError> {
+    pub(super) async fn sweep_list(&self, account: AccountId, day: Day) -> Result<(), StoreError> {
         // Shortly after midnight, another node may still add files to the list of yesterday.
         if day >= (self.now() - GRACE).day() {
             return Ok(());

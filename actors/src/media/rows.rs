@@ -8,6 +8,8 @@
 //! list if its content is still needed. The lists are in the same table as the parts. Their
 //! partition keys are shorter, so the two cannot be confused.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 use zajil_model::id::{AccountId, InstanceId, MediaId};
 use zajil_model::message::MediaFile;
@@ -15,26 +17,54 @@ use zajil_model::time::{Day, Timestamp};
 use zajil_storage::Table;
 
 use super::StoredMedia;
-use crate::rows::{TypedRow, TypedTable};
+use crate::rows::{Age, Export, Kept, OnErasure, Personal, Sweeper, TypedRow, TypedTable};
 
-pub(super) const FILES: TypedTable<AccountId, MediaId, FileRecord> =
-    TypedTable::new(Table::Media, "file");
+/// The row of an inbound file has its name and the addresses of its sender. An erasure marks it as
+/// deleted, and it stays until the day of its list.
+pub(crate) const FILES: TypedTable<AccountId, MediaId, FileRecord> = TypedTable::new(
+    Table::Media,
+    "file",
+    Kept::With(&DAY_LISTS.declaration),
+    Personal::Yes(Export::Includes, OnErasure::Hidden),
+);
 
 /// Shares its partition with the files. Its empty sort key is before theirs.
-pub(super) const SPACE: TypedTable<AccountId, (), UsedSpace> =
-    TypedTable::new(Table::Media, "space of the files of an account");
+pub(crate) const SPACE: TypedTable<AccountId, (), UsedSpace> = TypedTable::new(
+    Table::Media,
+    "space of the files of an account",
+    Kept::Forever("each account has one small row"),
+    Personal::No,
+);
 
 /// Contents by account and SHA-256.
-pub(super) const CONTENTS: TypedTable<(AccountId, [u8; 32]), (), ContentRecord> =
-    TypedTable::new(Table::MediaContents, "content of a file");
+pub(crate) const CONTENTS: TypedTable<(AccountId, [u8; 32]), (), ContentRecord> = TypedTable::new(
+    Table::MediaContents,
+    "content of a file",
+    Kept::With(&DAY_LISTS.declaration),
+    Personal::Yes(Export::Includes, OnErasure::Deleted),
+);
 
 /// Parts by their number, in partitions of [`PARTS_PER_PARTITION`].
-const PARTS: TypedTable<(AccountId, MediaId, u32), u32, Vec<u8>> =
-    TypedTable::plain(Table::MediaParts, "part of a file");
+pub(crate) const PARTS: TypedTable<(AccountId, MediaId, u32), u32, Vec<u8>> = TypedTable::plain(
+    Table::MediaParts,
+    "part of a file",
+    Kept::With(&DAY_LISTS.declaration),
+    Personal::Yes(
+        Export::Omits("the export links each file"),
+        OnErasure::Deleted,
+    ),
+);
 
 /// Files to check after a day.
-pub(super) const DAY_LISTS: TypedTable<(AccountId, Day), MediaId, ()> =
-    TypedTable::plain(Table::MediaParts, "file in the list of a day");
+pub(crate) const DAY_LISTS: TypedTable<(AccountId, Day), MediaId, ()> = TypedTable::plain(
+    Table::MediaParts,
+    "file in the list of a day",
+    Kept::For(
+        Age::Fixed(Duration::ZERO),
+        Sweeper::EachDay(super::expiry::sweep_day),
+    ),
+    Personal::No,
+);
 
 /// Size of a part: few rows for a large file, and little memory for each of many uploads.
 pub(super) const PART_BYTES: usize = 256 << 10;
@@ -43,7 +73,7 @@ pub(super) const PART_BYTES: usize = 256 << 10;
 const PARTS_PER_PARTITION: u32 = 64;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct FileRecord {
+pub(crate) struct FileRecord {
     pub(super) file: MediaFile,
     /// Id of the file with which the parts arrived: this file, or an earlier one with the same
     /// content.
@@ -64,7 +94,7 @@ pub(super) struct FileRecord {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct ContentRecord {
+pub(crate) struct ContentRecord {
     pub(super) parts: MediaId,
     /// In bytes.
     pub(super) size: u64,
@@ -78,7 +108,7 @@ pub(super) struct ContentRecord {
 
 /// Space that the contents of an account use.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-pub(super) struct UsedSpace {
+pub(crate) struct UsedSpace {
     pub(super) bytes: u64,
 }
 

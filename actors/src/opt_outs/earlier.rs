@@ -9,14 +9,26 @@ use zajil_storage::{DiskPressure, RowStore, StoreError, Table};
 
 use super::load::Progress;
 use super::{OptOuts, Suppression, requests};
-use crate::rows::{SCAN_ROWS, TypedTable};
+use crate::rows::{Export, Kept, OnErasure, Personal, SCAN_ROWS, TypedTable};
 
-const OPT_OUTS: TypedTable<AccountId, Address, Suppression> =
-    TypedTable::new(Table::Suppressions, "suppression");
+pub(crate) const OPT_OUTS: TypedTable<AccountId, Address, Suppression> = TypedTable::new(
+    Table::Suppressions,
+    "suppression",
+    Kept::Forever("an opt-out never expires"),
+    Personal::Yes(
+        Export::HasTheOriginal,
+        OnErasure::Stays("the opt-out must stay in force"),
+    ),
+);
 
 /// Accounts whose rows are all stored as requests.
-const CONVERTED: TypedTable<AccountId, (), ()> =
-    TypedTable::plain(Table::People, "mark of converted opt-outs").prefixed("converted");
+pub(crate) const CONVERTED: TypedTable<AccountId, (), ()> = TypedTable::plain(
+    Table::People,
+    "mark of converted opt-outs",
+    Kept::Forever("one row says that a step was done"),
+    Personal::No,
+)
+.prefixed("converted");
 
 impl OptOuts {
     /// Stores the rows of an account as requests, unless that is done. It can be repeated.

@@ -16,7 +16,7 @@ use zajil_storage::{RowWrite, Table};
 
 use super::OptOuts;
 use super::announcer::Announcement;
-use crate::rows::TypedTable;
+use crate::rows::{Export, Kept, OnErasure, Personal, TypedTable};
 use crate::runtime::duties::{Driver, Duty, DutyError, Next};
 
 /// The requests in one group of replies.
@@ -43,8 +43,16 @@ impl Duty for OptOuts {
     type Row = Pending;
 
     const NAME: &'static str = "opt_outs";
-    const ROWS: TypedTable<Shard, MessageId, Pending> =
-        TypedTable::new(Table::People, "pending opt-outs").prefixed("pending");
+    const ROWS: TypedTable<Shard, MessageId, Pending> = TypedTable::new(
+        Table::People,
+        "pending opt-outs",
+        Kept::Until("all nodes know the opt-outs"),
+        Personal::Yes(
+            Export::HasTheOriginal,
+            OnErasure::Stays("the opt-out must stay in force"),
+        ),
+    )
+    .prefixed("pending");
     /// A row only changes the memory of this node, so it never waits for another row.
     const AT_ONCE: usize = 1;
     const RETRY: Backoff = Backoff::doubling(Duration::from_secs(1), Duration::from_secs(5));

@@ -9,7 +9,7 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
 use super::load::Progress;
-use crate::rows::{PersonKey, TypedTable, bucket_of, run_all};
+use crate::rows::{Export, Kept, OnErasure, PersonKey, Personal, TypedTable, bucket_of, run_all};
 
 /// Number of partitions of an account. With 10 million requests, each has 39,000 rows. ScyllaDB
 /// warns from 100,000.
@@ -24,12 +24,25 @@ const EARLY: u16 = 1 << 8;
 /// Person, time and [`kind_of`].
 type SortKey = (PersonKey, (Timestamp, u16));
 
-const REQUESTS: TypedTable<(AccountId, u16), SortKey, OptOutRequest> =
-    TypedTable::new(Table::People, "opt-out").prefixed("requests");
+pub(crate) const REQUESTS: TypedTable<(AccountId, u16), SortKey, OptOutRequest> = TypedTable::new(
+    Table::People,
+    "opt-out",
+    Kept::Forever("an opt-out never expires, and a restore must repeat an erasure"),
+    Personal::Yes(
+        Export::Includes,
+        OnErasure::Stays("the opt-out must stay in force"),
+    ),
+)
+.prefixed("requests");
 
 /// Buckets with requests, so that a small account is read with few database requests.
-const USED_BUCKETS: TypedTable<AccountId, u16, ()> =
-    TypedTable::plain(Table::People, "bucket of opt-outs").prefixed("buckets");
+pub(crate) const USED_BUCKETS: TypedTable<AccountId, u16, ()> = TypedTable::plain(
+    Table::People,
+    "bucket of opt-outs",
+    Kept::With(&REQUESTS.declaration),
+    Personal::No,
+)
+.prefixed("buckets");
 
 pub(super) fn rows_of(account: AccountId, requests: &[OptOutRequest]) -> Vec<RowWrite> {
     marked_rows(account, requests, 0)

@@ -14,7 +14,7 @@ use zajil_storage::Table;
 use super::People;
 use super::erase::Erasure;
 use crate::directory::DirectoryError;
-use crate::rows::TypedTable;
+use crate::rows::{Export, Kept, OnErasure, Personal, TypedTable};
 use crate::runtime::duties::{self, Driver, Duty, DutyError, Next};
 
 impl Duty for People {
@@ -24,8 +24,16 @@ impl Duty for People {
     type Row = Erasure;
 
     const NAME: &'static str = "erasures";
-    const ROWS: TypedTable<AccountId, Self::Key, Erasure> =
-        TypedTable::new(Table::People, "erasure").prefixed("erasures");
+    const ROWS: TypedTable<AccountId, Self::Key, Erasure> = TypedTable::new(
+        Table::People,
+        "erasure",
+        Kept::Until("the erasure is finished"),
+        Personal::Yes(
+            Export::HasTheOriginal,
+            OnErasure::Stays("the erasure needs them until it is finished"),
+        ),
+    )
+    .prefixed("erasures");
     /// An erasure may search the messages of all shards, and two can concern the same person.
     const AT_ONCE: usize = 1;
     const RETRY: Backoff = Backoff::doubling(Duration::from_secs(60), Duration::from_secs(600));

@@ -6,13 +6,18 @@
 use zajil_model::time::Day;
 use zajil_storage::{RowKey, RowStore, StoreError, Table};
 
-use super::{FromBytes, SCAN_ROWS, Scan, ToBytes, TypedRow, TypedTable, bucket_of};
+use super::{
+    Age, Declaration, FromBytes, Kept, Personal, Scan, Shape, Sweeper, ToBytes, TypedRow,
+    TypedTable, bucket_of,
+};
 
 /// Number of partitions of a period. A number that sends 1,000 messages a second all day adds 21,000
 /// rows to each.
 const BUCKETS: u16 = 4_096;
 
 pub(crate) struct ExpiringTable<S, V> {
+    /// Stands for both `rows` and `periods`.
+    pub(crate) declaration: Declaration,
     /// By the first day of their period, and their bucket.
     rows: TypedTable<(Day, u16), S, V>,
     /// Shares the prefix of `rows`: its partition key is shorter.
@@ -21,11 +26,29 @@ pub(crate) struct ExpiringTable<S, V> {
 }
 
 impl<S: ToBytes, V: ToBytes + FromBytes> ExpiringTable<S, V> {
-    /// `name` is the stored prefix of the partitions. No other prefix in `table` may begin with it.
-    pub(crate) const fn new(table: Table, name: &'static str, period_days: i32) -> Self {
+    /// `name` is the stored prefix of the partitions. The sweep deletes a period as a whole, so a
+    /// row lives for its `age` and up to `period_days` longer.
+    pub(crate) const fn new(
+        table: Table,
+        name: &'static str,
+        period_days: i32,
+        age: Age,
+        personal: Personal,
+    ) -> Self {
+        assert!(
+            !matches!(age, Age::StatedInRow),
+            "periods are deleted without reading their rows"
+        );
+        let kept = Kept::For(age, Sweeper::Periods(period_days));
+        let rows: TypedTable<(Day, u16), S, V> =
+            TypedTable::plain(table, name, kept, personal).prefixed(name);
+        let mut declaration = rows.declaration;
+        declaration.partition.shape.min_len = 0;
+        declaration.sort.shape = Shape::ANY;
         Self {
-            rows: TypedTable::plain(table, name).prefixed(name),
-            periods: TypedTable::plain(table, name).prefixed(name),
+            declaration,
+            rows,
+            periods: TypedTable::plain(table, name, kept, personal).prefixed(name),
             period_days,
         }
     }
@@ -60,29 +83,30 @@ impl<S: ToBytes, V: ToBytes + FromBytes> ExpiringTable<S, V> {
         Ok(rows.into_iter().map(|(period, ())| period).collect())
     }
 
-    /// Deletes the periods that end before a day.
-    pub(crate) async fn delete_before(
-        &self,
-        store: &dyn RowStore,
-        oldest_kept: Day,
-    ) -> Result<(), StoreError> {
-        let mut scan = self.periods.scan(());
-        while let Some(rows) = scan.next(store, SCAN_ROWS).await? {
-            for row in rows {
-                let is_old = |period: &Day| *period < self.period_of(oldest_kept);
-                let Some(period) = row.sort().filter(is_old) else {
-                    continue;
-                };
-                for bucket in 0..BUCKETS {
-                    self.rows.delete_partition(store, (period, bucket)).await?;
-                }
-                store.write(vec![row.delete()]).await?;
-            }
-        }
-        Ok(())
-    }
-
     const fn partition(&self, day: Day, hash: u64) -> (Day, u16) {
         (self.period_of(day), bucket_of(hash, BUCKETS))
     }
+}
+
+/// Deletes the periods of an [`ExpiringTable`] that end before a day.
+pub(crate) async fn delete_periods_before(
+    store: &dyn RowStore,
+    declared: &Declaration,
+    period_days: i32,
+    oldest_kept: Day,
+) -> Result<(), StoreError> {
+    // No row is read, so the types of keys and values, the age and the rest do not matter.
+    let (name, age) = (declared.partition.prefix, Age::Retention);
+    let table = ExpiringTable::<(), ()>::new(declared.table, name, period_days, age, Personal::No);
+    for period in table.periods(store).await? {
+        if period < table.period_of(oldest_kept) {
+            for bucket in 0..BUCKETS {
+                table.rows.delete_partition(store, (period, bucket)).await?;
+            }
+            store
+                .write(vec![table.periods.row((), period).delete()])
+                .await?;
+        }
+    }
+    Ok(())
 }

@@ -11,7 +11,13 @@ use zajil_model::id::{
 use zajil_model::lease::NodeId;
 use zajil_model::time::{Day, Timestamp};
 
+use super::Shape;
+
 pub(crate) trait ToBytes {
+    /// The default allows any bytes, which is always safe: tests then assume that a key of this
+    /// type may collide with every other key behind the same prefix.
+    const SHAPE: Shape = Shape::ANY;
+
     fn write_to(&self, bytes: &mut Vec<u8>);
 
     fn to_bytes(&self) -> Vec<u8> {
@@ -58,8 +64,10 @@ pub(crate) const fn bucket_of(hash: u64, count: u16) -> u16 {
 
 /// Implements both traits for types that are stored as one number.
 macro_rules! numbers {
-    ($($name:ty: $number:ty, $to_number:expr, $from_number:expr;)*) => {$(
+    ($($name:ty: $number:ty, $shape:expr, $to_number:expr, $from_number:expr;)*) => {$(
         impl ToBytes for $name {
+            const SHAPE: Shape = $shape;
+
             fn write_to(&self, bytes: &mut Vec<u8>) {
                 let to_number: fn($name) -> $number = $to_number;
                 bytes.extend_from_slice(&to_number(*self).to_be_bytes());
@@ -77,27 +85,29 @@ macro_rules! numbers {
 }
 
 numbers! {
-    u16: u16, u16::from, Some;
-    u32: u32, u32::from, Some;
-    u64: u64, u64::from, Some;
-    i64: i64, i64::from, Some;
-    Day: i32, |day| day.0, |day| Some(Day(day));
-    Timestamp: i64, Timestamp::as_micros, |micros| Some(Timestamp::from_micros(micros));
-    NodeId: u64, |node| node.0, |node| Some(NodeId(node));
-    Shard: u16, Shard::number, Shard::new;
-    AccountId: u64, AccountId::get, AccountId::new;
-    BatchId: u64, BatchId::get, BatchId::new;
-    ContactId: u64, ContactId::get, ContactId::new;
-    EndpointId: u64, EndpointId::get, EndpointId::new;
-    InstanceId: u64, InstanceId::get, InstanceId::new;
-    KeyId: u64, KeyId::get, KeyId::new;
-    MediaId: u64, MediaId::get, MediaId::new;
-    MessageId: u64, MessageId::get, MessageId::new;
-    TemplateId: u64, TemplateId::get, TemplateId::new;
-    UserId: u64, UserId::get, UserId::new;
+    u16: u16, Shape::of_len(2), u16::from, Some;
+    u32: u32, Shape::of_len(4), u32::from, Some;
+    u64: u64, Shape::of_len(8), u64::from, Some;
+    i64: i64, Shape::of_len(8), i64::from, Some;
+    Day: i32, Shape::of_len(4), |day| day.0, |day| Some(Day(day));
+    Timestamp: i64, Shape::of_len(8), Timestamp::as_micros, |at| Some(Timestamp::from_micros(at));
+    NodeId: u64, Shape::of_len(8), |node| node.0, |node| Some(NodeId(node));
+    Shard: u16, Shape::of_len(2), Shard::number, Shard::new;
+    AccountId: u64, Shape::ID, AccountId::get, AccountId::new;
+    BatchId: u64, Shape::ID, BatchId::get, BatchId::new;
+    ContactId: u64, Shape::ID, ContactId::get, ContactId::new;
+    EndpointId: u64, Shape::ID, EndpointId::get, EndpointId::new;
+    InstanceId: u64, Shape::ID, InstanceId::get, InstanceId::new;
+    KeyId: u64, Shape::ID, KeyId::get, KeyId::new;
+    MediaId: u64, Shape::ID, MediaId::get, MediaId::new;
+    MessageId: u64, Shape::of_len(8), MessageId::get, MessageId::new;
+    TemplateId: u64, Shape::ID, TemplateId::get, TemplateId::new;
+    UserId: u64, Shape::ID, UserId::get, UserId::new;
 }
 
 impl ToBytes for () {
+    const SHAPE: Shape = Shape::of_len(0);
+
     fn write_to(&self, _: &mut Vec<u8>) {}
 }
 
@@ -108,6 +118,8 @@ impl FromBytes for () {
 }
 
 impl<const N: usize> ToBytes for [u8; N] {
+    const SHAPE: Shape = Shape::of_len(N);
+
     fn write_to(&self, bytes: &mut Vec<u8>) {
         bytes.extend_from_slice(self);
     }
@@ -164,6 +176,8 @@ impl ToBytes for Address {
 }
 
 impl<A: ToBytes, B: ToBytes> ToBytes for (A, B) {
+    const SHAPE: Shape = A::SHAPE.then(B::SHAPE);
+
     fn write_to(&self, bytes: &mut Vec<u8>) {
         self.0.write_to(bytes);
         self.1.write_to(bytes);
@@ -179,6 +193,8 @@ impl<A: FromBytes, B: FromBytes> FromBytes for (A, B) {
 }
 
 impl<A: ToBytes, B: ToBytes, C: ToBytes> ToBytes for (A, B, C) {
+    const SHAPE: Shape = A::SHAPE.then(B::SHAPE).then(C::SHAPE);
+
     fn write_to(&self, bytes: &mut Vec<u8>) {
         self.0.write_to(bytes);
         self.1.write_to(bytes);

@@ -9,7 +9,9 @@ use zajil_storage::MemoryStore;
 use super::testing::{ONE, TWO, id};
 use super::*;
 
-const NUMBERS: TypedTable<(), u64, u64> = TypedTable::new(Table::Meta, "number");
+const KEPT: Kept = Kept::Until("the test ends");
+const NUMBERS: TypedTable<(), u64, u64> =
+    TypedTable::new(Table::Meta, "number", KEPT, Personal::No);
 
 async fn store_with(count: u64) -> MemoryStore {
     let store = MemoryStore::new();
@@ -78,7 +80,8 @@ async fn pages_continue_across_reads_in_both_directions() {
 #[tokio::test]
 async fn plain_value_of_another_length_is_damaged() {
     let store = MemoryStore::new();
-    let table = TypedTable::<(), (), (AccountId, KeyId)>::plain(Table::Meta, "ids");
+    let table =
+        TypedTable::<(), (), (AccountId, KeyId)>::plain(Table::Meta, "ids", KEPT, Personal::No);
     let row = table.row((), ());
     assert_eq!(row.put(&(id(1), id(2))).value, Some([ONE, TWO].concat()));
 

@@ -19,7 +19,7 @@ use zajil_model::id::Shard;
 use zajil_model::time::Clock;
 use zajil_storage::RowStore;
 
-mod damaged;
+pub(crate) mod damaged;
 mod driver;
 mod duty;
 mod job;

@@ -19,7 +19,7 @@ use zajil_model::lease::NodeId;
 
 use crate::runtime::ids::OpenMode;
 
-mod ownership_store;
+pub(crate) mod ownership_store;
 mod request;
 pub(crate) mod routed_store;
 

@@ -13,11 +13,13 @@ use serde::{Deserialize, Serialize};
 use zajil_model::id::EndpointId;
 use zajil_model::time::{Day, Timestamp};
 use zajil_model::webhook::DeliveryOutcome;
-use zajil_storage::{FEED_RETENTION, RowStore, RowWrite, StoreError, Table};
+use zajil_storage::{DatedPartition, FEED_RETENTION, RowStore, RowWrite, StoreError, Table};
 
 use super::event::EndpointEvent;
 use super::post::ResponseSummary;
-use crate::rows::{TypedRow, TypedTable, encode};
+use crate::rows::{
+    Age, Export, Kept, OnErasure, Personal, Sweep, Sweeper, Swept, TypedRow, TypedTable, encode,
+};
 
 #[cfg(test)]
 pub(super) mod tests;
@@ -37,12 +39,28 @@ const BLOCKS_AT_ONCE: usize = 8;
 const DELETED_AT_ONCE: usize = 64;
 
 /// Blocks of attempts by their time and a random number.
-const BLOCKS: TypedTable<(EndpointId, Day), BlockKey, Vec<LoggedDelivery>> =
-    TypedTable::new(Table::Deliveries, "log of webhook deliveries");
+pub(crate) const BLOCKS: TypedTable<(EndpointId, Day), BlockKey, Vec<LoggedDelivery>> =
+    TypedTable::new(
+        Table::Deliveries,
+        "log of webhook deliveries",
+        Kept::For(Age::Fixed(FEED_RETENTION), Sweeper::EachDay(sweep_day)),
+        Personal::Yes(
+            Export::HasTheOriginal,
+            OnErasure::Stays("stored events are not rewritten"),
+        ),
+    );
 
 /// Attempts of a large write, by the key of its empty row and the number of their block.
-const LARGE: TypedTable<(EndpointId, BlockKey), u32, Vec<LoggedDelivery>> =
-    TypedTable::new(Table::Deliveries, "log of webhook deliveries");
+pub(crate) const LARGE: TypedTable<(EndpointId, BlockKey), u32, Vec<LoggedDelivery>> =
+    TypedTable::new(
+        Table::Deliveries,
+        "log of webhook deliveries",
+        Kept::With(&BLOCKS.declaration),
+        Personal::Yes(
+            Export::HasTheOriginal,
+            OnErasure::Stays("stored events are not rewritten"),
+        ),
+    );
 
 type BlockKey = (Timestamp, u64);
 
@@ -193,6 +211,13 @@ pub(super) async fn read(
         }
     }
     Ok(page.deliveries)
+}
+
+fn sweep_day<'a>(sweep: Sweep<'a>, log: &'a DatedPartition) -> Swept<'a> {
+    Box::pin(async move {
+        let endpoint = EndpointId::new(log.owner).ok_or("the key of a log has no endpoint")?;
+        Ok(delete_day(sweep.store, endpoint, log.day).await?)
+    })
 }
 
 /// Deletes the log of one day.

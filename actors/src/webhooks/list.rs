@@ -11,7 +11,7 @@ use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
 use super::record::ENDPOINTS;
 use super::{EndpointRecord, MAX_ENDPOINTS};
-use crate::rows::{SCAN_ROWS, TypedTable, Version};
+use crate::rows::{Kept, Personal, SCAN_ROWS, TypedTable, Version};
 
 pub(super) struct EndpointList {
     account: AccountId,
@@ -22,8 +22,12 @@ pub(super) struct EndpointList {
 }
 
 /// Shares its partition with the endpoints. Its empty sort key is before theirs.
-const VERSIONS: TypedTable<AccountId, (), u64> =
-    TypedTable::plain(Table::Endpoints, "version of a list of webhook endpoints");
+pub(crate) const VERSIONS: TypedTable<AccountId, (), u64> = TypedTable::plain(
+    Table::Endpoints,
+    "version of a list of webhook endpoints",
+    Kept::Forever("each account has one small row"),
+    Personal::No,
+);
 
 impl EndpointList {
     pub(super) async fn read(store: &dyn RowStore, account: AccountId) -> Result<Self, StoreError> {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use zajil_model::id::{AccountId, EndpointId};
 use zajil_model::problem::{self, Problem};
-use zajil_model::time::{Day, Timestamp};
+use zajil_model::time::Day;
 use zajil_model::webhook::DisabledReason;
 use zajil_storage::{Condition, FEED_RETENTION, StoreError, WriteResult};
 
@@ -259,27 +259,5 @@ impl Webhooks {
         }
         let progress = PROGRESS.row(id, ()).delete();
         store.write(vec![progress]).await.map(drop)
-    }
-
-    pub(crate) async fn delete_log(&self, id: EndpointId, day: Day) -> Result<(), StoreError> {
-        delivery_log::delete_day(&*self.0.context.node.store, id, day).await
-    }
-
-    /// Removes old error pages from the progress of disabled endpoints. The others write theirs.
-    pub(crate) async fn delete_old_responses(
-        &self,
-        account: AccountId,
-        now: Timestamp,
-    ) -> Result<(), StoreError> {
-        let store = &*self.0.context.node.store;
-        for record in EndpointList::read(store, account).await?.records {
-            if !record.is_enabled()
-                && let Some(mut progress) = EndpointProgress::load(store, record.id).await?
-                && progress.remove_old_response(now)
-            {
-                store.write(vec![progress.put(record.id)]).await?;
-            }
-        }
-        Ok(())
     }
 }

@@ -11,11 +11,19 @@ use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 use super::actor::{EndpointMsg, EndpointState};
 use super::event::EndpointEvent;
 use super::work::READ_RETRY_DELAY;
-use crate::rows::TypedTable;
+use crate::rows::{Export, Kept, OnErasure, Personal, TypedTable};
 
 /// Blocks by the start of their period.
-const BLOCKS: TypedTable<(EndpointId, Timestamp), BlockKey, Vec<Retry<EndpointEvent>>> =
-    TypedTable::new(Table::EndpointProgress, "parked events of a webhook");
+pub(crate) const BLOCKS: TypedTable<(EndpointId, Timestamp), BlockKey, Vec<Retry<EndpointEvent>>> =
+    TypedTable::new(
+        Table::EndpointProgress,
+        "parked events of a webhook",
+        Kept::Until("the events are posted or given up, or the endpoint is deleted"),
+        Personal::Yes(
+            Export::HasTheOriginal,
+            OnErasure::Stays("stored events are not rewritten"),
+        ),
+    );
 
 pub(super) type RecalledBlocks = Result<Vec<ParkedBlock<EndpointEvent>>, StoreError>;
 

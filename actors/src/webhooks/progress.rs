@@ -7,21 +7,33 @@
 //! retries.
 
 use serde::{Deserialize, Serialize};
-use zajil_model::id::EndpointId;
+use zajil_model::id::{AccountId, EndpointId};
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::DeliveryProgress;
 use zajil_storage::{FEED_RETENTION, RowStore, RowWrite, StoreError, Table};
 
 use super::event::EndpointEvent;
 use super::gap::ReportedGap;
+use super::list::EndpointList;
 use super::post::ResponseSummary;
 use super::record::EndpointRecord;
 use super::resend_job::ResendJob;
 use crate::feed::FeedCursor;
-use crate::rows::TypedTable;
+use crate::rows::{Age, Export, Kept, OnErasure, Personal, Sweep, Sweeper, Swept, TypedTable};
 
-pub(super) const PROGRESS: TypedTable<EndpointId, (), EndpointProgress> =
-    TypedTable::new(Table::EndpointProgress, "progress of a webhook endpoint");
+/// The row lives as long as its endpoint. Only the error page in it expires.
+pub(crate) const PROGRESS: TypedTable<EndpointId, (), EndpointProgress> = TypedTable::new(
+    Table::EndpointProgress,
+    "progress of a webhook endpoint",
+    Kept::For(
+        Age::StatedInRow,
+        Sweeper::EachAccount(delete_old_error_pages),
+    ),
+    Personal::Yes(
+        Export::HasTheOriginal,
+        OnErasure::Stays("stored events are not rewritten"),
+    ),
+);
 
 /// An attempt that the receiver did not accept.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,7 +45,7 @@ pub struct FailedAttempt {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct EndpointProgress {
+pub(crate) struct EndpointProgress {
     /// [`EndpointRecord::enabled_at`] when the progress was written.
     pub(super) enabled_at: Timestamp,
     pub(super) deliveries: DeliveryProgress<EndpointEvent, FeedCursor>,
@@ -70,7 +82,8 @@ impl EndpointProgress {
         self.posted_until.unwrap_or(written_at)
     }
 
-    /// An error page may repeat events, so it lives no longer. Returns whether one was removed.
+    /// Removes the error page of the last failure when it is older than the events in the change
+    /// feed, because the page may repeat events. Returns whether a page was removed.
     pub(super) fn remove_old_response(&mut self, now: Timestamp) -> bool {
         self.last_failure
             .as_mut()
@@ -102,6 +115,22 @@ impl EndpointProgress {
             self.last_failure = None;
         }
     }
+}
+
+/// Removes old error pages from the progress of disabled endpoints. An enabled endpoint does that
+/// itself when it writes its progress.
+fn delete_old_error_pages(sweep: Sweep<'_>, account: AccountId) -> Swept<'_> {
+    Box::pin(async move {
+        for record in EndpointList::read(sweep.store, account).await?.records {
+            if !record.is_enabled()
+                && let Some(mut progress) = EndpointProgress::load(sweep.store, record.id).await?
+                && progress.remove_old_response(sweep.now)
+            {
+                sweep.store.write(vec![progress.put(record.id)]).await?;
+            }
+        }
+        Ok(())
+    })
 }
 
 #[cfg(test)]

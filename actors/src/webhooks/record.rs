@@ -9,14 +9,22 @@ use zajil_model::webhook::{DisabledReason, EventKind, Selection, WebhookFormat};
 use zajil_storage::Table;
 
 use super::event::EndpointEvent;
-use crate::rows::TypedTable;
+use crate::rows::{Kept, Personal, TypedTable};
 
-pub(super) const ENDPOINTS: TypedTable<AccountId, EndpointId, EndpointRecord> =
-    TypedTable::new(Table::Endpoints, "webhook endpoint");
+pub(crate) const ENDPOINTS: TypedTable<AccountId, EndpointId, EndpointRecord> = TypedTable::new(
+    Table::Endpoints,
+    "webhook endpoint",
+    Kept::Until("the account deletes the endpoint"),
+    Personal::No,
+);
 
 /// Index by which the owner of a shard finds its endpoints.
-pub(super) const BY_SHARD: TypedTable<Shard, EndpointId, AccountId> =
-    TypedTable::plain(Table::ShardEndpoints, "account of a webhook endpoint");
+pub(crate) const BY_SHARD: TypedTable<Shard, EndpointId, AccountId> = TypedTable::plain(
+    Table::ShardEndpoints,
+    "account of a webhook endpoint",
+    Kept::With(&ENDPOINTS.declaration),
+    Personal::No,
+);
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EndpointRecord {

@@ -42,5 +42,6 @@ mod sessions;
 mod settling;
 mod status_reports;
 mod support;
+mod tables;
 mod webhook_backlogs;
 mod webhooks;

@@ -18,5 +18,6 @@ mod process;
 mod remote;
 mod scripts;
 mod simulation;
+mod tables;
 mod two_nodes;
 mod webhooks;

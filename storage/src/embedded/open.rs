@@ -14,8 +14,8 @@ use super::log::{AppendClass, FileLog, LogConfig, LogError, Lsn, NewRecord};
 use super::shared::{LogChunkSource, StoreInner};
 use crate::codec::{self, Record, encode_single};
 use crate::projection::{Positioned, Projection};
-use crate::transfer::{CEILING, EPOCH, STORE};
-use crate::{RowKey, StoreError, Table, metrics};
+use crate::transfer::{CEILING, EPOCH, STORE, meta};
+use crate::{RowKey, StoreError, metrics};
 
 const LOCK: &str = "lock";
 
@@ -193,20 +193,16 @@ fn write(shared: &StoreInner, log: &FileLog, record: Record) -> Result<(), OpenE
     Ok(())
 }
 
-fn key(name: &str) -> RowKey {
-    RowKey::new(Table::Meta, name, Vec::new())
-}
-
 fn counter_row(name: &str, number: u64) -> (RowKey, Option<Vec<u8>>) {
-    (key(name), Some(number.to_be_bytes().to_vec()))
+    (meta(name), Some(number.to_be_bytes().to_vec()))
 }
 
 pub(super) fn ceiling_row(ceiling: Tick) -> crate::RowWrite {
-    crate::RowWrite::put(key(CEILING), ceiling.0.to_be_bytes().to_vec())
+    crate::RowWrite::put(meta(CEILING), ceiling.0.to_be_bytes().to_vec())
 }
 
 fn number(shared: &StoreInner, name: &'static str) -> Result<Option<u64>, StoreError> {
-    let Some(row) = shared.projection.row(&key(name))? else {
+    let Some(row) = shared.projection.row(&meta(name))? else {
         return Ok(None);
     };
     let bytes = row.value.try_into().map_err(|_| StoreError::Corrupt {

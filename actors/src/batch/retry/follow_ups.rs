@@ -14,11 +14,16 @@ use zajil_storage::{MessageRecord, Table};
 
 use crate::batch::record::BatchText;
 use crate::batch::{BatchError, BatchRecord, Batches};
-use crate::rows::TypedTable;
+use crate::rows::{Kept, Personal, TypedTable};
 
 /// By the batch whose rows they take.
-const FOLLOW_UPS: TypedTable<BatchId, BatchId, BatchId> =
-    TypedTable::plain(Table::Batches, "follow-up of a batch").prefixed("follow-ups");
+pub(crate) const FOLLOW_UPS: TypedTable<BatchId, BatchId, BatchId> = TypedTable::plain(
+    Table::Batches,
+    "follow-up of a batch",
+    Kept::With(&crate::batch::store::BATCHES.declaration),
+    Personal::No,
+)
+.prefixed("follow-ups");
 
 /// People, with a follow-up that holds them. Ten million take 300 MB.
 #[derive(Debug, Default)]

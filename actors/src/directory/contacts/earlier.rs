@@ -14,14 +14,24 @@ use zajil_storage::{StoreError, Table, WriteResult};
 use super::index::{GroupIndex, MEMBERS, SIZE_PARTITIONS, SIZES, bucket};
 use super::partitions;
 use crate::directory::{Directory, DirectoryError};
-use crate::rows::{MAX_UPDATE_ATTEMPTS, SCAN_ROWS, TypedTable};
+use crate::rows::{Kept, MAX_UPDATE_ATTEMPTS, Personal, SCAN_ROWS, TypedTable};
 
 /// Also covers the accounts that are created later.
-const ALL_INDEXED: TypedTable<(), (), ()> =
-    TypedTable::plain(Table::Meta, "mark of indexed groups").prefixed("indexed_groups");
+pub(crate) const ALL_INDEXED: TypedTable<(), (), ()> = TypedTable::plain(
+    Table::Meta,
+    "mark of indexed groups",
+    Kept::Forever("one row says that a step was done"),
+    Personal::No,
+)
+.prefixed("indexed_groups");
 
-const PROGRESS: TypedTable<AccountId, (), Progress> =
-    TypedTable::new(Table::Meta, "progress of the index of groups").prefixed("indexing_groups");
+pub(crate) const PROGRESS: TypedTable<AccountId, (), Progress> = TypedTable::new(
+    Table::Meta,
+    "progress of the index of groups",
+    Kept::Forever("each account has one small row"),
+    Personal::No,
+)
+.prefixed("indexing_groups");
 
 /// Contacts between two notes of the progress. If they share a group, each write adds about 32.
 const STEP: usize = 4_096;
@@ -34,7 +44,7 @@ const MAX_CREATION_TIME: Duration = Duration::from_secs(300);
 const CREATION_PAUSE: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-enum Progress {
+pub(crate) enum Progress {
     Adding {
         below: Option<ContactId>,
     },

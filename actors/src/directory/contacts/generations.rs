@@ -9,7 +9,7 @@ use zajil_storage::{RowStore, StoreError, Table};
 
 use super::partitions;
 use crate::directory::Directory;
-use crate::rows::TypedTable;
+use crate::rows::{Kept, Personal, TypedTable};
 
 /// Partitions of a generation. Those of the next have the next numbers.
 pub(super) const BUCKETS: u16 = 128;
@@ -22,8 +22,13 @@ const GENERATION_CONTACTS: u64 = 8_000_000;
 const NOTICE: Duration = Duration::from_secs(900);
 
 /// For each generation but the first: its first tick, and the number of contacts before it.
-const STARTS: TypedTable<AccountId, (), Vec<(u64, u64)>> =
-    TypedTable::new(Table::Meta, "generations of contacts").prefixed("generations");
+pub(crate) const STARTS: TypedTable<AccountId, (), Vec<(u64, u64)>> = TypedTable::new(
+    Table::Meta,
+    "generations of contacts",
+    Kept::Forever("each account has one small row"),
+    Personal::No,
+)
+.prefixed("generations");
 
 pub(super) struct Generations(Vec<(u64, u64)>);
 

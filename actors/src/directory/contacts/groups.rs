@@ -7,14 +7,19 @@ use zajil_storage::{StoreError, Table};
 
 use crate::directory::already_taken;
 use crate::directory::{Directory, DirectoryError};
-use crate::rows::TypedTable;
+use crate::rows::{Kept, Personal, TypedTable};
 
 /// Maximum number of named groups of an account. They share a row, which keeps their names unique.
 const MAX_GROUPS: usize = 1_000;
 
 /// Ordered by name.
-const GROUPS: TypedTable<AccountId, (), Vec<ContactGroup>> =
-    TypedTable::new(Table::Meta, "contact groups").prefixed("groups");
+pub(crate) const GROUPS: TypedTable<AccountId, (), Vec<ContactGroup>> = TypedTable::new(
+    Table::Meta,
+    "contact groups",
+    Kept::Forever("each account has one row"),
+    Personal::No,
+)
+.prefixed("groups");
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ContactGroup {

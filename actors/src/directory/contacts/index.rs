@@ -11,22 +11,32 @@ use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
 use super::generations::{BUCKETS, Generations};
 use super::newest_first::NewestFirst;
-use crate::rows::{TypedTable, bucket_of, read_all};
+use crate::rows::{Kept, Personal, TypedTable, bucket_of, read_all};
 
 /// Partitions for the sizes of an account. With 1,000 groups in 50 million contacts, each has 56,000
 /// rows.
 pub(super) const SIZE_PARTITIONS: u16 = 16;
 
 /// The value is [`ENTRY`].
-pub(super) const MEMBERS: TypedTable<(AccountId, i64, u16), ContactId, u16> =
-    TypedTable::plain(Table::Contacts, "member of a group").prefixed("members");
+pub(crate) const MEMBERS: TypedTable<(AccountId, i64, u16), ContactId, u16> = TypedTable::plain(
+    Table::Contacts,
+    "member of a group",
+    Kept::Until("the contact leaves the group or is deleted"),
+    Personal::No,
+)
+.prefixed("members");
 
 /// Not empty, so that a condition in the database cannot take it for a missing value.
 const ENTRY: u16 = 1;
 
 /// Numbers of entries by group and bucket. They also tell which buckets were ever used.
-pub(super) const SIZES: TypedTable<(AccountId, u16), (i64, u16), u64> =
-    TypedTable::plain(Table::Contacts, "size of a group").prefixed("sizes");
+pub(crate) const SIZES: TypedTable<(AccountId, u16), (i64, u16), u64> = TypedTable::plain(
+    Table::Contacts,
+    "size of a group",
+    Kept::Forever("the rows also tell which buckets were ever used"),
+    Personal::No,
+)
+.prefixed("sizes");
 
 /// The entries of one group.
 #[derive(Clone, Copy)]

@@ -9,21 +9,34 @@ use zajil_storage::{RowStore, StoreError, Table};
 use super::generations::{BUCKETS, Generations};
 use super::newest_first::NewestFirst;
 use crate::directory::Contact;
-use crate::rows::{TypedRow, TypedTable, Version, bucket_of};
+use crate::rows::{Export, Kept, OnErasure, Personal, TypedRow, TypedTable, Version, bucket_of};
 
 /// Number of contacts from which further ones are spread. ScyllaDB warns of a partition with twice
 /// as many rows.
 pub(super) const SPREAD_FROM: u64 = 50_000;
 
-const FIRST: TypedTable<AccountId, ContactId, Contact> =
-    TypedTable::new(Table::Contacts, "contact");
+pub(crate) const FIRST: TypedTable<AccountId, ContactId, Contact> = TypedTable::new(
+    Table::Contacts,
+    "contact",
+    Kept::Until("the account deletes the contact"),
+    Personal::Yes(Export::Includes, OnErasure::Deleted),
+);
 
-const FURTHER: TypedTable<(AccountId, u16), ContactId, Contact> =
-    TypedTable::new(Table::Contacts, "contact");
+pub(crate) const FURTHER: TypedTable<(AccountId, u16), ContactId, Contact> = TypedTable::new(
+    Table::Contacts,
+    "contact",
+    Kept::With(&FIRST.declaration),
+    Personal::Yes(Export::Includes, OnErasure::Deleted),
+);
 
 /// Accounts whose new contacts are spread. Versions before 0.3 cannot read those.
-pub(super) const SPREAD: TypedTable<AccountId, (), ()> =
-    TypedTable::plain(Table::Meta, "mark of spread contacts").prefixed("spread");
+pub(crate) const SPREAD: TypedTable<AccountId, (), ()> = TypedTable::plain(
+    Table::Meta,
+    "mark of spread contacts",
+    Kept::Forever("one row says that a step was done"),
+    Personal::No,
+)
+.prefixed("spread");
 
 /// Returns the row for a new contact.
 pub(super) async fn new_row(

@@ -13,10 +13,10 @@ use zajil_model::pace::SavedPace;
 use zajil_storage::{StoreError, Table};
 
 use crate::instance::context::InstanceContext;
-use crate::rows::TypedTable;
+use crate::rows::{Kept, Personal, TypedTable};
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(super) struct InstanceCheckpoint {
+pub(crate) struct InstanceCheckpoint {
     #[serde(default)]
     pub(super) pace: SavedPace,
     /// Why the session stays closed until a person acts.
@@ -35,8 +35,12 @@ pub(super) struct InstanceCheckpoint {
     pub(super) silence: Option<SavedSilence>,
 }
 
-pub(super) const CHECKPOINTS: TypedTable<InstanceId, (), InstanceCheckpoint> =
-    TypedTable::new(Table::Checkpoints, "checkpoint");
+pub(crate) const CHECKPOINTS: TypedTable<InstanceId, (), InstanceCheckpoint> = TypedTable::new(
+    Table::Checkpoints,
+    "checkpoint",
+    Kept::Forever("each instance has one small row, which also outlasts the instance"),
+    Personal::No,
+);
 
 /// Returns the default for an instance without a checkpoint.
 pub(super) async fn read(

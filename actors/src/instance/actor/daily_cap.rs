@@ -14,12 +14,12 @@ use zajil_storage::{RowStore, RowWrite, StoreError, Table, WriteResult};
 
 use crate::instance::actor::outbox::RETRY_DELAY;
 use crate::instance::context::InstanceContext;
-use crate::rows::{TypedTable, Version};
+use crate::rows::{Kept, Personal, TypedTable, Version};
 
 /// Row in the store. The epoch (ownership period of the shard) distinguishes the reservations of
 /// two owners.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-struct CapReservationRow {
+pub(crate) struct CapReservationRow {
     day: i32,
     reserved: u64,
     epoch: Epoch,
@@ -75,8 +75,12 @@ impl CapReservationWritten {
     }
 }
 
-const RESERVATIONS: TypedTable<InstanceId, (), CapReservationRow> =
-    TypedTable::new(Table::DayCaps, "daily cap");
+pub(crate) const RESERVATIONS: TypedTable<InstanceId, (), CapReservationRow> = TypedTable::new(
+    Table::DayCaps,
+    "daily cap",
+    Kept::Forever("each instance has one small row, which also outlasts the instance"),
+    Personal::No,
+);
 
 fn saved_in(row: Option<&Vec<u8>>) -> Result<Option<SavedDailyCap>, StoreError> {
     let row = row.map(|row| RESERVATIONS.decode(row));

@@ -14,11 +14,16 @@ use crate::instance::actor::cancel_marks::PurgeReply;
 use crate::instance::actor::queue_reader::LAST;
 use crate::instance::actor::requests::answer;
 use crate::instance::actor::{InstanceMsg, InstanceState};
-use crate::rows::TypedTable;
+use crate::rows::{Kept, Personal, TypedTable};
 
 /// Highest id that was purged.
-const PURGED: TypedTable<InstanceId, (), MessageId> =
-    TypedTable::plain(Table::Checkpoints, "purge of an instance").named("purged");
+pub(crate) const PURGED: TypedTable<InstanceId, (), MessageId> = TypedTable::plain(
+    Table::Checkpoints,
+    "purge of an instance",
+    Kept::Forever("each instance has one small row, which also outlasts the instance"),
+    Personal::No,
+)
+.named("purged");
 
 /// Returns the highest id that was purged, if the instance ever was.
 pub(super) async fn read(

@@ -21,12 +21,17 @@ use crate::feed::events::{self, AccountEvent, InstanceEvent};
 use crate::instance::SessionStatus;
 use crate::instance::actor::handle::InstanceHandle;
 use crate::instance::context::InstanceContext;
-use crate::rows::{TypedTable, run_all};
+use crate::rows::{Kept, Personal, TypedTable, run_all};
 use crate::runtime::EngineError;
 use crate::runtime::duties::{DutyError, Round};
 
-const REPORTED: TypedTable<InstanceId, (), ReportedStatus> =
-    TypedTable::new(Table::Checkpoints, "reported status").named("reported");
+pub(crate) const REPORTED: TypedTable<InstanceId, (), ReportedStatus> = TypedTable::new(
+    Table::Checkpoints,
+    "reported status",
+    Kept::Forever("each instance has one small row, which also outlasts the instance"),
+    Personal::No,
+)
+.named("reported");
 
 /// Interval between reports, and so the minimum time between two events about one session.
 const REPORT_INTERVAL: Duration = Duration::from_secs(2);
@@ -49,7 +54,7 @@ impl StatusReports {
 
 /// Last reported status of an instance.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct ReportedStatus {
+pub(crate) struct ReportedStatus {
     session: Option<InstanceEvent>,
     holds: Vec<Hold>,
 }

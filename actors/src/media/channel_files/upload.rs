@@ -11,7 +11,7 @@ use zajil_transport::{ManagementError, MediaIdError};
 use super::{CHANNEL_FILES, ChannelFile, MAX_SLOTS_PER_FILE, temporary};
 use crate::media::MediaLibrary;
 use crate::media::rows::part_count;
-use crate::rows::{SCAN_ROWS, ScannedRow};
+use crate::rows::{SCAN_ROWS, ScannedRow, Sweep, Swept};
 
 /// Time limit of an upload. Without it, a connection that hangs would block the file. The limit is
 /// enough for the largest file at 200 KB/s.
@@ -52,21 +52,23 @@ impl MediaLibrary {
         }
     }
 
-    /// Deletes the stored file ids of an instance that have expired or are corrupt.
-    pub(crate) async fn delete_expired_ids(&self, instance: InstanceId) -> Result<(), StoreError> {
-        let mut scan = CHANNEL_FILES.scan(instance);
-        while let Some(mut rows) = scan.next(self.store(), SCAN_ROWS).await? {
-            rows.retain(|row| !row.value().is_ok_and(|file| file.until >= self.now()));
-            if !rows.is_empty() {
-                let deletes = rows.into_iter().map(ScannedRow::delete);
-                self.store().write(deletes.collect()).await?;
-            }
-        }
-        Ok(())
-    }
-
     /// Deletes all stored file ids of an instance.
     pub(crate) async fn delete_ids(&self, instance: InstanceId) -> Result<(), StoreError> {
         CHANNEL_FILES.delete_partition(self.store(), instance).await
     }
+}
+
+/// Deletes the stored file ids of an instance that have expired or are corrupt.
+pub(super) fn delete_expired_ids(sweep: Sweep<'_>, instance: InstanceId) -> Swept<'_> {
+    Box::pin(async move {
+        let mut scan = CHANNEL_FILES.scan(instance);
+        while let Some(mut rows) = scan.next(sweep.store, SCAN_ROWS).await? {
+            rows.retain(|row| !row.value().is_ok_and(|file| file.until >= sweep.now));
+            if !rows.is_empty() {
+                let deletes = rows.into_iter().map(ScannedRow::delete);
+                sweep.store.write(deletes.collect()).await?;
+            }
+        }
+        Ok(())
+    })
 }

@@ -2,6 +2,9 @@
 //!
 //! Such a row would fail in every search, so it is moved to a partition of its own. Its bytes stay
 //! there for a month, and every node reports it for that time.
+//!
+//! An erasure cannot tell whose such a row is. So a duty may only store personal data that outlasts
+//! an erasure anyway, such as the address in an opt-out. Any other duty does not compile.
 
 use std::time::Duration;
 
@@ -11,10 +14,10 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{Row, RowWrite, StoreError, Table};
 
 use super::{Duties, Duty};
-use crate::rows::TypedTable;
+use crate::rows::{Export, Kept, OnErasure, Personal, TypedTable};
 
-/// How long a damaged row is kept. It may contain personal data that no erasure can find, so this
-/// is less than the shortest retention of messages.
+/// How long a damaged row is kept for an investigation. It may contain an address, so this is less
+/// than the shortest retention of messages.
 const KEPT_FOR: Duration = Duration::from_secs(30 * 86_400);
 
 /// Maximum number of damaged rows that a node counts for one duty, which bounds their memory.
@@ -24,8 +27,16 @@ const MAX_COUNTED: usize = 1_000;
 const PAGE_ROWS: usize = 100;
 
 /// By the table, the partition and the sort key that the row had.
-const SET_ASIDE: TypedTable<(), Vec<u8>, SetAside> =
-    TypedTable::new(Table::Checkpoints, "damaged row").prefixed("damaged rows");
+pub(crate) const SET_ASIDE: TypedTable<(), Vec<u8>, SetAside> = TypedTable::new(
+    Table::Checkpoints,
+    "damaged row",
+    Kept::Until("the duty `damaged_rows` finds the row older than 30 days"),
+    Personal::Yes(
+        Export::HasTheOriginal,
+        OnErasure::Stays("an erasure cannot read a damaged row"),
+    ),
+)
+.prefixed("damaged rows");
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DamagedRow {
@@ -35,7 +46,7 @@ pub struct DamagedRow {
 }
 
 #[derive(Serialize, Deserialize)]
-struct SetAside {
+pub(crate) struct SetAside {
     duty: String,
     row: DamagedRow,
     value: Blob,
@@ -56,7 +67,13 @@ impl Duties {
                         tracing::info!(duty, row = row.name, "deleted an old damaged row");
                     }
                     Ok(SetAside { duty, row, .. }) => self.count(&duty, stored.raw.key.sort, row),
-                    Err(error) => tracing::error!(%error, "cannot read a row that was set aside"),
+                    Err(error) => {
+                        tracing::error!(%error, "cannot read a row that was set aside");
+                        // Its age is unknown, so it would otherwise stay for ever.
+                        if now.is_some() {
+                            self.store().write(vec![stored.delete()]).await?;
+                        }
+                    }
                 }
             }
         }
@@ -72,6 +89,12 @@ impl Duties {
         name: String,
         error: &StoreError,
     ) -> Result<(), StoreError> {
+        const {
+            assert!(
+                !D::ROWS.declaration.personal.is_erased(),
+                "an erasure cannot find a damaged row of this duty: store only ids in its rows"
+            );
+        }
         let (duty, old, remedy) = (D::NAME, &damaged.key, D::IF_DAMAGED);
         let key = [&[old.table as u8][..], &old.partition, &old.sort].concat();
         let copy = SetAside {

@@ -20,6 +20,8 @@ pub(crate) trait Duty: Clone + Send + Sync + 'static {
 
     /// Name in `zajil status` and in the metrics. It never changes.
     const NAME: &'static str;
+    /// A row that is damaged is [set aside](super::damaged), where no erasure finds it. So the rows
+    /// must not have personal data that an erasure deletes or hides.
     const ROWS: TypedTable<Self::Partition, Self::Key, Self::Row>;
     /// Maximum number of rows that a node runs at the same time. If it is 1, the rows of a
     /// partition run in the order of their keys.

@@ -8,7 +8,7 @@ use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::{MemoryStore, StoreError, Table};
 
 use super::*;
-use crate::rows::TypedTable;
+use crate::rows::{Kept, Personal, TypedTable};
 
 const SECOND: Duration = Duration::from_secs(1);
 const DAY: Duration = Duration::from_secs(86_400);
@@ -48,7 +48,12 @@ impl Duty for Chores {
     type Row = Chore;
 
     const NAME: &'static str = "chores";
-    const ROWS: TypedTable<Shard, u64, Chore> = TypedTable::new(Table::Events, "chore");
+    const ROWS: TypedTable<Shard, u64, Chore> = TypedTable::new(
+        Table::Events,
+        "chore",
+        Kept::Until("the chore is done"),
+        Personal::No,
+    );
     const AT_ONCE: usize = 4;
     const RETRY: Backoff = Backoff::doubling(Duration::from_secs(10), Duration::from_secs(40));
     const IF_DAMAGED: &'static str = "Do it yourself.";
@@ -216,6 +221,21 @@ async fn damaged_row_is_reported_after_a_restart_until_it_expires() {
     assert_eq!(counts, [1, 1, 0, 0]);
     let name = &chores.report("chores").newest_damaged[0].name;
     assert_eq!(*name, format!("chore 7 of shard {SHARD}"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn unreadable_copy_of_a_damaged_row_is_deleted() {
+    let duties = Chores::stored(&[]).await.duties;
+    let row = damaged::SET_ASIDE.row((), vec![7]);
+    let unreadable = row.put_bytes(b"damaged".to_vec());
+    duties.store().write(vec![unreadable]).await.unwrap();
+
+    for (now, is_kept) in [(None, true), (Some(duties.shared.clock.now()), false)] {
+        duties.review_damaged_rows(now).await.unwrap();
+
+        let stored = row.get_bytes(duties.store()).await.unwrap();
+        assert_eq!(stored.is_some(), is_kept);
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -10,18 +10,42 @@ use zajil_model::lease::{EXPIRY_TIMEOUT, LeaseRow, NodeId, NodeState, RENEW_INTE
 use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::{RowWrite, Store, StoreError, Table, WriteResult};
 
-use crate::rows::{TypedRow, TypedTable};
+use crate::rows::{Kept, Personal, TypedRow, TypedTable};
 
-const MEMBERS: TypedTable<(), NodeId, Member> = TypedTable::new(Table::Members, "member");
-const CLUSTER: TypedTable<(), (), String> =
-    TypedTable::new(Table::Members, "name of the cluster").prefixed("cluster");
-const AUTHORITY: TypedTable<(), (), String> =
-    TypedTable::new(Table::Members, "certificate authority").prefixed("authority");
-const LEASES: TypedTable<NodeId, (), LeaseRow> = TypedTable::new(Table::Leases, "lease");
+pub(crate) const MEMBERS: TypedTable<(), NodeId, Member> = TypedTable::new(
+    Table::Members,
+    "member",
+    Kept::Forever("a cluster has few rows, which are replaced"),
+    Personal::No,
+);
+pub(crate) const CLUSTER: TypedTable<(), (), String> = TypedTable::new(
+    Table::Members,
+    "name of the cluster",
+    Kept::Forever("a cluster has few rows, which are replaced"),
+    Personal::No,
+)
+.prefixed("cluster");
+pub(crate) const AUTHORITY: TypedTable<(), (), String> = TypedTable::new(
+    Table::Members,
+    "certificate authority",
+    Kept::Forever("a cluster has few rows, which are replaced"),
+    Personal::No,
+)
+.prefixed("authority");
+pub(crate) const LEASES: TypedTable<NodeId, (), LeaseRow> = TypedTable::new(
+    Table::Leases,
+    "lease",
+    Kept::Forever("a cluster has few rows, which are replaced"),
+    Personal::No,
+);
 
 /// Owners of shards, in partitions of [`SHARDS_TOGETHER`].
-const OWNERS: TypedTable<u16, Shard, ShardRow> =
-    TypedTable::new(Table::ShardOwners, "owner of a shard");
+pub(crate) const OWNERS: TypedTable<u16, Shard, ShardRow> = TypedTable::new(
+    Table::ShardOwners,
+    "owner of a shard",
+    Kept::Forever("a cluster has few rows, which are replaced"),
+    Personal::No,
+);
 
 /// Number of shard rows per partition. With 16, few writes compete for the same partition, and a
 /// scan of all shards takes only 64 reads.

@@ -7,6 +7,7 @@ mod documents;
 mod features;
 mod folders;
 mod guarantees;
+mod tables;
 
 fn repository() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")

@@ -1,0 +1,64 @@
+//! What the retention sweep hands to a table that has its own function for deleting old rows.
+
+use std::any::Any;
+use std::error::Error;
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use zajil_model::clock_watch::is_ahead;
+use zajil_model::time::Timestamp;
+use zajil_storage::{RowStore, Table};
+
+use super::{Kept, Personal, TypedTable};
+
+/// When work last succeeded that is too costly for every sweep, by its owner and its name.
+pub(crate) const LAST_RUNS: TypedTable<u64, String, Timestamp> = TypedTable::plain(
+    Table::Checkpoints,
+    "time of the last sweep",
+    Kept::Forever("an account has one row, which is replaced"),
+    Personal::No,
+)
+.prefixed("swept");
+
+/// The running deletion of the old rows of a table.
+pub type Swept<'a> = BoxFuture<'a, Result<(), Box<dyn Error + Send + Sync>>>;
+
+/// One sweep of one table.
+#[derive(Clone, Copy, Debug)]
+pub struct Sweep<'a> {
+    pub(crate) store: &'a dyn RowStore,
+    pub(crate) now: Timestamp,
+    /// `now` less the age that the table declares. Rows from before this time are deleted.
+    pub(crate) oldest_kept: Timestamp,
+    /// The features of the engine. A feature cannot name the engine, which depends on it.
+    pub(crate) features: &'a [&'a (dyn Any + Send + Sync)],
+}
+
+impl<'a> Sweep<'a> {
+    /// Returns the entry type of a feature, such as `Batches`.
+    pub(crate) fn feature<F: Any>(self) -> &'a F {
+        let found = self.features.iter().find_map(|any| any.downcast_ref());
+        found.expect("the type is listed in `features!` of the engine")
+    }
+
+    /// Runs `work`, unless it has succeeded within the last `interval`. `owner` and `name` are the
+    /// stored key of that time.
+    pub(crate) fn at_most_every(
+        self,
+        interval: Duration,
+        owner: u64,
+        name: &str,
+        work: Swept<'a>,
+    ) -> Swept<'a> {
+        let row = LAST_RUNS.row(owner, name.to_owned());
+        let is_due = move |last| self.now.since(last) >= interval || is_ahead(last, self.now);
+        Box::pin(async move {
+            let last = row.get(self.store).await.unwrap_or(None);
+            if last.is_none_or(is_due) {
+                work.await?;
+                row.set(self.store, &self.now).await?;
+            }
+            Ok(())
+        })
+    }
+}

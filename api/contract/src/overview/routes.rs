@@ -95,5 +95,7 @@ routes! {
     }
 }
 
-choice!(BatchState, "BatchState", words::BatchState::CHOICES);
-choice!(Reason, "FailureReason", words::FailureReason::CHOICES);
+// These parameters were released as strings. With an enum instead, programs that pass a string to a
+// generated client would no longer compile.
+choice!(BatchState, words::BatchState::CHOICES);
+choice!(Reason, words::FailureReason::CHOICES);

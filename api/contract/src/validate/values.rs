@@ -184,9 +184,10 @@ impl FromValue for Day {
 }
 
 /// Lets a request choose a value of an enum by its word. The literal is the name of the enum in the
-/// OpenAPI documents, which [`words::lists`](crate::words::lists) must have.
+/// OpenAPI documents, which [`words::lists`](crate::words::lists) must have. Without a name, the
+/// documents describe the value as a string.
 macro_rules! choice {
-    ($type:ty, $name:literal, $choices:expr) => {
+    ($type:ty, $($name:literal,)? $choices:path) => {
         impl $crate::validate::typed::FromValue for $type {
             fn from_value(
                 value: $crate::json::JsonValue<'_>,
@@ -194,9 +195,9 @@ macro_rules! choice {
                 $crate::validate::field::choice($choices)(value)
             }
 
-            fn value_schema() -> utoipa::openapi::RefOr<utoipa::openapi::Schema> {
+            $(fn value_schema() -> utoipa::openapi::RefOr<utoipa::openapi::Schema> {
                 $crate::schema::text($name)
-            }
+            })?
         }
     };
 }

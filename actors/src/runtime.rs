@@ -8,6 +8,8 @@ pub mod duties;
 pub(crate) mod group_queues;
 pub mod ids;
 pub(crate) mod owned_actors;
+#[cfg(test)]
+pub(crate) mod paused_clock;
 pub mod read_cache;
 mod response;
 mod results;

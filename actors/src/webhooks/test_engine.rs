@@ -3,9 +3,8 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use tokio::time::Instant;
 use zajil_egress::{Egress, EgressConfig, SystemResolver};
-use zajil_model::time::{Clock, Mono, Timestamp};
+use zajil_model::time::Timestamp;
 use zajil_model::webhook::{
     DEFAULT_MAX_IN_FLIGHT, DeliveryLimits, DeliveryProgress, DeliveryQueue, EventKind,
     WebhookFormat,
@@ -16,21 +15,8 @@ use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 use super::{EndpointEvent, EndpointPorts, EventDetails, EventFormat};
 use crate::engine::{Engine, EnginePorts};
 use crate::feed::FeedCursor;
+use crate::runtime::paused_clock::PausedClock;
 use crate::runtime::shard_router::ClusterAccess;
-
-/// Clock that follows Tokio's timers, which tests pause and advance.
-#[derive(Debug)]
-struct PausedClock(Instant);
-
-impl Clock for PausedClock {
-    fn now(&self) -> Timestamp {
-        Timestamp::from_seconds(1_800_000_000) + self.0.elapsed()
-    }
-
-    fn mono(&self) -> Mono {
-        Mono::from_nanos(self.0.elapsed().as_nanos() as u64)
-    }
-}
 
 #[derive(Debug)]
 struct EmptyFormat;
@@ -61,7 +47,7 @@ pub(super) fn empty_queue(now: Timestamp) -> DeliveryQueue<EndpointEvent, FeedCu
 pub(super) async fn engine() -> Engine {
     let ports = EnginePorts {
         store: Arc::new(MemoryStore::new()),
-        clock: Arc::new(PausedClock(Instant::now())),
+        clock: PausedClock::start(),
         transports: Vec::new(),
         secrets: SecretKeys::parse(&SecretKeys::file_text([1; KEY_BYTES])).unwrap(),
         cluster_access: ClusterAccess::alone(),

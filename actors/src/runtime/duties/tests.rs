@@ -4,28 +4,15 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use serde::{Deserialize, Serialize};
 use tokio::time::sleep;
-use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::{MemoryStore, StoreError, Table};
 
 use super::*;
 use crate::rows::{Kept, Personal, TypedTable};
+use crate::runtime::paused_clock::PausedClock;
 
 const SECOND: Duration = Duration::from_secs(1);
 const DAY: Duration = Duration::from_secs(86_400);
 const SHARD: Shard = Shard::of(1);
-
-#[derive(Debug)]
-struct PausedClock(Instant);
-
-impl Clock for PausedClock {
-    fn now(&self) -> Timestamp {
-        Timestamp::from_seconds(1_800_000_000) + self.0.elapsed()
-    }
-
-    fn mono(&self) -> Mono {
-        Mono::from_nanos(0) + self.0.elapsed()
-    }
-}
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
 enum Chore {
@@ -80,10 +67,7 @@ impl Duty for Chores {
 impl Chores {
     /// Starts a node on a store.
     fn on(store: Arc<dyn RowStore>) -> Self {
-        let (clock, stop) = (
-            Arc::new(PausedClock(Instant::now())),
-            CancellationToken::new(),
-        );
+        let (clock, stop) = (PausedClock::start(), CancellationToken::new());
         let duties = Duties::new(store, clock, Ownership::alone(), TaskTracker::new(), stop);
         Self {
             driver: Arc::new(Driver::new::<Self>(&duties)),

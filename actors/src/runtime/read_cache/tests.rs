@@ -3,31 +3,18 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use futures_util::future::join_all;
-use tokio::time::{Instant, sleep, timeout};
-use zajil_model::time::Timestamp;
+use tokio::time::{sleep, timeout};
 
 use super::*;
+use crate::runtime::paused_clock::PausedClock;
 
 const SECOND: Duration = Duration::from_secs(1);
-
-#[derive(Debug)]
-struct PausedClock(Instant);
-
-impl Clock for PausedClock {
-    fn now(&self) -> Timestamp {
-        Timestamp::default()
-    }
-
-    fn mono(&self) -> Mono {
-        Mono::from_nanos(self.0.elapsed().as_nanos() as u64)
-    }
-}
 
 struct Counter(ReadCache<(), u32, ()>, AtomicU32);
 
 impl Counter {
     fn new() -> Self {
-        let clock: Arc<dyn Clock> = Arc::new(PausedClock(Instant::now()));
+        let clock = PausedClock::start();
         Self(
             ReadCache::new(10, Lifetime::SETTINGS, &clock, &TaskTracker::new()),
             AtomicU32::new(1),

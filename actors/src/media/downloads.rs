@@ -135,7 +135,11 @@ impl Duty for MediaLibrary {
             || pending.next_at > self.now()
             || self.store().disk_pressure() > DiskPressure::None
         {
-            return Ok(Next::Wait);
+            return Ok(match pending.failures {
+                0 => Next::Wait,
+                // The first attempt is made when the message arrives.
+                _ => Next::WaitAfterFailure(message.tick().time()),
+            });
         }
         match self.fetch_and_store(&pending, message).await {
             Ok(None) => Ok(Next::Done(Vec::new())),

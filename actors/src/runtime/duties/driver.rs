@@ -2,7 +2,7 @@
 //!
 //! The store is the queue. A *search* reads a partition page by page and runs every row, whatever
 //! happens to the others. If rows are left, the partition is searched again after a pause. So the
-//! driver remembers nothing about a row that waits, and a backlog of any size needs no memory.
+//! driver remembers only a few failing rows, and a backlog of any size needs no memory.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -29,6 +29,10 @@ const SEARCHES_AT_ONCE: usize = 8;
 /// rest.
 const MAX_NEW_ROWS: usize = 1_000;
 
+/// Maximum number of rows of a partition whose failures are timed. Reports only show the oldest
+/// failure, so the first rows that fail are enough. 1,024 shards then need a few megabytes.
+const MAX_FAILING_ROWS: usize = 16;
+
 /// The state of one [`Duty`] on this node.
 #[derive(Debug)]
 pub(crate) struct Driver {
@@ -45,7 +49,10 @@ pub(crate) struct Driver {
 
 #[derive(Debug)]
 struct Unfinished {
+    /// Reports the backlog, and errors of reading the partition.
     job: Job,
+    /// A failing row has its own job, so that its failure begins and ends with that row.
+    failing_rows: Mutex<BTreeMap<RowKey, Job>>,
     /// Whether rows may have been added since the latest search began.
     has_new_rows: AtomicBool,
     end_pause: Notify,
@@ -75,6 +82,13 @@ impl Driver {
             running: Mutex::default(),
             unfinished: Mutex::default(),
         }
+    }
+}
+
+impl Unfinished {
+    fn of<D: Duty>(duty: &D, partition: D::Partition) -> Option<Arc<Self>> {
+        let all = duty.driver().unfinished.lock();
+        all.get(&D::ROWS.partition(partition)).cloned()
     }
 }
 
@@ -140,6 +154,7 @@ fn mark_unfinished<D: Duty>(duty: &D, partition: D::Partition) -> Arc<Unfinished
     let unfinished = all.entry(D::ROWS.partition(partition)).or_insert_with(|| {
         let new = Arc::new(Unfinished {
             job: duties.job(D::NAME),
+            failing_rows: Mutex::default(),
             has_new_rows: AtomicBool::new(true),
             end_pause: Notify::new(),
         });
@@ -184,6 +199,11 @@ async fn has_rows<D: Duty>(duty: &D, partition: D::Partition) -> Result<bool, St
 
 /// Runs each row of a partition once. Returns the first error after all rows have had their turn.
 async fn search<D: Duty>(duty: &D, partition: D::Partition, job: &Job) -> Result<Left, DutyError> {
+    let state = Unfinished::of(duty, partition);
+    let failing_rows = state.as_ref().map(|state| &state.failing_rows);
+    // A row can be deleted without a success, for example when its work is given up.
+    let mut not_found: BTreeSet<RowKey> =
+        failing_rows.map_or_else(BTreeSet::new, |rows| rows.lock().keys().cloned().collect());
     if !job.attempt(has_rows(duty, partition)).await? {
         return Ok(Left::Nothing);
     }
@@ -201,6 +221,7 @@ async fn search<D: Duty>(duty: &D, partition: D::Partition, job: &Job) -> Result
         }
         let mut runs = Vec::new();
         for row in rows {
+            not_found.remove(&row.raw.key);
             runs.push(run_row(duty, partition, row.raw, job));
         }
         let mut runs = stream::iter(runs).buffer_unordered(D::AT_ONCE);
@@ -211,10 +232,15 @@ async fn search<D: Duty>(duty: &D, partition: D::Partition, job: &Job) -> Result
             break;
         }
     }
+    job.end_failure();
+    if let Some(rows) = failing_rows {
+        rows.lock().retain(|key, _| !not_found.contains(key));
+    }
     left
 }
 
-/// Runs a row, or sets it aside if it is damaged, and reports the result.
+/// Runs a row, or sets it aside if it is damaged, and reports the result. `job` has the row in its
+/// backlog.
 async fn run_row<D: Duty>(
     duty: &D,
     partition: D::Partition,
@@ -226,6 +252,9 @@ async fn run_row<D: Duty>(
         let key = key.map_or_else(|| format!("key {:02x?}", row.key.sort), D::describe);
         format!("{key} of {} {partition}", D::Partition::KIND)
     };
+    let state = Unfinished::of(duty, partition);
+    let failing = state.and_then(|state| state.failing_rows.lock().remove(&row.key));
+    let own_job = failing.unwrap_or_else(|| driver.duties.job(D::NAME));
     let work = async {
         let wrong_key = || StoreError::corrupt("key", "unknown format");
         let decoded = key.ok_or_else(wrong_key);
@@ -249,14 +278,24 @@ async fn run_row<D: Duty>(
                 Ok(Left::Nothing)
             }
             Next::Wait => Ok(Left::Rows),
+            Next::WaitAfterFailure(since) => {
+                own_job.take_over_failure(name, since);
+                Ok(Left::Rows)
+            }
             Next::Queued => Ok::<_, DutyError>(Left::Nothing),
         }
     };
-    let left = job.attempt_on(name, work).await?;
-    if left == Left::Nothing {
+    let left = own_job.attempt_on(name, work).await;
+    if left == Ok(Left::Nothing) {
         job.change_backlog(|rows| rows.saturating_sub(1));
+    } else if own_job.is_failing() {
+        let state = mark_unfinished(duty, partition);
+        let mut failing_rows = state.failing_rows.lock();
+        if failing_rows.len() < MAX_FAILING_ROWS {
+            failing_rows.insert(row.key, own_job);
+        }
     }
-    Ok(left)
+    left
 }
 
 impl Drop for RunningRow<'_> {

@@ -4,6 +4,7 @@ use std::fmt::Display;
 
 use zajil_model::backoff::Backoff;
 use zajil_model::id::{AccountId, Shard};
+use zajil_model::time::Timestamp;
 use zajil_storage::RowWrite;
 
 use super::{Driver, DutyError};
@@ -53,6 +54,9 @@ pub(crate) enum Next {
     Done(Vec<RowWrite>),
     /// The work cannot begin yet, so the row runs again at the next search.
     Wait,
+    /// Like `Wait`, for a row that pauses after failed attempts. The row counts as failing since
+    /// this time, even if the attempts were made before a restart or by another node.
+    WaitAfterFailure(Timestamp),
     /// A queue of the feature has taken the work, because it handles many rows together. That queue
     /// retries, reports through a [`Job`](super::Job), and deletes the row.
     Queued,

@@ -8,10 +8,13 @@ use std::fmt;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use zajil_model::backoff::Backoff;
+use zajil_model::time::Timestamp;
 
+use super::report::Failure;
 use super::{Duties, Shared};
 use crate::runtime::retry::retry;
 
@@ -93,8 +96,31 @@ impl Job {
 
     pub(crate) fn succeeded(&self) {
         self.part_succeeded();
+        self.end_failure();
+    }
+
+    pub(super) fn end_failure(&self) {
         self.shared
             .change(self.duty, |state| state.failing.remove(&self.id));
+    }
+
+    pub(super) fn is_failing(&self) -> bool {
+        self.shared
+            .change(self.duty, |state| state.failing.contains_key(&self.id))
+    }
+
+    /// Reports that `subject` has been failing since a time, unless the job has its own error.
+    pub(super) fn take_over_failure(&self, subject: impl FnOnce() -> String, since: Timestamp) {
+        let clock = &self.shared.clock;
+        self.shared.change(self.duty, |state| {
+            let error = || format!("{}: an earlier attempt has failed", subject());
+            state.last_error.get_or_insert_with(|| (since, error()));
+            state.failing.entry(self.id).or_insert_with(|| Failure {
+                noticed_at: clock.mono(),
+                earlier: clock.now().since(since),
+                latest_error: String::new(),
+            });
+        });
     }
 
     /// Reports a success that does not end the failure of other parts of this job.
@@ -119,9 +145,12 @@ impl Job {
         let clock = &self.shared.clock;
         let is_news = self.shared.change(self.duty, |state| {
             state.last_error = Some((clock.now(), error.to_owned()));
-            let new = || (clock.mono(), String::new());
-            let (_, logged) = state.failing.entry(self.id).or_insert_with(new);
-            std::mem::replace(logged, error.to_owned()) != error
+            let failure = state.failing.entry(self.id).or_insert_with(|| Failure {
+                noticed_at: clock.mono(),
+                earlier: Duration::ZERO,
+                latest_error: String::new(),
+            });
+            std::mem::replace(&mut failure.latest_error, error.to_owned()) != error
         });
         // Some jobs are repeated several times a second, which would flood the log.
         if is_news {

@@ -50,11 +50,20 @@ pub(super) struct DutyState {
     pub(super) last_error: Option<(Timestamp, String)>,
     /// Id of the newest job.
     pub(super) last_job: u64,
-    /// For each failing job, the time of its first failure and its latest error.
-    pub(super) failing: BTreeMap<u64, (Mono, String)>,
+    /// By the id of the job.
+    pub(super) failing: BTreeMap<u64, Failure>,
     /// By the key under which each row was set aside.
     pub(super) damaged: BTreeMap<Vec<u8>, DamagedRow>,
     pub(super) if_damaged: &'static str,
+}
+
+#[derive(Debug)]
+pub(super) struct Failure {
+    /// When this node first saw the job fail.
+    pub(super) noticed_at: Mono,
+    /// For how long the work had been failing by then.
+    pub(super) earlier: Duration,
+    pub(super) latest_error: String,
 }
 
 impl Duties {
@@ -105,7 +114,7 @@ impl DutyState {
             failing_for: self
                 .failing
                 .values()
-                .map(|(since, _)| now.since(*since))
+                .map(|failure| failure.earlier + now.since(failure.noticed_at))
                 .max(),
             damaged_rows: damaged.len() as u64,
             newest_damaged: damaged

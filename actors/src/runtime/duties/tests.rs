@@ -19,6 +19,8 @@ enum Chore {
     TakesASecond,
     Fails,
     Panics,
+    /// Failed ten minutes before the node started, and is not due again.
+    FailedEarlier,
 }
 
 #[derive(Clone)]
@@ -59,6 +61,10 @@ impl Duty for Chores {
             Chore::TakesASecond => sleep(SECOND).await,
             Chore::Fails => return Err(StoreError::Overloaded.into()),
             Chore::Panics => panic!("a bug in a duty"),
+            Chore::FailedEarlier => {
+                let since = PausedClock::start().now() - SECOND * 600;
+                return Ok(Next::WaitAfterFailure(since));
+            }
         }
         Ok(Next::Done(Vec::new()))
     }
@@ -169,6 +175,36 @@ async fn failure_ends_when_the_row_succeeds() {
     let report = chores.report("chores");
     assert_eq!((chores.left().await, report.failing_for), (0, None));
     assert!(report.last_success.unwrap() > report.last_error.unwrap().0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn time_of_failure_is_that_of_the_oldest_failing_row() {
+    let chores = Chores::stored(&[Chore::Fails; 3]).await;
+    let (store, row) = (chores.duties.store(), |key| Chores::ROWS.row(SHARD, key));
+    let failing_for = || chores.report("chores").failing_for;
+    (0..2).for_each(|key| run_soon(&chores, SHARD, key));
+    sleep(SECOND * 5).await;
+    run_soon(&chores, SHARD, 2);
+    sleep(SECOND * 10).await;
+    assert_eq!(failing_for(), Some(SECOND * 15));
+
+    row(0).set(store, &Chore::TakesASecond).await.unwrap();
+    store.write(vec![row(1).delete()]).await.unwrap();
+    sleep(SECOND * 30).await;
+
+    assert_eq!(failing_for(), Some(SECOND * 40));
+}
+
+#[tokio::test(start_paused = true)]
+async fn row_that_failed_before_a_restart_is_still_failing() {
+    let chores = Chores::stored(&[Chore::FailedEarlier]).await;
+
+    resume(&chores, SHARD);
+    sleep(SECOND * 90).await;
+
+    let report = chores.report("chores");
+    assert_eq!(report.failing_for, Some(SECOND * 690));
+    assert!(report.last_error.unwrap().1.starts_with("chore 0 "));
 }
 
 #[tokio::test(start_paused = true)]

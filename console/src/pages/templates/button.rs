@@ -34,8 +34,11 @@ impl ButtonKind {
 }
 
 impl Button {
-    /// Returns `None` for a kind of button that the editor does not have.
+    /// Returns `None` for a kind of button, or a member, that the editor does not have.
     pub(super) fn of(button: meta::Button<'_>) -> Option<Self> {
+        if !button.has_only(&["type", "text", "url", "phone_number", "example"]) {
+            return None;
+        }
         let (kind, target) = match button.kind() {
             meta::ButtonKind::QuickReply => (ButtonKind::Reply, ""),
             meta::ButtonKind::Url => (ButtonKind::Link, button.url()),

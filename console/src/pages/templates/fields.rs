@@ -29,7 +29,8 @@ pub(super) struct EditorFields {
 }
 
 impl EditorFields {
-    /// Returns `None` if the editor has no field for a component, which an edit would then lose.
+    /// Returns `None` if the editor has no field for a component or for one of its members, which
+    /// an edit would then lose.
     pub(super) fn of(components: &TemplateComponents) -> Option<Self> {
         // The example of a link is a whole, encoded URL, so the editor asks for it again.
         let mut fields = Self {
@@ -37,6 +38,9 @@ impl EditorFields {
             ..Self::default()
         };
         for part in components.iter() {
+            if !part.has_only(&["type", "format", "text", "example", "buttons"]) {
+                return None;
+            }
             let text = part.text().to_owned();
             match (part.kind(), part.format().as_str()) {
                 (Header, "TEXT") => fields.header = text,
@@ -193,6 +197,13 @@ mod tests {
         let fields = EditorFields::of(&components).unwrap();
         assert_eq!(fields.components(None), components);
         assert_eq!(Vec::from_iter(fields.variables()), ["button.1", "name"]);
-        assert!(EditorFields::of(&json!([{"type": "CAROUSEL"}]).into()).is_none());
+        let deep_link = json!({"type": "URL", "text": "Open", "app_deep_link": {"meta_app_id": 7}});
+        for part in [
+            json!({"type": "CAROUSEL"}),
+            json!({"type": "BODY", "text": "Hi", "tone": "warm"}),
+            json!({"type": "BUTTONS", "buttons": [deep_link]}),
+        ] {
+            assert!(EditorFields::of(&json!([part]).into()).is_none());
+        }
     }
 }

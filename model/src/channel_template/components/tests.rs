@@ -117,3 +117,17 @@ fn taken_examples_serve_an_edited_text() {
         json!(["https://a.example/new"])
     );
 }
+
+#[test]
+fn amounts_and_dates_are_read_as_their_fallback() {
+    let components = TemplateComponents::from(json!([{ "type": "body", "parameters": [
+        { "type": "text", "text": "Sara" },
+        { "type": "currency", "currency": { "fallback_value": "SAR 5", "amount_1000": 5000 } },
+        { "type": "date_time", "date_time": { "fallback_value": "1 May" } },
+    ]}]));
+
+    let parameters = components.iter().flat_map(Component::parameters);
+
+    let texts = Vec::from_iter(parameters.map(|(_, text)| text));
+    assert_eq!(texts, ["Sara", "SAR 5", "1 May"]);
+}

@@ -104,15 +104,24 @@ impl<'a> Component<'a> {
     }
 
     /// Returns the name and the text of each parameter that a message gives. Parameters without a
-    /// name are numbered from 1.
+    /// name are numbered from 1. The text of an amount or a date is its `fallback_value`.
     pub fn parameters(self) -> impl Iterator<Item = (String, &'a str)> {
         items(&self.0["parameters"])
             .zip(1_usize..)
             .map(|(parameter, position)| {
                 let name = parameter["parameter_name"].as_str();
                 let name = name.map_or_else(|| position.to_string(), str::to_owned);
-                (name, text(&parameter["text"]))
+                let value = match text(&parameter["type"]).to_ascii_lowercase().as_str() {
+                    kind @ ("currency" | "date_time") => &parameter[kind]["fallback_value"],
+                    _ => &parameter["text"],
+                };
+                (name, text(value))
             })
+    }
+
+    /// Whether the component has no other members than those that are named.
+    pub fn has_only(self, names: &[&str]) -> bool {
+        has_only(self.0, names)
     }
 
     /// Whether there is a `text` at all, even an empty or invalid one.
@@ -161,11 +170,21 @@ impl<'a> Button<'a> {
         text(&self.0["phone_number"])
     }
 
+    /// Whether the button has no other members than those that are named.
+    pub fn has_only(self, names: &[&str]) -> bool {
+        has_only(self.0, names)
+    }
+
     /// Returns the example, whose form depends on the kind of button. It is `null` if there is
     /// none.
     pub(crate) fn example(self) -> &'a Value {
         &self.0["example"]
     }
+}
+
+fn has_only(object: &Value, names: &[&str]) -> bool {
+    let mut members = object.as_object().into_iter().flatten();
+    members.all(|(name, value)| value.is_null() || names.contains(&name.as_str()))
 }
 
 fn text(value: &Value) -> &str {

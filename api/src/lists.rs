@@ -1,8 +1,10 @@
 //! Reads uploaded lists in blocks of rows, for batches, contacts and opt-outs.
 
-use zajil_actors::batch::RefusedRow;
+use std::cmp::Reverse;
+
+use zajil_actors::batch::{RefusalCounts, RefusedRow};
 use zajil_contract::causes::Cause;
-use zajil_contract::lists::RefusedRowBody;
+use zajil_contract::lists::{EqualRefusals, RefusedRowBody};
 use zajil_contract::validate::sentences_by_field;
 use zajil_lists::ListOptions;
 
@@ -29,6 +31,16 @@ pub(crate) fn show_refused_row(refused: RefusedRow) -> RefusedRowBody {
         causes: Cause::of_fields(&refused.errors),
         errors: sentences_by_field(&refused.errors),
     }
+}
+
+pub(crate) fn show_refusals(counts: RefusalCounts) -> Vec<EqualRefusals> {
+    let mut refusals = Vec::from_iter(counts.into_groups().map(|(rows, first)| EqualRefusals {
+        rows,
+        cause: first.errors.first().map(Cause::from),
+        first: show_refused_row(first),
+    }));
+    refusals.sort_by_key(|equal| Reverse(equal.rows));
+    refusals
 }
 
 /// Returns the options that the parameters of an upload stand for.

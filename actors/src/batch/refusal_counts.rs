@@ -1,7 +1,8 @@
-//! Counts the rows that a preview would refuse, by their cause.
+//! Counts the rows that an upload or a preview refuses, by their cause.
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
 use zajil_model::problem::{self, code};
 
 use super::RefusedRow;
@@ -14,8 +15,12 @@ const MAX_CAUSES_WITH_FIELD: usize = 20;
 ///
 /// Once there are many causes, a new one is counted under its code alone. The catalogue has a fixed
 /// number of codes, so memory is bounded although no row is left out.
-#[derive(Debug, Default)]
-pub struct RefusalCounts(BTreeMap<(&'static str, Option<String>), (u64, RefusedRow)>);
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(from = "Vec<Group>", into = "Vec<Group>")]
+pub struct RefusalCounts(BTreeMap<(&'static str, Option<String>), Group>);
+
+/// The number of rows with one cause, and the first of them.
+type Group = (u64, RefusedRow);
 
 impl RefusalCounts {
     /// Returns for each cause the number of its rows, and the first of them.
@@ -24,6 +29,17 @@ impl RefusalCounts {
     }
 
     pub(super) fn count(&mut self, row: &RefusedRow) {
+        self.count_like(row, 1);
+    }
+
+    /// Adds the counts of later rows.
+    pub(super) fn append(&mut self, later: Vec<Group>) {
+        for (rows, first) in later {
+            self.count_like(&first, rows);
+        }
+    }
+
+    fn count_like(&mut self, row: &RefusedRow, rows: u64) {
         let problem = row.errors.first();
         // A client can pass on the error of a row with any code.
         let known = problem.and_then(|problem| problem::words(problem.code()));
@@ -35,7 +51,21 @@ impl RefusalCounts {
         if self.0.len() >= MAX_CAUSES_WITH_FIELD && !self.0.contains_key(&cause) {
             cause.1 = None;
         }
-        self.0.entry(cause).or_insert_with(|| (0, row.clone())).0 += 1;
+        self.0.entry(cause).or_insert_with(|| (0, row.clone())).0 += rows;
+    }
+}
+
+impl From<Vec<Group>> for RefusalCounts {
+    fn from(groups: Vec<Group>) -> Self {
+        let mut counts = Self::default();
+        counts.append(groups);
+        counts
+    }
+}
+
+impl From<RefusalCounts> for Vec<Group> {
+    fn from(counts: RefusalCounts) -> Self {
+        counts.into_groups().collect()
     }
 }
 
@@ -45,6 +75,7 @@ mod tests {
 
     use super::*;
     use crate::batch::RowSource;
+    use crate::rows::{decode, encode};
 
     #[test]
     fn rows_with_ever_new_fields_are_all_counted() {
@@ -60,7 +91,8 @@ mod tests {
         (0..1_000).for_each(|member| count(problem::member_nested(member).at(member)));
         (0..300).for_each(|_| count(problem::phone_needs_country().at("recipient")));
 
-        let groups = Vec::from_iter(counts.into_groups());
+        let between_nodes: RefusalCounts = decode("counts", &encode(&counts)).unwrap();
+        let groups = Vec::from_iter(between_nodes.into_groups());
         let rows_with = |code| {
             let own = groups
                 .iter()

@@ -175,7 +175,9 @@ impl Upload {
             };
             match local.append_rows(block).await {
                 Err(BatchError::Moved) if may_move => {
-                    self.progress.first_refusals = local.progress().first_refusals;
+                    let before = local.progress();
+                    self.progress.first_refusals = before.first_refusals;
+                    self.progress.refusals = before.refusals;
                 }
                 added => {
                     (self.progress, self.next) = (added?, end);
@@ -187,6 +189,7 @@ impl Upload {
         let request = AppendBatchRows::new((self.account, self.id), self.next, rows);
         let added = self.batches.send_rows(request).await?;
         (self.progress.progress, self.next) = (added.progress, end);
+        self.progress.refusals.append(added.refusals.into());
         let first_refusals = &mut self.progress.first_refusals;
         let room = SHOWN_REFUSALS.saturating_sub(first_refusals.len());
         first_refusals.extend(added.first_refusals.into_iter().take(room));

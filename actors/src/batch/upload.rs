@@ -23,6 +23,7 @@ use zajil_transport::TransportFactory;
 use super::copy::{self, CopiedRow};
 use super::people::{Excluded, PersonSet};
 use super::record::{BatchRecord, Progress, RefusedRow, Sender};
+use super::refusal_counts::RefusalCounts;
 use super::row_conversion::{ConvertedRows, RowConverter};
 use super::source::UploadRow;
 use super::wording::Wording;
@@ -78,6 +79,7 @@ pub(super) struct LocalUpload {
     /// Number of the client's next row.
     next: u64,
     first_refusals: Vec<RefusedRow>,
+    refusals: RefusalCounts,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -86,6 +88,9 @@ pub struct UploadProgress {
     pub progress: Progress,
     /// The first rows that this upload refused, at most 100.
     pub first_refusals: Vec<RefusedRow>,
+    /// All rows that this upload refused. An owner of version 0.4 does not count them.
+    #[serde(default)]
+    pub refusals: RefusalCounts,
 }
 
 impl LocalUpload {
@@ -118,6 +123,7 @@ impl LocalUpload {
             channels,
             next: from_row,
             first_refusals: Vec::new(),
+            refusals: RefusalCounts::default(),
         };
         let _block = Arc::clone(&upload.shared.block).lock_owned().await;
         upload.load_progress().await?;
@@ -211,6 +217,7 @@ impl LocalUpload {
         UploadProgress {
             progress: *self.shared.progress.lock(),
             first_refusals: self.first_refusals.clone(),
+            refusals: self.refusals.clone(),
         }
     }
 

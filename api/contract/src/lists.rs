@@ -46,6 +46,9 @@ pub struct UploadResult {
     pub empty_values: BTreeMap<String, u64>,
     /// The first rows that this upload refused, at most 100.
     pub first_refusals: Vec<RefusedRowBody>,
+    /// All rows that this upload refused, counted by their cause. The most frequent comes first.
+    #[serde(default)]
+    pub refusals: Vec<EqualRefusals>,
 }
 
 /// A row that was refused.
@@ -63,6 +66,17 @@ pub struct RefusedRowBody {
     pub causes: Vec<Cause>,
     /// The cell with the phone number.
     pub recipient: Option<String>,
+}
+
+/// Refused rows whose first error has the same code and field.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct EqualRefusals {
+    /// Number of the rows with this error.
+    pub rows: u64,
+    /// The first of them.
+    pub first: RefusedRowBody,
+    /// The cause under which the rows are counted. The first row may have further ones.
+    pub cause: Option<Cause>,
 }
 
 /// Result of an import.

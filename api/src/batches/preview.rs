@@ -29,7 +29,7 @@ use crate::error::{Answer, ApiError};
 use crate::lists::block::RowBlock;
 use crate::lists::consent::ConsentCheck;
 use crate::lists::rows::{ListOrigin, RowReader, refused_list};
-use crate::lists::show_refused_row;
+use crate::lists::{show_refusals, show_refused_row};
 use form::PreviewForm;
 use sample::show_sample;
 
@@ -142,6 +142,7 @@ fn show_preview(
         },
         samples: preview.samples.iter().map(sample).collect(),
         refused: preview.refused.into_iter().map(show_refused_row).collect(),
+        refusals: show_refusals(preview.refusals),
     }
 }
 

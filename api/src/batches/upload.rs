@@ -22,7 +22,7 @@ use crate::call::{Call, Context};
 use crate::error::Answer;
 use crate::lists::rows::{ListOrigin, RowReader};
 use crate::lists::source::ListSource;
-use crate::lists::{list_options, show_refused_row};
+use crate::lists::{list_options, show_refusals, show_refused_row};
 
 pub(super) fn show_upload_result(
     upload: UploadProgress,
@@ -32,6 +32,7 @@ pub(super) fn show_upload_result(
     let UploadProgress {
         progress,
         first_refusals,
+        refusals,
     } = upload;
     UploadResult {
         rows_received: progress.rows_received,
@@ -45,6 +46,7 @@ pub(super) fn show_upload_result(
         consent_columns: Vec::new(),
         empty_values,
         first_refusals: first_refusals.into_iter().map(show_refused_row).collect(),
+        refusals: show_refusals(refusals),
     }
 }
 

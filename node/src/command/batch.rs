@@ -23,6 +23,7 @@ mod confirm;
 pub(super) mod hours;
 mod preview;
 mod progress;
+mod refusals;
 mod results;
 mod retry;
 pub(super) mod rules;

@@ -78,6 +78,28 @@ fn lists_are_read_from_pipes_in_every_format() {
     assert_eq!(batches(), 9, "a dry run creates no batch");
 }
 
+#[test]
+fn refused_rows_are_counted_by_cause_behind_many_other_ones() {
+    let folder = tempfile::tempdir().unwrap();
+    let _node = Running::start(folder.path());
+    let good = (0..900).map(|row| format!("+96650222{row:04}\n"));
+    let names = ('A'..='X').cycle().take(120);
+    let names = names.map(|initial| format!("{initial}ara\n"));
+    let local = (0..300).map(|row| format!("050111{row:04}\n"));
+    let list = "phone\n".to_owned() + &String::from_iter(good.chain(names).chain(local));
+    let send = "batch send - --no-follow --instance my-instance --content Hi";
+
+    for command in [format!("{send} --dry-run"), send.to_owned()] {
+        let arguments = Vec::from_iter(command.split(' '));
+        let output = run_with(folder.path(), &arguments, list.as_bytes());
+
+        let text = String::from_utf8_lossy(&output.stdout).into_owned() + &stderr(&output);
+        for words in ["300 rows", "120 rows", "--country"] {
+            assert!(text.contains(words), "{words}: {text}");
+        }
+    }
+}
+
 /// Returns the id of the only batch, and the number of its rows so far.
 fn upload(folder: &Path) -> Option<(String, u64)> {
     let batches = result(folder, &["batch", "list"]);

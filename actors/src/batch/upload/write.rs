@@ -57,6 +57,9 @@ impl LocalUpload {
         }
         self.cache.recipients = recipients;
         *self.shared.progress.lock() = progress;
+        for row in &refused {
+            self.refusals.count(row);
+        }
         let room = SHOWN_REFUSALS.saturating_sub(self.first_refusals.len());
         self.first_refusals.extend(refused.into_iter().take(room));
         Ok(())

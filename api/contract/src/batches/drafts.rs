@@ -13,9 +13,8 @@ use zajil_model::problem::{self, Problem};
 
 use super::new_batch::read_new_batch;
 use super::{Audience, MAX_NAME, NewBatch, Preview, Recipients, TestMessage};
-use crate::causes::Cause;
 use crate::json::JsonValue;
-use crate::lists::{IncludesHiddenRows, ListName, RefusedRowBody, RowNumber, UploadResult};
+use crate::lists::{EqualRefusals, IncludesHiddenRows, ListName, RowNumber, UploadResult};
 use crate::route::Access::User;
 use crate::route::{Content, Nothing, about, routes};
 use crate::sends::Parameters;
@@ -209,19 +208,8 @@ pub struct DraftPreview {
     pub partial: bool,
     /// The people whom Meta lets the business reach in a day, if that applies and is known.
     pub daily_limit: Option<u32>,
-    /// Up to 20 kinds of refused rows, the most frequent first.
+    /// The same as `preview.refusals`.
     pub refusals: Vec<EqualRefusals>,
-}
-
-/// Rows whose first errors differ only in digits.
-#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-pub struct EqualRefusals {
-    /// Number of the rows with this error.
-    pub rows: u64,
-    /// The first of them.
-    pub first: RefusedRowBody,
-    /// The cause under which the rows are counted. The first row may have further ones.
-    pub cause: Option<Cause>,
 }
 
 /// The batch that gets the rows of a draft. As in a path, a text that is no id counts as an unknown

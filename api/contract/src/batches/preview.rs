@@ -5,7 +5,7 @@ use utoipa::ToSchema;
 
 use super::{Cost, NewBatch, TimeZoneRows};
 use crate::channel_templates::StopButton;
-use crate::lists::RefusedRowBody;
+use crate::lists::{EqualRefusals, RefusedRowBody};
 use crate::time::ApiTime;
 use crate::words::ListFormat;
 
@@ -46,6 +46,9 @@ pub struct Preview {
     pub samples: Vec<Sample>,
     /// The first rows that would be refused, at most 100.
     pub refused: Vec<RefusedRowBody>,
+    /// All rows that would be refused, counted by their cause. The most frequent comes first.
+    #[serde(default)]
+    pub refusals: Vec<EqualRefusals>,
     /// Messages by time zone, if the batch has sending hours.
     #[schema(required = false)]
     pub time_zones: Vec<TimeZoneRows>,

@@ -1,13 +1,8 @@
 //! Routes that try a draft out: its preview, and a test message.
 
-use std::cmp::Reverse;
-
 use zajil_actors::drafts::DraftRecord;
 use zajil_contract::batches::TestMessage;
-use zajil_contract::batches::drafts::{
-    DraftPreview, DraftTrial, EqualRefusals, PreviewDraft, TestDraft,
-};
-use zajil_contract::causes::Cause;
+use zajil_contract::batches::drafts::{DraftPreview, DraftTrial, PreviewDraft, TestDraft};
 use zajil_contract::validate::ValidationReport;
 use zajil_lists::ListOptions;
 use zajil_model::batch::MAX_BATCH_AGE;
@@ -21,29 +16,21 @@ use crate::batches::preview::{Extent, Reading, Trial, try_list};
 use crate::batches::test_send::{read_recipients, send_test};
 use crate::call::{Call, IdempotencyCheck, Reply};
 use crate::error::Answer;
-use crate::lists::show_refused_row;
 
 pub(super) async fn preview_draft(call: &Call<PreviewDraft>) -> Answer<DraftPreview> {
     let draft = find(call, call.id).await?;
     let (body, report) = call.body_and_report()?;
-    let mut trial = Box::pin(try_draft(call, &draft, body, report)).await?;
-    let kinds = std::mem::take(&mut trial.preview.refusals).into_groups();
-    let mut refusals = Vec::from_iter(kinds.map(|(rows, first)| EqualRefusals {
-        rows,
-        cause: first.errors.first().map(Cause::from),
-        first: show_refused_row(first),
-    }));
-    refusals.sort_by_key(|equal| Reverse(equal.rows));
+    let trial = Box::pin(try_draft(call, &draft, body, report)).await?;
     let (partial, daily_limit) = (
         trial.is_partial,
         Box::pin(trial.preview.daily_limit()).await?,
     );
     let preview = Box::pin(trial.show(call)).await?;
     Ok(DraftPreview {
+        refusals: preview.refusals.clone(),
         preview,
         partial,
         daily_limit,
-        refusals,
     })
 }
 

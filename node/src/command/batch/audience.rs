@@ -5,11 +5,10 @@ use std::time::Duration;
 use anyhow::Result;
 use clap::Args;
 use zajil_contract::batches::{AddBatchAudience, Audience, EarlierRows, GetBatch};
-use zajil_contract::lists::RefusedRowBody;
 use zajil_contract::route::Fields;
 use zajil_contract::words::RowOutcome;
 
-use super::upload::SHOWN_REFUSALS;
+use super::refusals::Refusals;
 use crate::client::{Client, NodeClient};
 use crate::command::contact::group;
 use crate::output;
@@ -84,15 +83,15 @@ impl AudienceOptions {
     }
 }
 
-/// Returns the first refused rows.
+/// Copies the audience into the batch, and returns the rows that were refused.
 pub(super) async fn copy(
     client: &NodeClient,
     id: u64,
     audience: Fields<Audience>,
-) -> Result<Vec<RefusedRowBody>> {
+) -> Result<Refusals> {
     let mut copying = Box::pin(client.call(AddBatchAudience::call(id, audience)));
     let mut progress = Progress::new(None, "rows copied");
-    let mut copied = loop {
+    let copied = loop {
         if let Ok(copied) = tokio::time::timeout(POLL_INTERVAL, &mut copying).await {
             break copied?;
         }
@@ -103,8 +102,10 @@ pub(super) async fn copy(
     progress.set(copied.data.rows_received, "");
     progress.finish();
     output::warnings(&copied);
-    copied.data.first_refusals.truncate(SHOWN_REFUSALS);
-    Ok(copied.data.first_refusals)
+    Ok(Refusals::of(
+        &copied.data.refusals,
+        &copied.data.first_refusals,
+    ))
 }
 
 async fn fields(

@@ -8,12 +8,12 @@ use zajil_client::Reply;
 use zajil_contract::batches::{
     AudiencePreviewRequest, NewBatch, Preview, PreviewBatch, PreviewBatchAudience, Sample,
 };
-use zajil_contract::lists::RefusedRowBody;
 use zajil_contract::route::Fields;
 use zajil_contract::words;
 
+use super::refusals::Refusals;
+use super::results;
 use super::send::{self, SendArgs};
-use super::{results, upload};
 use crate::client::{Client, NodeClient};
 use crate::command::explain_instances;
 use crate::command::list_file::HiddenRows;
@@ -111,7 +111,8 @@ fn file_form(path: &Path, args: &SendArgs, batch: Fields<NewBatch>) -> Result<(S
 }
 
 pub(super) fn text(preview: &Preview) -> String {
-    let list = output::record(preview, LIST) + &rows(&preview.samples, &preview.refused);
+    let refused = Refusals::of(&preview.refusals, &preview.refused);
+    let list = output::record(preview, LIST) + &rows(&preview.samples, refused);
     let mut paragraphs = vec![list];
     paragraphs.extend(results::zones(&preview.time_zones, false));
     paragraphs.extend(preview.cost.as_ref().and_then(results::cost));
@@ -132,14 +133,14 @@ fn form(boundary: &str, fields: &[(&str, &[u8])]) -> Vec<u8> {
 }
 
 /// Formats the first messages and the rows that would be refused.
-fn rows(samples: &[Sample], refused: &[RefusedRowBody]) -> String {
+fn rows(samples: &[Sample], refused: Refusals) -> String {
     let mut text = String::new();
     for same in samples.chunk_by(|one, next| one.text == next.text) {
         let recipients: Vec<_> = same.iter().map(|sample| shown(&sample.recipient)).collect();
         let message = output::escaped_lines(&same[0].text.replace("\r\n", "\n"));
         text.push_str(&format!("\nTo {}:\n{message}\n", recipients.join(", ")));
     }
-    let refused = upload::refusals(refused);
+    let refused = refused.text();
     if !refused.is_empty() {
         text.push_str(&format!("\nRows that would be refused:\n{refused}"));
     }
@@ -161,7 +162,7 @@ mod tests {
 
         let expected = "\nTo +966501234567:\nHi Sara\n\nRows that would be refused:\n  \
                         It is too short.\n    line 3\n";
-        assert_eq!(rows(&[message], &[refused]), expected);
+        assert_eq!(rows(&[message], Refusals::of(&[], &[refused])), expected);
     }
 
     #[test]
@@ -170,7 +171,10 @@ mod tests {
             sample(json!({"row": 0, "recipient": recipient, "text": "Hi\n\nSale\u{1b}"}))
         };
 
-        let text = rows(&[to("+966501234567"), to("+966501234568")], &[]);
+        let text = rows(
+            &[to("+966501234567"), to("+966501234568")],
+            Refusals::default(),
+        );
 
         assert_eq!(
             text,

@@ -17,7 +17,7 @@ use zajil_contract::words::{BatchState, Duplicates};
 
 use super::audience::AudienceOptions;
 use super::rules::{RuleOptions, TimeOptions};
-use super::upload::{ListUpload, print_refused_rows};
+use super::upload::ListUpload;
 use super::{audience, confirm, preview, progress, screen};
 use crate::client::{Client, NodeClient};
 use crate::command::instance::pair;
@@ -203,8 +203,7 @@ async fn fill(client: &NodeClient, args: &SendArgs) -> Result<(u64, Option<Field
         client.call(CancelBatch::call(id)).await?;
         eprintln!("cancelled the empty batch {id}");
     }
-    let refusals = added?;
-    print_refused_rows(&read(id).await?, &refusals);
+    added?.warn(&read(id).await?);
     Ok((id, request))
 }
 

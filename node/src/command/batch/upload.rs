@@ -1,23 +1,20 @@
-//! Uploads the list of `zajil batch send`, and reports the rows that are refused.
+//! Uploads the list of `zajil batch send` block by block, and prints the warnings of the upload.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Context, Result};
 use zajil_contract::batches::{BatchDetail, GetBatch, UploadRecipients};
-use zajil_contract::lists::RefusedRowBody;
 use zajil_lists::{Language, ListOptions, RepeatedWarnings, left_out_warning};
 use zajil_model::problem::{self, Problem};
 
+use super::refusals::Refusals;
 use super::send::SendArgs;
-use crate::client::{Client, NodeClient, with_options};
+use crate::client::{Client, NodeClient};
 use crate::command::list_file::upload::upload_block;
 use crate::command::list_file::{HiddenRows, RecipientFile, add_names};
-use crate::output::{self, shown};
+use crate::output;
 use crate::progress::Progress;
-
-/// Number of refused rows to print: enough to see what is wrong with a file.
-pub(super) const SHOWN_REFUSALS: usize = 5;
 
 pub(super) struct ListUpload {
     rows: RecipientFile,
@@ -48,18 +45,15 @@ impl ListUpload {
         })
     }
 
-    /// Uploads the remaining rows. Returns the first refused ones.
-    pub(super) async fn upload(
-        mut self,
-        client: &NodeClient,
-        id: u64,
-    ) -> Result<Vec<RefusedRowBody>> {
+    /// Uploads the remaining rows. Returns the refused ones, counted by their cause.
+    pub(super) async fn upload(mut self, client: &NodeClient, id: u64) -> Result<Refusals> {
         // The list is opened before the batch exists, which gets its language from the account.
         let batch = client.call(GetBatch::call(id)).await?.data.batch;
         self.rows
             .set_language(Language::stored(batch.list_language.as_deref()))?;
         let call = UploadRecipients::call(id).recipient_column(self.recipient_column);
-        let (mut refusals, mut empty_values) = (Vec::new(), BTreeMap::<String, u64>::new());
+        let (mut refusals, mut empty_values) =
+            (Refusals::default(), BTreeMap::<String, u64>::new());
         let mut warnings = RepeatedWarnings::default();
         let (mut left_out, mut consent_columns) = (0, Vec::new());
         let mut progress = Progress::new(None, "rows uploaded");
@@ -67,8 +61,7 @@ impl ListUpload {
             let uploaded = upload_block(client, &call.clone().from_row(block.first), &block).await;
             let uploaded = uploaded
                 .with_context(|| format!("cannot upload the rows from {} on", block.first))?;
-            refusals.extend(uploaded.data.first_refusals);
-            refusals.truncate(SHOWN_REFUSALS);
+            refusals.add(&uploaded.data.refusals, &uploaded.data.first_refusals);
             warnings.add(
                 uploaded
                     .causes
@@ -100,39 +93,4 @@ impl ListUpload {
         }
         Ok(refusals)
     }
-}
-
-pub(super) fn print_refused_rows(detail: &BatchDetail, first: &[RefusedRowBody]) {
-    let (id, refused, rows) = (detail.batch.id, detail.refused, detail.rows_received);
-    if refused > 0 {
-        eprintln!("warning: {refused} of {rows} rows are refused:");
-        eprint!("{}", refusals(first));
-        eprintln!("All of them: zajil batch report {id} --refused");
-    }
-}
-
-/// Formats each reason for refusals once, with the lines and phone numbers of its rows.
-pub(super) fn refusals(rows: &[RefusedRowBody]) -> String {
-    let mut causes: Vec<(String, Vec<String>)> = Vec::new();
-    for row in rows {
-        let mut place = match row.line {
-            Some(line) => format!("line {line}"),
-            None => format!("row {} (counted from 0)", row.row),
-        };
-        let value = shown(&row.recipient);
-        if !value.is_empty() {
-            place.push_str(&format!(" ({value})"));
-        }
-        for faults in row.errors.values() {
-            let cause = with_options(&shown(faults));
-            match causes.iter_mut().find(|(known, _)| *known == cause) {
-                Some((_, places)) => places.push(place.clone()),
-                None => causes.push((cause, vec![place.clone()])),
-            }
-        }
-    }
-    causes
-        .iter()
-        .map(|(cause, places)| format!("  {cause}\n    {}\n", places.join(", ")))
-        .collect()
 }

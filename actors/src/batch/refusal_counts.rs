@@ -91,6 +91,7 @@ mod tests {
         (0..1_000).for_each(|member| count(problem::member_nested(member).at(member)));
         (0..300).for_each(|_| count(problem::phone_needs_country().at("recipient")));
 
+        assert_eq!(counts.0.len(), MAX_CAUSES_WITH_FIELD + 2);
         let between_nodes: RefusalCounts = decode("counts", &encode(&counts)).unwrap();
         let groups = Vec::from_iter(between_nodes.into_groups());
         let rows_with = |code| {
@@ -101,6 +102,5 @@ mod tests {
         };
         assert_eq!(rows_with(code::ROW_MALFORMED), 1_000);
         assert_eq!(rows_with(code::PHONE_NEEDS_COUNTRY), 300);
-        assert_eq!(groups.len(), MAX_CAUSES_WITH_FIELD + 2);
     }
 }

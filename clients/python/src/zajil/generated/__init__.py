@@ -95,6 +95,7 @@ __all__ = [
     "Duplicates",
     "EarlierRows",
     "EditChannelTemplate",
+    "EqualRefusals",
     "Erasure",
     "ErasureResponse",
     "ErrorCause",
@@ -375,6 +376,7 @@ from zajil.generated.models.done import Done as Done
 from zajil.generated.models.duplicates import Duplicates as Duplicates
 from zajil.generated.models.earlier_rows import EarlierRows as EarlierRows
 from zajil.generated.models.edit_channel_template import EditChannelTemplate as EditChannelTemplate
+from zajil.generated.models.equal_refusals import EqualRefusals as EqualRefusals
 from zajil.generated.models.erasure import Erasure as Erasure
 from zajil.generated.models.erasure_response import ErasureResponse as ErasureResponse
 from zajil.generated.models.error_cause import ErrorCause as ErrorCause

@@ -2115,6 +2115,25 @@ export interface EditChannelTemplate {
 
 
 /**
+ * Refused rows whose first error has the same code and field.
+ * @export
+ * @interface EqualRefusals
+ */
+export interface EqualRefusals {
+    /**
+     * The cause under which the rows are counted. The first row may have further ones.
+     */
+    cause?: ErrorCause | null;
+    /**
+     * The first of them.
+     */
+    first: RefusedRow;
+    /**
+     * Number of the rows with this error.
+     */
+    rows: number;
+}
+/**
  * What an erasure has removed.
  * @export
  * @interface Erasure
@@ -5220,6 +5239,10 @@ export interface Preview {
      */
     recipient_column_reason: string;
     /**
+     * All rows that would be refused, counted by their cause. The most frequent comes first.
+     */
+    refusals?: Array<EqualRefusals>;
+    /**
      * The first rows that would be refused, at most 100.
      */
     refused: Array<RefusedRow>;
@@ -7264,6 +7287,10 @@ export interface UploadResult {
      * Rows of this upload that a column of consent left out. They are among `suppressed`.
      */
     left_out?: number;
+    /**
+     * All rows that this upload refused, counted by their cause. The most frequent comes first.
+     */
+    refusals?: Array<EqualRefusals>;
     /**
      * Rows that were refused because of errors.
      */

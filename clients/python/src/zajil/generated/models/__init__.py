@@ -71,6 +71,7 @@ from zajil.generated.models.done import Done
 from zajil.generated.models.duplicates import Duplicates
 from zajil.generated.models.earlier_rows import EarlierRows
 from zajil.generated.models.edit_channel_template import EditChannelTemplate
+from zajil.generated.models.equal_refusals import EqualRefusals
 from zajil.generated.models.erasure import Erasure
 from zajil.generated.models.erasure_response import ErasureResponse
 from zajil.generated.models.error_cause import ErrorCause

@@ -13,6 +13,7 @@ from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.cost import Cost
+from zajil.generated.models.equal_refusals import EqualRefusals
 from zajil.generated.models.list_format import ListFormat
 from zajil.generated.models.preview_counts import PreviewCounts
 from zajil.generated.models.refused_row import RefusedRow
@@ -42,6 +43,7 @@ class Preview(BaseModel):
     left_out: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that a column of consent would leave out. They are among `counts.suppressed`.")
     recipient_column: StrictStr = Field(description="Name of the column with the phone numbers.")
     recipient_column_reason: StrictStr = Field(description="Reason why this column was chosen.")
+    refusals: Optional[List[EqualRefusals]] = Field(default=None, description="All rows that would be refused, counted by their cause. The most frequent comes first.")
     refused: List[RefusedRow] = Field(description="The first rows that would be refused, at most 100.")
     rows: Annotated[int, Field(strict=True, ge=0)] = Field(description="Number of rows in the list.")
     samples: List[Sample] = Field(description="The first messages that would be sent, at most 10.")
@@ -49,7 +51,7 @@ class Preview(BaseModel):
     time_zones: Optional[List[TimeZoneRows]] = Field(default=None, description="Messages by time zone, if the batch has sending hours.")
     worksheet: Optional[StrictStr] = Field(default=None, description="Name of the worksheet that was read.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["capped", "columns", "consent_columns", "cost", "counts", "delimiter", "encoding", "eta", "expires_at", "expiring", "format", "hidden", "left_out", "recipient_column", "recipient_column_reason", "refused", "rows", "samples", "stop_buttons", "time_zones", "worksheet"]
+    __properties: ClassVar[List[str]] = ["capped", "columns", "consent_columns", "cost", "counts", "delimiter", "encoding", "eta", "expires_at", "expiring", "format", "hidden", "left_out", "recipient_column", "recipient_column_reason", "refusals", "refused", "rows", "samples", "stop_buttons", "time_zones", "worksheet"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -99,6 +101,12 @@ class Preview(BaseModel):
         # override the default output from pydantic by calling `to_dict()` of counts
         if self.counts:
             _dict['counts'] = self.counts.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of each item in refusals (list)
+        _items = []
+        if self.refusals:
+            for _item_refusals in self.refusals:
+                _items.append(_item_refusals.to_dict() if _item_refusals is not None else None)
+            _dict['refusals'] = _items
         # override the default output from pydantic by calling `to_dict()` of each item in refused (list)
         _items = []
         if self.refused:
@@ -195,6 +203,7 @@ class Preview(BaseModel):
             "left_out": obj.get("left_out"),
             "recipient_column": obj.get("recipient_column"),
             "recipient_column_reason": obj.get("recipient_column_reason"),
+            "refusals": [EqualRefusals.from_dict(_item) for _item in obj["refusals"]] if obj.get("refusals") is not None else None,
             "refused": [RefusedRow.from_dict(_item) for _item in obj["refused"]] if obj.get("refused") is not None else None,
             "rows": obj.get("rows"),
             "samples": [Sample.from_dict(_item) for _item in obj["samples"]] if obj.get("samples") is not None else None,

@@ -11,6 +11,7 @@ import json
 from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
+from zajil.generated.models.equal_refusals import EqualRefusals
 from zajil.generated.models.refused_row import RefusedRow
 from typing import Optional, Set
 from typing_extensions import Self
@@ -27,12 +28,13 @@ class UploadResult(BaseModel):
     first_refusals: List[RefusedRow] = Field(description="The first rows that this upload refused, at most 100.")
     hidden: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Hidden or filtered rows that this upload left out. They are not among `rows_received`.")
     left_out: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows of this upload that a column of consent left out. They are among `suppressed`.")
+    refusals: Optional[List[EqualRefusals]] = Field(default=None, description="All rows that this upload refused, counted by their cause. The most frequent comes first.")
     refused: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that were refused because of errors.")
     rows_received: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows processed so far. Use this value as `from_row` to resume an upload.")
     suppressed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose recipient opted out, or has not consented according to the list.")
     taken: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that became messages.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["consent_columns", "duplicates", "empty_values", "excluded", "first_refusals", "hidden", "left_out", "refused", "rows_received", "suppressed", "taken"]
+    __properties: ClassVar[List[str]] = ["consent_columns", "duplicates", "empty_values", "excluded", "first_refusals", "hidden", "left_out", "refusals", "refused", "rows_received", "suppressed", "taken"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -82,6 +84,12 @@ class UploadResult(BaseModel):
             for _item_first_refusals in self.first_refusals:
                 _items.append(_item_first_refusals.to_dict() if _item_first_refusals is not None else None)
             _dict['first_refusals'] = _items
+        # override the default output from pydantic by calling `to_dict()` of each item in refusals (list)
+        _items = []
+        if self.refusals:
+            for _item_refusals in self.refusals:
+                _items.append(_item_refusals.to_dict() if _item_refusals is not None else None)
+            _dict['refusals'] = _items
         # puts key-value pairs in additional_properties in the top level
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
@@ -106,6 +114,7 @@ class UploadResult(BaseModel):
             "first_refusals": [RefusedRow.from_dict(_item) for _item in obj["first_refusals"]] if obj.get("first_refusals") is not None else None,
             "hidden": obj.get("hidden"),
             "left_out": obj.get("left_out"),
+            "refusals": [EqualRefusals.from_dict(_item) for _item in obj["refusals"]] if obj.get("refusals") is not None else None,
             "refused": obj.get("refused"),
             "rows_received": obj.get("rows_received"),
             "suppressed": obj.get("suppressed"),

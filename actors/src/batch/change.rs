@@ -55,7 +55,8 @@ owner_request!(
         account: AccountId,
         id: BatchId,
         settings: BatchSettings,
-        /// See [`RunBatchCommand::after`](super::command::RunBatchCommand::after).
+        /// The number of commands that the batch had when the caller read it, as in
+        /// [`RunBatchCommand::after`](super::command::RunBatchCommand::after).
         after: u64,
     }
 

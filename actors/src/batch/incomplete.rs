@@ -77,7 +77,8 @@ owner_request!(
         id: BatchId,
         audience: Audience,
         is_done: bool,
-        /// See [`RunBatchCommand::after`](super::command::RunBatchCommand::after).
+        /// The number of commands that the batch had when the caller read it, as in
+        /// [`RunBatchCommand::after`](super::command::RunBatchCommand::after).
         after: u64,
     }
 

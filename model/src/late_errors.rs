@@ -3,24 +3,34 @@
 
 use std::time::Duration;
 
-/// Errors in a row that may be chance.
-const MAX_IN_A_ROW: u32 = 10;
+use crate::id::MessageId;
+
+/// Number of messages in a row that may fail by chance.
+const MAX_IN_A_ROW: usize = 10;
 
 /// How long the instance waits. The next messages then show whether the outage has ended.
 const WAIT: Duration = Duration::from_secs(30);
 
-#[derive(Clone, Copy, Debug, Default)]
-pub struct LateErrors(u32);
+/// The first messages that have failed since the last delivery.
+#[derive(Clone, Debug, Default)]
+pub struct LateErrors(Vec<MessageId>);
 
 impl LateErrors {
-    /// Counts an error. Returns how long to send nothing, if it is one too many.
-    pub fn on_error(&mut self) -> Option<Duration> {
-        self.0 = self.0.saturating_add(1);
-        (self.0 > MAX_IN_A_ROW).then_some(WAIT)
+    /// Counts a failed message. Returns how long to send nothing, if it is one too many. A channel
+    /// may repeat its report, so each message counts once.
+    pub fn on_error(&mut self, message: MessageId) -> Option<Duration> {
+        if self.0.contains(&message) {
+            return None;
+        }
+        if self.0.len() == MAX_IN_A_ROW {
+            return Some(WAIT);
+        }
+        self.0.push(message);
+        None
     }
 
-    pub const fn on_delivered(&mut self) {
-        self.0 = 0;
+    pub fn on_delivered(&mut self) {
+        self.0.clear();
     }
 }
 
@@ -28,13 +38,26 @@ impl LateErrors {
 mod tests {
     use super::*;
 
+    fn message(number: u64) -> MessageId {
+        MessageId::new(number).unwrap()
+    }
+
     #[test]
     fn delivery_ends_a_run_of_errors() {
         let mut errors = LateErrors::default();
-        let first_wait = (1..).find(|_| errors.on_error().is_some());
+        let first_wait = (1..100).find(|number| errors.on_error(message(*number)).is_some());
 
         errors.on_delivered();
 
-        assert_eq!((first_wait, errors.on_error()), (Some(11), None));
+        assert_eq!((first_wait, errors.on_error(message(12))), (Some(11), None));
+    }
+
+    #[test]
+    fn repeated_reports_of_few_messages_are_no_outage() {
+        let mut errors = LateErrors::default();
+
+        let wait = (0..100).find_map(|report| errors.on_error(message(1 + report % 10)));
+
+        assert_eq!(wait, None);
     }
 }

@@ -75,7 +75,7 @@ pub enum RetryDecision {
     Fail(Failure),
     /// The message returns to its position, and the queue of its instance waits.
     HoldInstance(Failure),
-    /// The message and all others in the scope wait.
+    /// The message and all others in the scope wait. The attempt does not count.
     Hold {
         scope: HoldScope,
         failure: Failure,
@@ -107,6 +107,11 @@ pub fn decide_retry(
         Refusal::Permanent(reason) => RetryDecision::Reject(failed(reason)),
         Refusal::HoldInstance => RetryDecision::HoldInstance(failed(Reason::Session)),
         Refusal::Hold { scope, seconds } => hold(scope, seconds, code, attempts, now),
+        Refusal::Postponed { seconds } => RetryDecision::Hold {
+            scope: HoldScope::Recipient,
+            failure: failed(Reason::Temporary),
+            until: now + Duration::from_secs(u64::from(seconds)),
+        },
         Refusal::Throttled { .. } if attempts >= MAX_THROTTLED_ATTEMPTS => {
             RetryDecision::Fail(failed(Reason::AttemptsExhausted))
         }
@@ -324,6 +329,21 @@ mod tests {
             code: 429,
         };
         assert_eq!(refused(20, 1_000), RetryDecision::Fail(exhausted));
+    }
+
+    #[test]
+    fn postponed_message_waits_alone_after_any_number_of_attempts() {
+        let decision = decide_retry(Refusal::Postponed { seconds: 30 }, 2, 200, NOW, 0.0);
+
+        let waits_alone = RetryDecision::Hold {
+            scope: HoldScope::Recipient,
+            failure: Failure {
+                reason: Reason::Temporary,
+                code: 2,
+            },
+            until: NOW + Duration::from_secs(30),
+        };
+        assert_eq!(decision, waits_alone);
     }
 
     #[test]

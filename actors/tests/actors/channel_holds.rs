@@ -81,6 +81,27 @@ async fn held_message_shows_the_end_of_its_hold() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn postponed_message_delays_no_other_recipient() {
+    let world = World::new(per_second(10.0)).await;
+    world.whatsapp.set_script(silent_once());
+    world.send(vec![text(ANNA, "refused")]).await;
+    refuse(&world, Refusal::Postponed { seconds: 30 }).await;
+    let attempts = || {
+        let texts = world.whatsapp.texts();
+        texts.iter().filter(|text| *text == "refused").count()
+    };
+
+    world.send(vec![text("+966507654321", "other")]).await;
+    seconds(1).await;
+    assert_eq!(world.whatsapp.texts(), ["refused", "other"]);
+
+    seconds(25).await;
+    assert_eq!(attempts(), 1);
+    seconds(10).await;
+    assert_eq!(attempts(), 2);
+}
+
+#[tokio::test(start_paused = true)]
 async fn refused_message_waits_although_its_hold_affects_only_others() {
     let world = World::new(per_second(10.0)).await;
     let hold = Refusal::Hold {

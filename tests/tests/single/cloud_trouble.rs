@@ -82,6 +82,41 @@ async fn message_without_response_and_webhook_is_unknown_or_resent() -> Result<(
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn fifteen_unknown_refusals_delay_no_other_message() -> Result<()> {
+    const UNKNOWN_CODE: u32 = 138_017;
+    let faults = json!([{ "fault": { "error": { "code": UNKNOWN_CODE } }, "recipients": ["7"] }]);
+    let scenario = CloudScenarioBuilder::new()
+        .script(without_limits(&faults))
+        .start()
+        .await?;
+    let (mut refused, mut confirmations) = (Vec::new(), Vec::new());
+    for n in 0..15 {
+        refused.push(send(&scenario, 10 * n + 7, &format!("request {n}")).await?);
+    }
+    for n in 0..42 {
+        confirmations.push(send(&scenario, 10 * n + 1, &format!("confirmation {n}")).await?);
+    }
+
+    let customer = &scenario.customer;
+    let all_are_read = async {
+        for id in confirmations {
+            customer.await_read(id, seconds(60)).await;
+        }
+    };
+    tokio::time::timeout(seconds(60), all_are_read).await?;
+
+    for id in refused {
+        customer.await_status(id, Status::Failed, seconds(5)).await;
+        let message = customer.must_get(&format!("/messages/{id}")).await;
+        assert_eq!(message["attempts"], 1, "{message}");
+        assert_eq!(message["error"]["channel_code"], UNKNOWN_CODE, "{message}");
+        let words = message["error"]["detail"].as_str().unwrap_or_default();
+        assert!(words.contains("a fault rule of the simulator"), "{message}");
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn outage_and_slow_responses_lose_nothing() -> Result<()> {
     let mut scenario = CloudScenarioBuilder::new()
         .script(without_limits(&json!([])))

@@ -51,6 +51,9 @@ pub(crate) fn of(failure: Failure) -> Advice {
         DROPPED if reason == Reason::InvalidContent => {
             (Resend::Yes, problem::dropped_without_cause())
         }
+        code if reason == Reason::InvalidContent && !errors::is_known(code) => {
+            (usual.resend, problem::look_up_code())
+        }
         _ => (usual.resend, usual.remedy),
     };
     Advice {
@@ -98,6 +101,16 @@ mod tests {
     fn generic_error_in_a_response_names_both_causes() {
         let remedy = in_response(DROPPED).remedy;
         assert_eq!(remedy, problem::dropped_without_cause());
+    }
+
+    #[test]
+    fn unknown_code_points_to_the_words_of_meta() {
+        let reason = Reason::InvalidContent;
+        let remedy = |code| of(Failure { reason, code }).remedy;
+
+        assert_eq!(remedy(138_017), problem::look_up_code());
+        assert_eq!(remedy(100), problem::correct_content());
+        assert_eq!(remedy(0), problem::correct_content());
     }
 
     #[test]

@@ -1,10 +1,11 @@
 //! Maps Meta's error codes to refusals, which say whether a message is retried, waits or fails.
 //!
-//! Only the code counts. The HTTP status is misleading: permanent errors arrive as 500 and
-//! throttling as 400.
+//! For a known code, the HTTP status does not count, because it is misleading: permanent errors
+//! arrive as 500 and throttling as 400. For an unknown code, the status is the only evidence.
 
 use std::time::Duration;
 
+use http::StatusCode;
 use zajil_model::hold::HoldScope;
 use zajil_model::message::{MessageRef, Payload, Purpose};
 use zajil_model::refusal::{Reason, Refusal};
@@ -46,12 +47,42 @@ const CALL_LIMIT: u32 = 60;
 const HOUR: u32 = 3_600;
 const DAY: u32 = 24 * HOUR;
 
-/// Returns what an error means for the message, its instance and its account.
+/// Returns what an error means for the message, its instance and its account. An unknown code may
+/// be a fault of the service, so it is temporary.
 pub(crate) fn refusal(code: u32, subcode: u32) -> Refusal {
+    known_refusal(code, subcode).unwrap_or(Refusal::Temporary)
+}
+
+/// Like [`refusal`], for the response to a message. Meta adds codes with each new feature. If such
+/// a code comes as a client error, Meta has refused this one message, and would refuse it again.
+pub(crate) fn refusal_in_response(code: u32, subcode: u32, status: StatusCode) -> Refusal {
+    // These statuses are about the credentials or the moment, and not about the message.
+    let may_pass = matches!(
+        status,
+        StatusCode::UNAUTHORIZED | StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_MANY_REQUESTS
+    );
+    known_refusal(code, subcode).unwrap_or(if status.is_client_error() && !may_pass {
+        Refusal::Permanent(Reason::InvalidContent)
+    } else {
+        Refusal::Temporary
+    })
+}
+
+pub(crate) fn is_known(code: u32) -> bool {
+    known_refusal(code, 0).is_some()
+}
+
+/// Whether the code means that the service is down or overloaded. With other temporary errors, the
+/// message may also be the cause.
+pub(crate) const fn is_of_service(code: u32) -> bool {
+    matches!(code, UNAVAILABLE | 131_016 | 133_004)
+}
+
+fn known_refusal(code: u32, subcode: u32) -> Option<Refusal> {
     use HoldScope::{Account, FirstContacts, Instance, Marketing, Recipient, Template};
 
     let hold = |scope, seconds| Refusal::Hold { scope, seconds };
-    match (code, subcode) {
+    Some(match (code, subcode) {
         // Subcode 33: the number does not exist, or the token has no access to it.
         (0 | 3 | 10 | 33 | INVALID_TOKEN | 200..=299, _) | (100, 33) => {
             hold(Instance, UNTIL_REPAIRED)
@@ -89,10 +120,12 @@ pub(crate) fn refusal(code: u32, subcode: u32) -> Refusal {
         (130_403 | 130_472 | 130_497 | 131_030 | 131_049 | MARKETING_STOPPED | 137_000, _) => {
             Refusal::Permanent(Reason::NotAllowed)
         }
-        // 2, 131016, 133004 and all codes that this table does not know. Also 1 and 131000, for
-        // which Meta does not say whether the message or the service is the cause.
-        _ => Refusal::Temporary,
-    }
+
+        _ if is_of_service(code) => Refusal::Temporary,
+        // Meta does not say whether the message or the service is the cause.
+        (1 | 131_000, _) => Refusal::Temporary,
+        _ => return None,
+    })
 }
 
 /// Applies the wait that the server asked for. A permanent refusal stays permanent.
@@ -113,7 +146,7 @@ pub(crate) fn with_wait(refusal: Refusal, wait: Duration) -> Refusal {
             scope,
             seconds: own.max(seconds),
         },
-        Refusal::Permanent(_) | Refusal::HoldInstance => refusal,
+        Refusal::Permanent(_) | Refusal::HoldInstance | Refusal::Postponed { .. } => refusal,
     }
 }
 
@@ -144,7 +177,7 @@ pub(crate) fn covering(refusal: Refusal, message: &MessageRef) -> Refusal {
 pub(crate) fn reason(refusal: Refusal) -> Reason {
     match refusal {
         Refusal::Permanent(reason) => reason,
-        Refusal::Temporary => Reason::Temporary,
+        Refusal::Temporary | Refusal::Postponed { .. } => Reason::Temporary,
         Refusal::HoldInstance => Reason::Session,
         Refusal::Throttled { .. } => Reason::Throttled,
         Refusal::Hold { scope, .. } => match scope {

@@ -28,7 +28,7 @@ use crate::numbers::{Number, Numbers};
 use crate::outage::Outage;
 use crate::outcome::{Outcome, Particulars};
 use crate::payload;
-use crate::service_errors::ServiceErrors;
+use crate::service_errors::{Attempt, ServiceErrors};
 use crate::shared::Shared;
 use crate::slots::Slots;
 
@@ -201,9 +201,12 @@ impl Instance {
             self.post(&frame, &[], &mut particulars).await
         };
         self.release(1);
-        let is_template = matches!(payload, Payload::Template(_));
+        let attempt = Attempt {
+            is_first: frame.attempt <= 1,
+            is_template: matches!(payload, Payload::Template(_)),
+        };
         let now = self.shared.clock.mono();
-        let mut outcome = self.service_errors.note(outcome, is_template, now);
+        let mut outcome = self.service_errors.note(outcome, attempt, now);
         if let Payload::Template(template) = &frame.message.get().message().payload
             && self.marketing_messages.as_ref() == Some(self.uri_for(frame.message.get()))
         {

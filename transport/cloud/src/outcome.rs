@@ -101,7 +101,7 @@ impl GraphError<'_> {
         })
     }
 
-    fn reaction(&self, code: u32) -> Refusal {
+    fn reaction(&self, code: u32, status: StatusCode) -> Refusal {
         // The Meta app requires `appsecret_proof`, so it refuses every message of the instance. The
         // error code alone would mean that only the content of this message is invalid.
         let lacks_proof = self.message.text().contains(PROOF);
@@ -110,7 +110,7 @@ impl GraphError<'_> {
         } else {
             code
         };
-        errors::refusal(code, self.error_subcode.number().unwrap_or(0))
+        errors::refusal_in_response(code, self.error_subcode.number().unwrap_or(0), status)
     }
 
     /// Whether the error means that Meta does not know the id of a file. Other errors have the same
@@ -155,7 +155,7 @@ impl Outcome {
             if error.is_about_file(code) {
                 return Self::UnknownFile { code };
             }
-            let reaction = error.reaction(code);
+            let reaction = error.reaction(code, reply.status);
             let wait = wait(&reply.headers);
             let reaction = wait.map_or(reaction, |wait| errors::with_wait(reaction, wait));
             return refusal(reaction, code);
@@ -278,6 +278,16 @@ mod tests {
         for status in [200, 400, 500, 503] {
             assert_eq!(outcome(status, &[], permanent), no_recipient, "{status}");
         }
+    }
+
+    #[test]
+    fn unknown_code_is_permanent_only_as_client_error() {
+        let refused = |status| outcome(status, &[], r#"{"error": {"code": 138017}}"#);
+
+        let permanent = refusal(Refusal::Permanent(Reason::InvalidContent), 138_017);
+        assert_eq!([400, 403, 404].map(refused), [permanent; 3]);
+        let temporary = refusal(Refusal::Temporary, 138_017);
+        assert_eq!([401, 408, 429, 500, 503].map(refused), [temporary; 5]);
     }
 
     #[test]

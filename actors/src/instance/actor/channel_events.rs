@@ -36,10 +36,11 @@ impl InstanceState {
             for event in report.events {
                 match event {
                     TransportEvent::Refused {
+                        wa_id,
                         refusal: Refusal::Temporary,
                         code,
                         ..
-                    } => self.on_late_error(code, now),
+                    } => self.on_late_error(wa_id, code, now),
                     event => self.on_event(generation, event, now),
                 }
             }

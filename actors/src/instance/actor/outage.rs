@@ -3,6 +3,7 @@
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::refusal::{Failure, Reason};
 use zajil_model::time::{Mono, Timestamp};
+use zajil_model::wa_id::WaId;
 
 use crate::instance::actor::{InstanceMsg, InstanceState};
 
@@ -45,8 +46,9 @@ impl InstanceState {
     }
 
     /// Counts a message that the channel accepted, and then lost to a fault of its service.
-    pub(super) fn on_late_error(&mut self, code: u32, now: Timestamp) {
-        if let Some(wait) = self.late_errors.on_error()
+    pub(super) fn on_late_error(&mut self, wa_id: WaId, code: u32, now: Timestamp) {
+        if let Some(id) = self.me.context.node.wa_key.message_id(wa_id)
+            && let Some(wait) = self.late_errors.on_error(id)
             && self.holds.of_all(now).is_none()
         {
             let reason = Reason::Temporary;

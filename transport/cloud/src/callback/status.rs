@@ -18,7 +18,6 @@ use crate::errors::{self, DROPPED, MARKETING_STOPPED, TEMPLATE_MISMATCH};
 use crate::json::{Items, Lenient, Scalar};
 use crate::metrics::{Skipped, UnreadNames};
 use crate::outcome::ErrorData;
-use crate::service_errors::is_of_service;
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, bound = "'de: 'a")]
@@ -197,7 +196,7 @@ impl Status<'_> {
         let age = now.since(self.at(now));
         match self.refusal() {
             refusal @ Refusal::Throttled { .. } => (age < RECENT).then_some(refusal),
-            Refusal::Temporary if is_of_service(self.code()) => {
+            Refusal::Temporary if errors::is_of_service(self.code()) => {
                 (age < RECENT).then_some(Refusal::Temporary)
             }
             Refusal::Hold {

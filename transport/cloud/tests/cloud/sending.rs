@@ -239,6 +239,25 @@ async fn outage_of_the_service_holds_the_instance() {
 }
 
 #[tokio::test]
+async fn errors_of_repeated_attempts_hold_no_other_message() {
+    let server = Server::start().await;
+    let client = TestClient::new(&server.url);
+    let (transport, mut events) = online(&client).await;
+
+    let mut refusals = Vec::new();
+    for id in 1..=12 {
+        let mut repeated = frame(id, "hello");
+        repeated.attempt = 2;
+        transport.submit(vec![repeated]);
+        server.sent().await.answer(500, &error(131_000));
+        refusals.push(refused(&events.next().await).0);
+    }
+
+    assert_eq!(refusals[..10], [Refusal::Temporary; 10]);
+    assert_eq!(refusals[10..], [Refusal::Postponed { seconds: 30 }; 2]);
+}
+
+#[tokio::test]
 async fn unclear_errors_in_a_row_hold_the_template() {
     let server = Server::start().await;
     let client = TestClient::new(&server.url);

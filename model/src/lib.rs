@@ -3,7 +3,7 @@
 //!
 //! Every rule is a function of state, event and time. It never waits and reads no clock. The
 //! `actors` crate calls the rules and carries out their decisions. To read the code, begin with
-//! [`id`], [`message`], [`lifecycle`], [`send_window`] and [`pace`].
+//! [`id`], [`message`], [`lifecycle`], [`send_window`], [`verdict`] and [`pace`].
 
 pub mod access;
 pub mod address;
@@ -56,6 +56,8 @@ pub mod send_window;
 pub mod suppression;
 pub mod template;
 pub mod time;
+pub mod trial;
+pub mod verdict;
 pub mod votes;
 pub mod wa_id;
 pub mod wait;

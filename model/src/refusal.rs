@@ -19,6 +19,12 @@ impl Failure {
         reason: Reason::MarketingCap,
         code: 0,
     };
+
+    /// The message has crashed its actor at each attempt.
+    pub const POISON: Self = Self {
+        reason: Reason::Poison,
+        code: 0,
+    };
 }
 
 crate::listed_enum! {

@@ -1,4 +1,5 @@
-//! What a message, a batch or an instance waits for, and until when.
+//! What a message, a batch or an instance waits for, and until when. This is the form in which
+//! a [verdict](crate::verdict) is sent between nodes and shown.
 
 use std::time::Duration;
 
@@ -11,6 +12,10 @@ use crate::time::Timestamp;
 /// reason. Every read or write that a send needs has failed or succeeded long before.
 pub const STALLED_AFTER: Duration = Duration::from_secs(60);
 
+/// Time without any answer after which the channel or the database counts as the reason of a wait.
+/// Both answer within two seconds as a rule.
+pub const SLOW_AFTER: Duration = Duration::from_secs(5);
+
 crate::listed_enum! {
     /// Reason why an unsettled message has not been sent yet.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,7 +23,7 @@ crate::listed_enum! {
         Pace => "pace",
         /// An earlier message to the same recipient.
         Order => "order",
-        /// The instance has no session, or its channel reports no outcomes.
+        /// Something that sending needs does not respond: the channel, the database or a node.
         Offline => "offline",
         /// The daily cap of the instance.
         Cap => "cap",
@@ -40,6 +45,21 @@ pub struct WaitStatus {
     pub next_attempt_at: Option<Timestamp>,
     #[serde(default)]
     pub detail: Option<WaitDetail>,
+    /// More exact than `detail`, if there are both.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub newer_detail: Option<NewerDetail>,
+}
+
+/// Details that version 0.4 does not know. It would refuse a response with a new [`WaitDetail`], but
+/// it skips a new field.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum NewerDetail {
+    /// A read or a write of Zajil's own database.
+    Database,
+    /// The node of the instance starts, stops or does not respond.
+    Node,
+    /// The channel refused the last attempt, and the next one is not due.
+    Retry,
 }
 
 /// Tells waits with the same reason apart.
@@ -72,7 +92,12 @@ impl WaitStatus {
             reason,
             next_attempt_at,
             detail: None,
+            newer_detail: None,
         }
+    }
+
+    pub fn for_node() -> Self {
+        Self::new(WaitReason::Offline, None).with_newer(NewerDetail::Node)
     }
 
     pub fn held(hold: &Hold) -> Self {
@@ -89,6 +114,19 @@ impl WaitStatus {
             detail: Some(detail),
             ..self
         }
+    }
+
+    #[must_use]
+    pub fn with_newer(self, detail: NewerDetail) -> Self {
+        Self {
+            newer_detail: Some(detail),
+            ..self
+        }
+    }
+
+    /// Whether the wait is part of normal sending, so that an instance or a batch need not show it.
+    pub fn is_routine(&self) -> bool {
+        self.reason == WaitReason::Pace && self.detail.is_none()
     }
 
     pub const fn hold(&self) -> Option<&Hold> {

@@ -124,7 +124,7 @@ fn wait_of(
     counts: &StatusCounts,
 ) -> WaitStatus {
     let Some(outlook) = outlook else {
-        return WaitStatus::new(WaitReason::Offline, None);
+        return WaitStatus::for_node();
     };
     let are_all_submitted = rate::unsettled(counts) == counts[Status::Processing as usize];
     let awaited = outlook.reports_until.filter(|_| are_all_submitted);

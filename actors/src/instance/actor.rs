@@ -15,6 +15,9 @@
 //! 4. [`channel_events`] and [`outcomes`]: settled or retried, depending on the answer of the
 //!    channel.
 //!
+//! Steps 2 and 3 collect the [`facts`] and act on their [verdict](zajil_model::verdict). [`waits`]
+//! shows the same verdict.
+//!
 //! [`expiry`], [`purge`] and [`parts`] settle messages that expire or are cancelled before they are
 //! sent. [`requests`] answers the API, and [`idle`] decides when the actor runs next.
 
@@ -24,7 +27,6 @@ use std::sync::Arc;
 use futures_util::future::try_join3;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::Mutex;
-use zajil_model::address::Address;
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::instance::{DesiredSession, Instance};
 use zajil_model::late_errors::LateErrors;
@@ -56,7 +58,6 @@ use crate::instance::actor::opt_outs::OptOutCheck;
 use crate::instance::actor::outbox::Outbox;
 use crate::instance::actor::outcome_buffer::OutcomeBuffer;
 use crate::instance::actor::part_rates::PartRates;
-pub use crate::instance::actor::places::Count;
 use crate::instance::actor::places::Places;
 use crate::instance::actor::queue_checks::QueueChecks;
 use crate::instance::actor::read_tracker::ReadTracker;
@@ -81,6 +82,7 @@ mod enqueue;
 mod expiry;
 mod expiry_index;
 mod expiry_scan;
+mod facts;
 mod faults;
 pub mod handle;
 pub mod handover;
@@ -164,8 +166,7 @@ pub struct InstanceState {
     passes: passed_rows::Passes,
     places: Places,
     notes: ChannelNotes,
-    /// The addresses of each person that this turn has linked.
-    linked: Vec<Vec<Address>>,
+    linked: links::NewLinks,
     late_errors: LateErrors,
     claims: OpenClaims,
     /// Messages without an answer, each with the time until which the channel may still report its
@@ -244,7 +245,7 @@ impl Actor for InstanceActor {
             passes: passed_rows::Passes::default(),
             places: Places::default(),
             notes: ChannelNotes::default(),
-            linked: Vec::new(),
+            linked: links::NewLinks::default(),
             late_errors: LateErrors::default(),
             claims: OpenClaims::new(me.context.node.metrics.claims.clone()),
             awaited_reports: VecDeque::new(),
@@ -278,6 +279,7 @@ impl Actor for InstanceActor {
         let idle_may_end = matches!(msg, InstanceMsg::Due);
         state.me.begin_turn();
         state.outcomes.begin_turn();
+        state.daily_limit.advance(state.me.now());
         state.queue_checks.on_message(&msg);
         // Before anything is sent: a refusal or a hold may have waited for this turn.
         if state.defers_events {
@@ -342,12 +344,6 @@ impl InstanceState {
         self.session.start(&self.me);
     }
 
-    /// Whether the session is open, and the channel has not reported lately that the instance
-    /// cannot send.
-    fn is_online(&self, now: Timestamp) -> bool {
-        self.session.is_online() && !self.holds.is_blocked(now)
-    }
-
     /// Returns the end of the pause that this node makes because callbacks back up. Channels whose
     /// attempts need no claims report their statuses on their own connection, and do not pause.
     fn braked_until(&self, mono: Mono) -> Option<Mono> {
@@ -356,19 +352,5 @@ impl InstanceState {
             .are_taken()
             .then_some(&self.me.context.callback_brake)?;
         brake.lock().until(mono)
-    }
-
-    /// Whether the instance may submit messages now. The pacing and the daily cap are checked
-    /// separately. `may_send` says whether the lease of the node allows submissions.
-    fn can_send(&self, now: Timestamp, may_send: bool) -> bool {
-        may_send
-            && !self.housekeeping.is_draining()
-            && !self.me.instance.paused
-            && !self.me.instance.held
-            && !self.inbox.awaits_release
-            && self.is_online(now)
-            && !self.is_wholly_held(now)
-            && !self.outbox.lost_answers().is_stopped()
-            && self.opt_outs.are_known()
     }
 }

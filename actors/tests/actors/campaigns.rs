@@ -28,6 +28,7 @@ mod results;
 mod retries;
 mod rules;
 mod silence;
+mod verdicts;
 mod waits;
 
 const RATE: f64 = 80.0;

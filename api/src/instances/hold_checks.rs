@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use zajil_model::hold::review::Verdict;
+use zajil_model::hold::review::NextStep;
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::instance::Instance;
 use zajil_model::problem::{self, Problem};
@@ -15,7 +15,7 @@ use crate::state::ApiState;
 /// Verifies the holds, and returns a check for each that remains.
 pub(super) async fn verify(api: &ApiState, instance: &Arc<Instance>) -> Vec<Check> {
     let (instances, now) = (api.instances(), api.now());
-    let verdict = instances.review_holds(instance).await;
+    let step = instances.review_holds(instance).await;
     let mut holds = instances.instance_view(instance).await.holds;
     if holds.iter().any(|hold| hold.is_of_stopped_template(now))
         && api.channel_templates().sync(instance).await.is_ok()
@@ -30,7 +30,7 @@ pub(super) async fn verify(api: &ApiState, instance: &Arc<Instance>) -> Vec<Chec
             ok: is_passing || hold.scope == HoldScope::Template,
             finding: finding(hold),
             remedy: if hold.is_restriction() {
-                Some(next_step(verdict))
+                Some(next_step(step))
             } else {
                 super::waits::remedy_of_hold(hold, advice)
             },
@@ -54,11 +54,11 @@ fn finding(hold: &Hold) -> Problem {
     problem::messages_wait(messages, end, reason)
 }
 
-fn next_step(verdict: Option<Verdict>) -> Problem {
-    let step = match verdict {
-        Some(Verdict::Confirmed) => problem::hold_confirmed(),
-        Some(Verdict::Trial) => problem::hold_on_trial(),
-        Some(Verdict::TrialAt(at)) => problem::hold_after_trial(to_second(at)),
+fn next_step(step: Option<NextStep>) -> Problem {
+    let step = match step {
+        Some(NextStep::Confirmed) => problem::hold_confirmed(),
+        Some(NextStep::Trial) => problem::hold_on_trial(),
+        Some(NextStep::TrialAt(at)) => problem::hold_after_trial(to_second(at)),
         None => problem::hold_not_verified(),
     };
     problem::read_quality_too(step)

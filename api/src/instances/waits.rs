@@ -8,7 +8,7 @@ use zajil_model::hold::Hold;
 use zajil_model::instance::PauseCause;
 use zajil_model::problem::{self, Problem};
 use zajil_model::refusal::{ChannelError, Failure};
-use zajil_model::wait::{WaitDetail, WaitReason, WaitStatus};
+use zajil_model::wait::{NewerDetail, WaitDetail, WaitReason, WaitStatus};
 
 pub(crate) fn show_wait(
     wait: &WaitStatus,
@@ -17,13 +17,28 @@ pub(crate) fn show_wait(
     advice: impl Fn(Failure) -> Advice,
 ) -> Wait {
     let pause = pause.filter(|_| wait.reason == WaitReason::Paused);
-    let (message, remedy) = match pause {
-        Some(cause) => (sentence_of_pause(cause), Some(remedy_of_pause(cause))),
-        None => (sentence(wait), remedy(wait, advice)),
+    let (cause, message, remedy) = match (pause, wait.newer_detail) {
+        (Some(pause), _) => (
+            pause.label().into(),
+            sentence_of_pause(pause),
+            Some(remedy_of_pause(pause)),
+        ),
+        (None, Some(NewerDetail::Database)) => (
+            WaitCause::Database,
+            problem::waits_for_database(),
+            (!wait.is_routine()).then(problem::see_status),
+        ),
+        (None, Some(NewerDetail::Node)) => (
+            WaitCause::Node,
+            problem::waits_for_node(),
+            Some(problem::see_status()),
+        ),
+        (None, Some(NewerDetail::Retry)) => (WaitCause::Retry, problem::waits_for_retry(), None),
+        (None, None) => (cause(wait), sentence(wait), remedy(wait, advice)),
     };
     Wait {
         reason: wait.reason.into(),
-        cause: Some(pause.map_or_else(|| cause(wait), |pause| pause.label().into())),
+        cause: Some(cause),
         message: message.to_string(),
         remedy: remedy.as_ref().map(Problem::to_string),
         until: optional_time(wait.next_attempt_at),

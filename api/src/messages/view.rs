@@ -103,7 +103,8 @@ pub(crate) fn show_message_detail(
         None => Advice::of(failure.reason),
     };
     let pause = instance.and_then(|instance| instance.link.pause_cause);
-    let has_detail = pause.is_some() || waiting.is_some_and(|wait| wait.detail.is_some());
+    let is_exact = |wait: &WaitStatus| wait.detail.is_some() || wait.newer_detail.is_some();
+    let has_detail = pause.is_some() || waiting.is_some_and(is_exact);
     let shown = waiting.map(|wait| waits::show_wait(wait, pause, None, advice));
     let (sentence, remedy) = shown
         .clone()

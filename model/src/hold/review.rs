@@ -35,7 +35,7 @@ pub struct HealthRead {
 
 /// What happens next with the restrictions of a number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Verdict {
+pub enum NextStep {
     Confirmed,
     /// A message is being tried, or the next one will be.
     Trial,
@@ -106,12 +106,12 @@ impl HoldHistory {
     }
 
     /// Unless an operator asks, the start of a restriction counts as its first trial.
-    pub fn verdict(&self, is_asked: bool, now: Timestamp) -> Verdict {
+    pub fn next_step(&self, is_asked: bool, now: Timestamp) -> NextStep {
         let last = self.tried_at.max(self.restricted_at.filter(|_| !is_asked));
         match last.map(|at| at + TRIAL_INTERVAL) {
-            _ if self.is_confirmed => Verdict::Confirmed,
-            Some(at) if at > now => Verdict::TrialAt(at),
-            _ => Verdict::Trial,
+            _ if self.is_confirmed => NextStep::Confirmed,
+            Some(at) if at > now => NextStep::TrialAt(at),
+            _ => NextStep::Trial,
         }
     }
 }

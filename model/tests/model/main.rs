@@ -16,4 +16,5 @@ mod replies;
 mod send_window;
 mod sending_hours;
 mod stored_format;
+mod verdict;
 mod webhook;

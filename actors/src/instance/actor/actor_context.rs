@@ -9,7 +9,9 @@ use zajil_model::id::{Epoch, InstanceId, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::refusal::Failure;
 use zajil_model::time::{Mono, Timestamp};
+use zajil_model::verdict::NodeFacts;
 use zajil_model::wa_id::WaId;
+use zajil_storage::DiskPressure;
 
 use crate::instance::actor::InstanceMsg;
 use crate::instance::actor::arrived_events::ArrivedEvents;
@@ -76,6 +78,18 @@ impl ActorContext {
         let epoch = self.context.node.clocks.epoch(shard);
         let ownership = &self.context.node.ownership;
         epoch.is_some_and(|epoch| ownership.may_send_for(shard, epoch, self.read_mono()))
+    }
+
+    pub(super) fn node_facts(&self) -> NodeFacts {
+        NodeFacts {
+            is_disk_full: self.context.node.store.disk_pressure() == DiskPressure::Exhausted,
+            lacks_lease: !self.may_send(),
+        }
+    }
+
+    /// Returns the wall-clock time at a monotonic time that is not in the past.
+    pub(super) fn wall(&self, at: Mono) -> Timestamp {
+        self.now + at.since(self.mono)
     }
 
     /// Whether a message crashed the actor repeatedly.

@@ -197,6 +197,11 @@ impl Appender {
         !results.awaited
     }
 
+    /// Whether a result has arrived that the actor has not taken.
+    pub(super) fn has_results(&self) -> bool {
+        !self.results.lock().written.is_empty()
+    }
+
     /// Whether the actor has taken the results of all appends.
     pub(super) fn is_idle(&self) -> bool {
         self.results.lock().pending == 0

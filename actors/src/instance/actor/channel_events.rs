@@ -17,7 +17,7 @@ impl InstanceState {
         let now = self.me.now();
         for (generation, EventBatch { events, permit }) in self.me.events.take() {
             for event in events {
-                self.expect_callback(&event, now);
+                self.faults.on_event(&self.me, &self.window, &event);
                 self.on_event(generation, event, now);
             }
             drop(permit);
@@ -67,13 +67,16 @@ impl InstanceState {
                 channel_id,
                 at,
             } => {
-                if let Some(id) = self.me.context.node.wa_key.message_id(wa_id) {
-                    self.on_named(id, &channel_id, at);
+                if let Some(id) = self.me.context.node.wa_key.message_id(wa_id)
+                    && let Some(rows) = self.notes.on_named(self.me.id(), id, &channel_id, at)
+                {
+                    self.outcomes.add_rows(rows);
                 }
             }
             TransportEvent::Explained { wa_id, error } => {
                 if let Some(id) = self.me.message_of(wa_id) {
-                    self.on_explained(id, *error);
+                    let rows = self.notes.on_explained(self.me.id(), id, *error);
+                    self.outcomes.add_rows(rows);
                 }
             }
             TransportEvent::Refused {

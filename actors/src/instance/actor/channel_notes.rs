@@ -2,13 +2,12 @@
 //! refusal. The rows share the append of the outcome.
 
 use rustc_hash::FxHashSet;
-use zajil_model::id::MessageId;
+use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::refusal::ChannelError;
 use zajil_model::time::Timestamp;
 
 use crate::channel::errors;
 use crate::channel::ids::ChannelId;
-use crate::instance::actor::InstanceState;
 use crate::rows::RowGroup;
 
 /// Maximum number of messages whose id is expected again: those of some seconds at the highest rate.
@@ -35,37 +34,46 @@ impl ChannelNotes {
     pub(super) fn error(&self, code: u32) -> Option<&ChannelError> {
         self.errors.iter().find(|error| error.code == code)
     }
-}
 
-impl InstanceState {
-    pub(super) fn on_named(&mut self, id: MessageId, text: &str, at: Timestamp) {
-        let named = &mut self.notes.named;
+    /// Returns the rows that store the channel's id of a message, unless they were just written.
+    pub(super) fn on_named(
+        &mut self,
+        instance: InstanceId,
+        id: MessageId,
+        text: &str,
+        at: Timestamp,
+    ) -> Option<RowGroup> {
+        let named = &mut self.named;
         if named.remove(&id) {
-            return;
+            return None;
         }
         if named.len() >= MAX_NAMED {
             named.clear();
         }
         named.insert(id);
-        let (instance, day) = (self.me.id(), at.day());
         let channel_id = ChannelId {
             instance,
-            day,
+            day: at.day(),
             text,
         };
         let mut rows = RowGroup::default();
         channel_id.put_ours(id, &mut rows);
         channel_id.put_theirs(id, &mut rows);
-        self.outcomes.add_rows(rows);
+        Some(rows)
     }
 
-    pub(super) fn on_explained(&mut self, id: MessageId, error: ChannelError) {
+    /// Remembers the channel's words for a refusal, and returns the rows that store them.
+    pub(super) fn on_explained(
+        &mut self,
+        instance: InstanceId,
+        id: MessageId,
+        error: ChannelError,
+    ) -> RowGroup {
         let mut rows = RowGroup::default();
         errors::put(id, &error, &mut rows);
-        self.outcomes.add_rows(rows);
-        if self.notes.error(error.code).is_none() {
+        if self.error(error.code).is_none() {
             tracing::info!(
-                instance = %self.me.id(),
+                %instance,
                 %id,
                 code = error.code,
                 text = &*error.text,
@@ -73,11 +81,12 @@ impl InstanceState {
                 "the channel refuses a message with a new code"
             );
         }
-        let latest = &mut self.notes.errors;
+        let latest = &mut self.errors;
         latest.retain(|other| other.code != error.code);
         if latest.len() == MAX_ERRORS {
             latest.remove(0);
         }
         latest.push(error);
+        rows
     }
 }

@@ -137,6 +137,17 @@ impl CapReservations {
             .filter(|until| *until > now && until.since(now) <= TWO_DAYS)
     }
 
+    /// Returns why the cap blocks all messages.
+    pub(super) fn wait(&self, now: Timestamp) -> Option<CapWait> {
+        let until = self.until(now)?;
+        let usage = self.usage()?;
+        Some(if usage.used >= usage.cap {
+            CapWait::Until(until)
+        } else {
+            CapWait::Reservation
+        })
+    }
+
     pub(super) fn set(&mut self, instance: &Instance, now: Timestamp) {
         match (&mut self.day, instance.pace.daily_cap) {
             (Some(day), Some(_)) => day.set(&instance.pace, now),

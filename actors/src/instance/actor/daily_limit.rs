@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use zajil_model::address::Address;
 use zajil_model::first_contacts::{FirstContactUsage, FirstContacts, UNLIMITED};
-use zajil_model::hold::Hold;
+use zajil_model::hold::{Hold, Holds};
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::MessageEvent;
@@ -18,11 +18,16 @@ use zajil_model::message::{MessageRef, Payload};
 use zajil_model::refusal::Failure;
 use zajil_model::send_window::WindowEntry;
 use zajil_model::time::Timestamp;
+use zajil_model::verdict::{Count, Place};
 use zajil_storage::StoreError;
 
 use crate::daily_limit::counted_people;
 use crate::inbound::last_written;
+use crate::instance::actor::actor_context::ActorContext;
+use crate::instance::actor::holds::Delayed;
 use crate::instance::actor::message_window::QueuedMessage;
+use crate::instance::actor::places::RETRY_DELAY;
+use crate::instance::actor::session::SessionManager;
 use crate::instance::actor::{InstanceMsg, InstanceState};
 use crate::instance::context::InstanceContext;
 use crate::rows::read_all;
@@ -58,14 +63,6 @@ pub(super) enum ReplyWindow {
     OpenUntil(Timestamp),
 }
 
-pub(super) enum Admission {
-    Granted,
-    /// The message waits for the read of a window, at most until this time.
-    Reading(Timestamp),
-    /// The limit is reached, probably until this time.
-    Full(Timestamp),
-}
-
 impl DailyLimit {
     /// `limit` is that of the last actor.
     pub(super) async fn read(
@@ -94,67 +91,140 @@ impl DailyLimit {
         self.stated
     }
 
-    pub(super) fn usage(&mut self, now: Timestamp) -> Option<FirstContactUsage> {
+    /// Stops counting the people of more than a day ago. Call this at the start of each turn.
+    pub(super) fn advance(&mut self, now: Timestamp) {
         self.people.advance(now);
+    }
+
+    pub(super) fn usage(&self, now: Timestamp) -> Option<FirstContactUsage> {
         let shared = self
             .shared
             .filter(|usage| usage.used == 0 || usage.frees.0 > now);
         shared.or_else(|| self.people.usage(now))
     }
-}
 
-impl InstanceState {
-    /// Decides whether the limit lets a message go, and counts its recipient if so.
-    pub(super) fn admit(
+    /// Returns a hold if a linked phone has used up its budget for a minute.
+    pub(super) fn minute_hold(&self, session: &SessionManager, now: Timestamp) -> Option<Hold> {
+        let until = self
+            .people
+            .minute_full_until(session.budget()?.per_minute, now);
+        until.map(Hold::own_limit)
+    }
+
+    /// Has the window of a message's recipient read at the end of the turn. Returns until when the
+    /// message waits for that at most.
+    pub(super) fn request_window(
         &mut self,
         ready: &mut WindowEntry<QueuedMessage>,
         now: Timestamp,
-    ) -> Admission {
-        let has_windows = self.session.reply_window().is_some() || self.session.budget().is_some();
-        let is_open = matches!(ready.item.window, ReplyWindow::OpenUntil(end) if end > now);
-        let may_be_limited = has_windows || self.daily_limit.limit().is_some();
-        if !self.is_limited(&ready.item.message)
-            || is_open
-            || !may_be_limited
-            || self.shares_count()
-        {
-            return Admission::Granted;
+    ) -> Timestamp {
+        ready.item.window = ReplyWindow::Closed;
+        self.unread.push((ready.id, ready.recipient.clone()));
+        now + READ_TIMEOUT
+    }
+
+    /// Reads the windows for which messages have begun to wait in this turn.
+    pub(super) fn read_windows(&mut self, me: &ActorContext, session: &SessionManager) {
+        let unread = std::mem::take(&mut self.unread);
+        if unread.is_empty() {
+            return;
         }
-        let (person, usage) = (person(&ready.recipient), self.daily_limit.usage(now));
-        let locked_until = self
-            .holds
-            .saved()
-            .of_first_contacts(now)
-            // On other channels, only a trial gets here.
-            .filter(|_| self.session.budget().is_some())
-            .map(|hold| hold.until);
-        if usage.is_some() && (locked_until.is_some() || !self.daily_limit.people.contains(person))
-        {
-            if has_windows && ready.item.window == ReplyWindow::Unread {
-                ready.item.window = ReplyWindow::Closed;
-                let unread = (ready.id, ready.recipient.clone());
-                self.daily_limit.unread.push(unread);
-                return Admission::Reading(now + READ_TIMEOUT);
+        let Some(length) = session.reply_window() else {
+            return read_chats(me, session, unread);
+        };
+        let (context, send) = (me.context.clone(), me.sender());
+        let (number, instance) = (me.instance.clone(), me.id());
+        me.context.node.tasks.spawn(async move {
+            let (ids, recipients): (Vec<_>, Vec<_>) = unread.into_iter().unzip();
+            match windows_of(&context, &number, &recipients, length).await {
+                Ok(ends) => send(InstanceMsg::WindowsRead(
+                    ids.into_iter().zip(ends).collect(),
+                )),
+                Err(error) => tracing::warn!(%instance, %error, "cannot read windows"),
             }
-            let is_batch = ready.queue.batch().is_some();
-            let of_day = self.day_hold(is_batch, now);
-            let of_minute = self.minute_hold(now).filter(|_| of_day.is_none());
-            if self.session.budget().is_some() {
-                // If the message has to wait, the person may write meanwhile.
-                ready.item.window = ReplyWindow::Unread;
-            }
-            if let Some(until) = locked_until.or(of_minute.map(|hold| hold.until)) {
-                return Admission::Full(until);
-            }
-            if let Some(until) = self.hold_for_day(is_batch, now) {
-                return Admission::Full(until);
+        });
+    }
+
+    /// Returns a hold if the limit is reached. The rows of batches leave a part of it to single
+    /// messages.
+    fn day_hold(&self, me: &ActorContext, is_row: bool) -> Option<Hold> {
+        let usage = self.usage(me.now())?;
+        let kept = me.instance.pace.singles_percent;
+        let is_full = usage.is_full(if is_row { kept } else { 0 });
+        is_full.then(|| Hold::own_limit(usage.frees.0))
+    }
+}
+
+impl InstanceState {
+    /// Returns the place of a message in a limit that the instance counts by itself.
+    pub(super) fn place_in_own_limit(&self, message: &MessageRef, window: ReplyWindow) -> Place {
+        let now = self.me.now();
+        if self.daily_limit.usage(now).is_none() || !self.is_in_own_limit(message, window) {
+            return Place::Granted;
+        }
+        let person = person(&message.message().recipient);
+        let is_locked = lock_of(&self.session, self.holds.saved(), now).is_some();
+        let is_row = message.chunk().queue.batch().is_some();
+        if !is_locked && self.daily_limit.people.contains(person) {
+            Place::Granted
+        } else if has_windows(&self.session) && window == ReplyWindow::Unread {
+            Place::Unasked
+        } else if self.limit_hold(is_row, now).is_some() {
+            Place::Denied
+        } else {
+            Place::Granted
+        }
+    }
+
+    /// Counts the recipient of a message that is about to leave.
+    pub(super) fn count_in_own_limit(
+        &mut self,
+        ready: &WindowEntry<QueuedMessage>,
+        now: Timestamp,
+    ) {
+        if self.is_in_own_limit(&ready.item.message, ready.item.window) {
+            let person = person(&ready.recipient);
+            if self.daily_limit.people.count(person, ready.id, now) {
+                let row = counted_people::add(self.me.id(), person, now);
+                self.outcomes.add_rows(row);
             }
         }
-        if self.daily_limit.people.count(person, ready.id, now) {
-            let row = counted_people::add(self.me.id(), person, now);
-            self.outcomes.add_rows(row);
+    }
+
+    fn is_in_own_limit(&self, message: &MessageRef, window: ReplyWindow) -> bool {
+        let is_open = matches!(window, ReplyWindow::OpenUntil(end) if end > self.me.now());
+        is_limited(&self.session, message)
+            && !is_open
+            && (has_windows(&self.session) || self.daily_limit.limit().is_some())
+            && !self.shares_count()
+    }
+
+    /// Delays a message for which the limit has no place. `until` is the end of its verdict.
+    pub(super) fn wait_for_limit(
+        &mut self,
+        mut ready: WindowEntry<QueuedMessage>,
+        until: Option<Timestamp>,
+        now: Timestamp,
+    ) {
+        self.places[Count::DailyLimit].forget_denial(ready.id);
+        ready.item.window = match self.session.budget() {
+            // The person may write while the message waits, and so become known.
+            Some(_) => ReplyWindow::Unread,
+            None => ReplyWindow::Closed,
+        };
+        let until = match lock_of(&self.session, self.holds.saved(), now) {
+            Some(_) => until,
+            None => self
+                .hold_for_day(ready.queue.batch().is_some(), now)
+                .or(until),
+        };
+        if self.pass_row(&ready, now) {
+            return self.window.complete(ready.id);
         }
-        Admission::Granted
+        // Without an end, places have become free since the answer.
+        let soon = Delayed::InQueue(now + RETRY_DELAY);
+        let delayed = until.map_or(soon, |until| Delayed::new(ready.queue, until, now));
+        self.delay(ready, delayed, now);
     }
 
     /// Whether templates need a place in the count of the business. A new number does not know the
@@ -203,8 +273,9 @@ impl InstanceState {
     }
 
     /// Shows a full limit as a hold, and returns until when a message waits for it.
-    pub(super) fn hold_for_day(&mut self, is_batch: bool, now: Timestamp) -> Option<Timestamp> {
-        let until = self.day_hold(is_batch, now)?.until.max(now + MIN_HOLD);
+    fn hold_for_day(&mut self, is_row: bool, now: Timestamp) -> Option<Timestamp> {
+        let full = self.daily_limit.day_hold(&self.me, is_row)?;
+        let until = full.until.max(now + MIN_HOLD);
         if !self.holds.saved().active(now).any(Hold::is_own_limit) {
             self.add_hold(Hold::own_limit(until), now);
         }
@@ -212,44 +283,10 @@ impl InstanceState {
     }
 
     /// Returns a hold if no further person may be added, by a batch or by a single message.
-    pub(super) fn limit_hold(&mut self, is_batch: bool, now: Timestamp) -> Option<Hold> {
-        let locked = self.holds.saved().of_first_contacts(now).cloned();
-        locked
-            .or_else(|| self.day_hold(is_batch, now))
-            .or_else(|| self.minute_hold(now))
-    }
-
-    pub(super) fn minute_hold(&self, now: Timestamp) -> Option<Hold> {
-        let (people, budget) = (&self.daily_limit.people, self.session.budget()?);
-        people
-            .minute_full_until(budget.per_minute, now)
-            .map(Hold::own_limit)
-    }
-
-    fn day_hold(&mut self, is_batch: bool, now: Timestamp) -> Option<Hold> {
-        let usage = self.daily_limit.usage(now)?;
-        let kept = self.me.instance.pace.singles_percent;
-        let is_full = usage.is_full(if is_batch { kept } else { 0 });
-        is_full.then(|| Hold::own_limit(usage.frees.0))
-    }
-
-    /// Whether sending a message would add a person, as far as is known.
-    pub(super) fn adds_person(&self, message: &MessageRef) -> bool {
-        let person = person(&message.message().recipient);
-        let is_locked = self
-            .holds
-            .saved()
-            .of_first_contacts(self.me.now())
-            .is_some();
-        self.is_limited(message) && (is_locked || !self.daily_limit.people.contains(person))
-    }
-
-    pub(super) fn is_limited(&self, message: &MessageRef) -> bool {
-        let message = message.message();
-        match self.session.budget() {
-            Some(_) => !message.recipient.is_group(),
-            None => matches!(message.payload, Payload::Template(_)),
-        }
+    pub(super) fn limit_hold(&self, is_row: bool, now: Timestamp) -> Option<Hold> {
+        let lock = lock_of(&self.session, self.holds.saved(), now).cloned();
+        lock.or_else(|| self.daily_limit.day_hold(&self.me, is_row))
+            .or_else(|| self.daily_limit.minute_hold(&self.session, now))
     }
 
     /// Follows the budget in the settings of a linked phone.
@@ -285,6 +322,7 @@ impl InstanceState {
             | MessageEvent::Cancelled
             | MessageEvent::Suppressed => {
                 if let Some((person, at)) = people.on_undelivered(id) {
+                    people.advance(self.me.now());
                     let row = counted_people::remove(self.me.id(), person, at);
                     self.outcomes.add_rows(row);
                     self.lift_own_limit();
@@ -301,43 +339,6 @@ impl InstanceState {
         }
     }
 
-    /// Reads the windows for which messages have begun to wait in this turn.
-    pub(super) fn read_windows(&mut self) {
-        let unread = std::mem::take(&mut self.daily_limit.unread);
-        if unread.is_empty() {
-            return;
-        }
-        let Some(length) = self.session.reply_window() else {
-            return self.read_chats(unread);
-        };
-        let (context, send) = (self.me.context.clone(), self.me.sender());
-        let (number, instance) = (self.me.instance.clone(), self.me.id());
-        self.me.context.node.tasks.spawn(async move {
-            let (ids, recipients): (Vec<_>, Vec<_>) = unread.into_iter().unzip();
-            match windows_of(&context, &number, &recipients, length).await {
-                Ok(ends) => send(InstanceMsg::WindowsRead(
-                    ids.into_iter().zip(ends).collect(),
-                )),
-                Err(error) => tracing::warn!(%instance, %error, "cannot read windows"),
-            }
-        });
-    }
-
-    fn read_chats(&self, unread: Vec<(MessageId, Address)>) {
-        let Some(transport) = self.session.transport().cloned() else {
-            return;
-        };
-        let (send, until) = (self.me.sender(), self.me.now() + KNOWN_FOR);
-        self.me.context.node.tasks.spawn(async move {
-            let transport = &transport;
-            let reads = unread.iter().map(|(id, person)| async move {
-                Ok::<_, Infallible>((*id, transport.knows(person).await.then_some(until)))
-            });
-            let Ok(chats) = read_all(reads).await;
-            send(InstanceMsg::WindowsRead(chats));
-        });
-    }
-
     pub(super) fn on_windows_read(&mut self, windows: Vec<(MessageId, Option<Timestamp>)>) {
         let now = self.me.now();
         for (id, open_until) in windows {
@@ -347,6 +348,41 @@ impl InstanceState {
             });
         }
     }
+}
+
+/// Whether the limit applies to such a message: on a linked phone to all, otherwise to templates.
+pub(super) fn is_limited(session: &SessionManager, message: &MessageRef) -> bool {
+    let message = message.message();
+    match session.budget() {
+        Some(_) => !message.recipient.is_group(),
+        None => matches!(message.payload, Payload::Template(_)),
+    }
+}
+
+fn has_windows(session: &SessionManager) -> bool {
+    session.reply_window().is_some() || session.budget().is_some()
+}
+
+/// Returns the hold with which WhatsApp forbids a linked phone new chats. On other channels, such a
+/// hold affects templates directly.
+fn lock_of<'a>(session: &SessionManager, holds: &'a Holds, now: Timestamp) -> Option<&'a Hold> {
+    session.budget().and(holds.of_first_contacts(now))
+}
+
+/// Asks a linked phone which of these people it knows.
+fn read_chats(me: &ActorContext, session: &SessionManager, unread: Vec<(MessageId, Address)>) {
+    let Some(transport) = session.transport().cloned() else {
+        return;
+    };
+    let (send, until) = (me.sender(), me.now() + KNOWN_FOR);
+    me.context.node.tasks.spawn(async move {
+        let transport = &transport;
+        let reads = unread.iter().map(|(id, person)| async move {
+            Ok::<_, Infallible>((*id, transport.knows(person).await.then_some(until)))
+        });
+        let Ok(chats) = read_all(reads).await;
+        send(InstanceMsg::WindowsRead(chats));
+    });
 }
 
 /// Returns for each recipient when their window ends, if it is open.

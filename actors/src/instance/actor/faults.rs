@@ -14,12 +14,14 @@ use zajil_model::message::{MessageRef, Purpose};
 use zajil_model::refusal::{Failure, Reason};
 use zajil_model::send_window::BlockedBy;
 use zajil_model::time::Timestamp;
-use zajil_model::wait::WaitReason;
+use zajil_model::verdict::{Cause, NodeFacts};
 use zajil_transport::TransportEvent;
 
 use crate::directory::DirectoryError;
 use crate::instance::actor::InstanceState;
+use crate::instance::actor::actor_context::ActorContext;
 use crate::instance::actor::holds::Delayed;
+use crate::instance::actor::message_window::MessageWindow;
 use crate::instance::actor::waits::CONNECTS_WITHIN;
 use crate::instance::context::InstanceContext;
 use crate::instance::fault_watches::SharedWatch;
@@ -113,6 +115,22 @@ impl Faults {
         }
     }
 
+    /// Notes the ack in a response. If the status has overtaken it, no callback is outstanding.
+    pub(super) fn on_event(
+        &self,
+        me: &ActorContext,
+        window: &MessageWindow,
+        event: &TransportEvent,
+    ) {
+        if self.need != CallbackNeed::Unused
+            && let TransportEvent::Acked { wa_id, .. } = event
+            && let Some(id) = me.message_of(*wa_id)
+            && window.blocked_reason(id) != BlockedBy::Absent
+        {
+            self.watch.lock().silence.on_ack(me.now());
+        }
+    }
+
     pub(super) fn on_answer_lost(&self, now: Timestamp) {
         let failure = Failure {
             reason: Reason::Temporary,
@@ -121,24 +139,11 @@ impl Faults {
         self.watch.lock().failures.on_failure(failure, now);
         self.watch.lock().outage.extend(Some(now), now);
     }
-}
-
-impl InstanceState {
-    /// Notes the ack in a response. If the status has overtaken it, no callback is outstanding.
-    pub(super) fn expect_callback(&self, event: &TransportEvent, now: Timestamp) {
-        if self.faults.need != CallbackNeed::Unused
-            && let TransportEvent::Acked { wa_id, .. } = event
-            && let Some(id) = self.me.message_of(*wa_id)
-            && self.window.blocked_reason(id) != BlockedBy::Absent
-        {
-            self.faults.watch.lock().silence.on_ack(now);
-        }
-    }
 
     /// Follows a message that is about to leave, if it is a single service message and there is room.
     pub(super) fn watch_attempt(&mut self, message: &MessageRef, now: Timestamp) {
         if message.chunk().queue.batch().is_none() && message.purpose() == Purpose::Service {
-            let (followed, id) = (&mut self.faults.followed, message.id());
+            let (followed, id) = (&mut self.followed, message.id());
             let template = FxBuildHasher
                 .hash_one(HeldContent::of(message.message(), Purpose::Service).template);
             followed.retain(|other| other.id != id && now < other.until);
@@ -156,6 +161,28 @@ impl InstanceState {
         }
     }
 
+    /// Notes that a hold delays a message. It comes back at the end of the delay, unless it was
+    /// cancelled or has expired.
+    pub(super) fn watch_delay(&self, hold: &Hold, delayed: Delayed, now: Timestamp) {
+        let (Delayed::InQueue(until) | Delayed::InSchedule(until)) = delayed;
+        if is_of_template(hold) {
+            self.watch.lock().template.extend(Some(until), now);
+        }
+    }
+
+    fn log(&mut self, me: &ActorContext, causes: Vec<FaultCause>) {
+        let (account, instance) = (me.instance.account, me.id());
+        for cause in causes.iter().filter(|cause| !self.logged.contains(cause)) {
+            tracing::warn!(%account, %instance, cause = cause.label(), "delivery has a fault");
+        }
+        for cause in self.logged.iter().filter(|cause| !causes.contains(cause)) {
+            tracing::info!(%account, %instance, cause = cause.label(), "a fault of delivery has ended");
+        }
+        self.logged = causes;
+    }
+}
+
+impl InstanceState {
     /// Notes an event of a message that is no repetition.
     pub(super) fn watch_outcome(&mut self, id: MessageId, event: MessageEvent) {
         let (mut watch, now) = (self.faults.watch.lock(), self.me.now());
@@ -190,15 +217,8 @@ impl InstanceState {
         }
     }
 
-    /// Notes a delay. The message comes back at its end, unless it was cancelled or has expired.
-    pub(super) fn watch_delay(&self, message: &MessageRef, delayed: Delayed, now: Timestamp) {
-        let (Delayed::InQueue(until) | Delayed::InSchedule(until)) = delayed;
-        if self.holds.of(message, now).is_some_and(is_of_template) {
-            self.faults.watch.lock().template.extend(Some(until), now);
-        }
-    }
-
-    pub(super) fn follow_faults(&mut self, now: Timestamp, may_send: bool) {
+    pub(super) fn follow_faults(&mut self, now: Timestamp, node: NodeFacts) {
+        let may_send = node.may_send();
         // A handover, a lost lease and the usual time to connect say nothing about the channel. As
         // an outage lasts through gaps, two such moments would be one for a number that seldom sends.
         let is_opening = may_send
@@ -207,7 +227,7 @@ impl InstanceState {
         let opens_since = is_opening.then(|| self.faults.opens_since.unwrap_or(now));
         self.faults.opens_since = opens_since;
         let is_in_time = opens_since.is_some_and(|since| now < since + CONNECTS_WITHIN);
-        let is_down = may_send && !is_in_time && self.is_channel_down(now);
+        let is_down = may_send && !is_in_time && self.is_channel_down(now, node);
         let mut watch = self.faults.watch.lock();
         if is_down {
             watch.outage.extend(None, now);
@@ -221,39 +241,17 @@ impl InstanceState {
         let causes: Vec<_> = watch.faults(now).map(|fault| fault.cause).collect();
         let trial_at = watch.silence.trial_at(now);
         drop(watch);
-        self.follow_silence(trial_at, now);
+        if self.faults.follow_silence(trial_at) {
+            self.on_lifted(now);
+        }
         if causes != self.faults.logged {
-            self.log_faults(causes);
+            self.faults.log(&self.me, causes);
             self.housekeeping.request_checkpoint();
         }
     }
 
-    fn log_faults(&mut self, causes: Vec<FaultCause>) {
-        let (account, instance) = (self.me.instance.account, self.me.id());
-        for cause in causes
-            .iter()
-            .filter(|cause| !self.faults.logged.contains(cause))
-        {
-            tracing::warn!(%account, %instance, cause = cause.label(), "delivery has a fault");
-        }
-        for cause in self
-            .faults
-            .logged
-            .iter()
-            .filter(|cause| !causes.contains(cause))
-        {
-            tracing::info!(%account, %instance, cause = cause.label(), "a fault of delivery has ended");
-        }
-        self.faults.logged = causes;
-    }
-
     /// Whether messages wait for the channel itself, and not for a limit, a verdict or a person.
-    fn is_channel_down(&self, now: Timestamp) -> bool {
-        let is_of_service = |hold: &Hold| hold.failure.reason == Reason::Temporary;
-        let Some(wait) = self.obstacle(true) else {
-            // Errors without a clear cause hold only their template.
-            return self.holds.saved().active(now).any(is_of_service);
-        };
+    fn is_channel_down(&self, now: Timestamp, node: NodeFacts) -> bool {
         let is_offline = || match self.me.handle.status().session {
             SessionState::Closed { reason } => reason == CloseReason::Offline,
             SessionState::Open | SessionState::Connecting => true,
@@ -262,10 +260,24 @@ impl InstanceState {
         let is_unexplained = |hold: &Hold| {
             !hold.is_restriction() && !Reason::NEED_REPAIR.contains(&hold.failure.reason)
         };
+        let number = self.number_facts(node);
+        let is_down = match number.stop().map(|wait| wait.cause) {
+            Some(Cause::Offline | Cause::Outage) => is_offline(),
+            Some(Cause::NumberHold) => number.hold.as_ref().is_some_and(is_unexplained),
+            Some(_) => false,
+            None if number.cap.is_some() => false,
+            None if number.has_outage || self.outbox.hangs(self.me.mono()) => is_offline(),
+            None => {
+                // Errors without a clear cause hold only their template.
+                let is_of_service = |hold: &Hold| hold.failure.reason == Reason::Temporary;
+                return self.holds.saved().active(now).any(is_of_service);
+            }
+        };
         // Messages of paused queues have no expiry.
-        (self.window.next_expiry().is_some() || !self.outbox.is_empty() || self.inbox.has_unread())
-            && (wait.hold().is_some_and(is_unexplained)
-                || (wait.reason == WaitReason::Offline && is_offline()))
+        is_down
+            && (self.window.next_expiry().is_some()
+                || !self.outbox.is_empty()
+                || self.inbox.has_unread())
     }
 }
 

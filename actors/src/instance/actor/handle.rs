@@ -9,6 +9,7 @@
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicU64, Ordering};
+use std::time::Duration;
 
 use parking_lot::{Mutex, RwLock};
 use ractor::ActorRef;
@@ -304,9 +305,14 @@ impl InstanceHandle {
         *since = is_stuck.then(|| since.unwrap_or(now));
     }
 
-    pub fn is_stalled(&self, now: Mono) -> bool {
+    /// Returns how long messages have been due without any of them leaving.
+    pub(super) fn stuck_for(&self, now: Mono) -> Duration {
         let since = *self.stuck_since.lock();
-        since.is_some_and(|since| now.since(since) >= STALLED_AFTER)
+        since.map_or(Duration::ZERO, |since| now.since(since))
+    }
+
+    pub fn is_stalled(&self, now: Mono) -> bool {
+        self.stuck_for(now) >= STALLED_AFTER
     }
 
     /// Returns the reason if the session is logged out or banned. The instance then accepts no

@@ -4,17 +4,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::oneshot::Sender;
-use zajil_model::hold::review::{Health, HealthRead, HoldHistory, REVIEW_INTERVAL, Verdict};
+use zajil_model::hold::review::{Health, HealthRead, HoldHistory, NextStep, REVIEW_INTERVAL};
 use zajil_model::hold::{Hold, HoldScope, Holds};
 use zajil_model::instance::Instance;
 use zajil_model::time::Timestamp;
+use zajil_model::trial::Trial;
 use zajil_transport::{SessionEvent, TransportEvent};
 
 use crate::channel::Channels;
 use crate::instance::actor::actor_context::ActorContext;
 use crate::instance::actor::requests::answer;
 use crate::instance::actor::{InstanceMsg, InstanceState};
-use trial::Trial;
+use trial::SentTrial;
 
 mod trial;
 
@@ -28,7 +29,8 @@ pub(super) struct HoldReview {
     history: HoldHistory,
     health_due: Timestamp,
     templates_due: Timestamp,
-    trial: Option<Trial>,
+    trial: Trial,
+    sent: Option<SentTrial>,
 }
 
 impl HoldReview {
@@ -41,7 +43,8 @@ impl HoldReview {
             history,
             health_due: me.now(),
             templates_due: me.now(),
-            trial: None,
+            trial: Trial::default(),
+            sent: None,
         }
     }
 
@@ -64,43 +67,83 @@ impl HoldReview {
         }
         if hold.is_restriction() {
             self.history.on_restricted(holds, now);
-            self.trial = None;
+            self.end_trial();
         } else if hold.is_of_stopped_template(now) {
             self.templates_due = now + REVIEW_INTERVAL;
         }
         true
     }
-}
 
-impl InstanceState {
-    pub(super) fn reviews_at(&self, now: Timestamp) -> Option<Timestamp> {
-        let due = self
-            .is_under_review(now)
-            .then_some(self.review.health_due)?;
+    /// Notes that a hold delays a message. While messages wait for a template that the channel has
+    /// stopped, the template is read now and then.
+    pub(super) fn on_delayed(&mut self, me: &ActorContext, hold: &Hold) {
+        let now = me.now();
+        if hold.is_of_stopped_template(now) && self.templates_due <= now {
+            self.templates_due = now + REVIEW_INTERVAL;
+            self.ask_for_templates(me, None);
+        }
+    }
+
+    /// Returns when the health has to be read, or the trial counts as passed.
+    pub(super) fn wakes_at(&self, holds: &Holds, now: Timestamp) -> Option<Timestamp> {
+        let due = self.is_needed(holds, now).then_some(self.health_due)?;
         Some(self.trial_passes_at().map_or(due, |at| at.min(due)))
     }
 
     /// Whether the actor has to stay, to verify a hold or to notice new settings that end it.
-    pub(super) fn watches_holds(&self) -> bool {
-        let now = self.me.now();
+    pub(super) fn watches(&self, holds: &Holds, now: Timestamp) -> bool {
         let is_watched = |hold: &Hold| !hold.is_own_limit() && !hold.is_of_stopped_template(now);
-        self.review.applies && self.holds.saved().active(now).any(is_watched)
+        self.applies && holds.active(now).any(is_watched)
     }
 
+    fn is_needed(&self, holds: &Holds, now: Timestamp) -> bool {
+        self.applies && holds.restrictions(now).next().is_some()
+    }
+
+    /// A read ends the holds of the templates that it finds approved.
+    fn ask_for_templates(&self, me: &ActorContext, name: Option<Box<str>>) {
+        if self.applies {
+            let changed = TransportEvent::Template { name };
+            me.context.report(&me.instance, changed);
+        }
+    }
+
+    fn read_health(
+        &mut self,
+        me: &ActorContext,
+        is_asked: bool,
+        reply: Option<Sender<Option<NextStep>>>,
+    ) {
+        let (begun_at, send) = (me.now(), me.sender());
+        self.health_due = begun_at + REVIEW_INTERVAL;
+        let (context, instance) = (Arc::clone(&me.context), Arc::clone(&me.instance));
+        me.context.node.tasks.spawn(async move {
+            let health = health(&context.channels, &instance).await;
+            let read = HealthRead {
+                health,
+                begun_at,
+                is_asked,
+            };
+            send(InstanceMsg::HealthRead(Box::new(read), reply));
+        });
+    }
+}
+
+impl InstanceState {
     pub(super) fn review_when_due(&mut self, now: Timestamp) {
         if !self.is_under_review(now) {
-            self.review.trial = None;
-        } else if self.trial_passes_at().is_some_and(|at| at <= now) {
+            self.review.end_trial();
+        } else if self.review.trial_passes_at().is_some_and(|at| at <= now) {
             self.pass_trial(now);
         } else if self.review.health_due <= now {
-            self.read_health(false, None);
+            self.review.read_health(&self.me, false, None);
         }
     }
 
     /// Verifies the restrictions for an operator. The reply is `None` if there are none to verify.
-    pub(super) fn review_now(&mut self, reply: Option<Sender<Option<Verdict>>>) {
+    pub(super) fn review_now(&mut self, reply: Option<Sender<Option<NextStep>>>) {
         if self.is_under_review(self.me.now()) {
-            self.read_health(true, reply);
+            self.review.read_health(&self.me, true, reply);
         } else if let Some(reply) = reply {
             answer(reply, None);
         }
@@ -114,57 +157,38 @@ impl InstanceState {
             if !is_verified && matches!(hold.scope, HoldScope::Instance | HoldScope::Account) {
                 self.lift_hold(hold.scope, None, now);
             } else if let Some((name, _)) = hold.template {
-                self.ask_for_templates(Some(name));
+                self.review.ask_for_templates(&self.me, Some(name));
             }
         }
         self.review_now(None);
     }
 
-    pub(super) fn on_health(&mut self, read: HealthRead, reply: Option<Sender<Option<Verdict>>>) {
+    pub(super) fn on_health(&mut self, read: HealthRead, reply: Option<Sender<Option<NextStep>>>) {
         let now = self.me.now();
         for scope in self.review.history.on_health(read, self.holds.saved(), now) {
             self.end_restriction(scope, now);
         }
         self.housekeeping.request_checkpoint();
-        let mut verdict = self.review.history.verdict(read.is_asked, now);
-        match verdict {
-            Verdict::Confirmed => self.review.trial = None,
-            Verdict::Trial => self.open_trial(now),
-            Verdict::TrialAt(_) if self.trial_passes_at().is_some() => verdict = Verdict::Trial,
-            Verdict::TrialAt(_) => {}
+        let mut next_step = self.review.history.next_step(read.is_asked, now);
+        match next_step {
+            NextStep::Confirmed => self.review.end_trial(),
+            NextStep::Trial => {
+                if self.review.open_trial(now) {
+                    self.on_lifted(now);
+                }
+            }
+            NextStep::TrialAt(_) if self.review.trial_passes_at().is_some() => {
+                next_step = NextStep::Trial;
+            }
+            NextStep::TrialAt(_) => {}
         }
         if let Some(reply) = reply {
-            answer(reply, Some(verdict));
+            answer(reply, Some(next_step));
         }
     }
 
     fn is_under_review(&self, now: Timestamp) -> bool {
-        self.review.applies
-            && !self.housekeeping.is_draining()
-            && self.holds.saved().restrictions(now).next().is_some()
-    }
-
-    /// A read ends the holds of the templates that it finds approved.
-    fn ask_for_templates(&self, name: Option<Box<str>>) {
-        if self.review.applies {
-            let changed = TransportEvent::Template { name };
-            self.me.context.report(&self.me.instance, changed);
-        }
-    }
-
-    fn read_health(&mut self, is_asked: bool, reply: Option<Sender<Option<Verdict>>>) {
-        let (begun_at, send) = (self.me.now(), self.me.sender());
-        self.review.health_due = begun_at + REVIEW_INTERVAL;
-        let (context, instance) = (Arc::clone(&self.me.context), Arc::clone(&self.me.instance));
-        self.me.context.node.tasks.spawn(async move {
-            let health = health(&context.channels, &instance).await;
-            let read = HealthRead {
-                health,
-                begun_at,
-                is_asked,
-            };
-            send(InstanceMsg::HealthRead(Box::new(read), reply));
-        });
+        !self.housekeeping.is_draining() && self.review.is_needed(self.holds.saved(), now)
     }
 
     /// Has the same effects as a callback with the end of the restriction.

@@ -34,12 +34,12 @@ impl InstanceState {
         sooner(self.session.wakes_at(&self.me).map(from_wall));
         sooner(self.faults.wakes_at(now).map(from_wall));
         sooner(self.holds.wakes_at(now).map(from_wall));
-        sooner(self.reviews_at(now).map(from_wall));
         sooner(self.inbox.gates_change_at().map(from_wall));
         sooner(self.part_rates.wakes_at().map(from_wall));
         sooner(self.window.next_expiry().map(from_wall));
         sooner(self.outbox.expires_at().map(from_wall));
         if !self.housekeeping.is_draining() {
+            sooner(self.review.wakes_at(self.holds.saved(), now).map(from_wall));
             sooner(self.queue_checks.due());
             sooner(self.schedule.wakes_at(now).map(from_wall));
             sooner(self.expiry_scan.wakes_at().map(from_wall));
@@ -83,7 +83,7 @@ impl InstanceState {
             && self.inbox.is_empty()
             && self.places.is_idle()
             && self.schedule.is_empty()
-            && !self.watches_holds()
+            && !self.review.watches(self.holds.saved(), self.me.now())
             && !self.me.handle.missed(Lane::High)
             && !self.me.handle.missed(Lane::Normal)
     }

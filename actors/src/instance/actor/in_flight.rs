@@ -42,6 +42,10 @@ impl InFlightMessages {
         self.by_id.is_empty()
     }
 
+    pub(super) fn contains(&self, id: MessageId) -> bool {
+        self.by_id.contains_key(&id)
+    }
+
     pub(super) const fn latency(&self) -> Duration {
         self.latency
     }

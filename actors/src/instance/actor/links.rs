@@ -11,7 +11,13 @@ use zajil_transport::{SentTo, TransportEvent};
 
 use crate::identity::{lasting, passing};
 use crate::instance::actor::InstanceState;
+use crate::instance::actor::actor_context::ActorContext;
+use crate::instance::actor::outcome_buffer::OutcomeBuffer;
 use crate::rows::RowGroup;
+
+/// The addresses of each person that this turn has linked.
+#[derive(Debug, Default)]
+pub(super) struct NewLinks(Vec<Vec<Address>>);
 
 impl InstanceState {
     pub(super) fn on_identified(
@@ -56,20 +62,22 @@ impl InstanceState {
         }
         if !rows.rows.is_empty() {
             self.outcomes.add_rows(rows);
-            self.linked.push(addresses);
+            self.linked.0.push(addresses);
         }
     }
+}
 
+impl NewLinks {
     /// Compares the links of this turn with the opt-outs, once they are durable. Those that have to
     /// carry an opt-out, or whose append fails, are stored like replies.
-    pub(super) fn finish_links(&mut self) {
-        if self.linked.is_empty() {
+    pub(super) fn finish(&mut self, me: &ActorContext, outcomes: &mut OutcomeBuffer) {
+        if self.0.is_empty() {
             return;
         }
-        let (linked, (reply, durable)) = (std::mem::take(&mut self.linked), oneshot::channel());
-        self.outcomes.reply_when_durable(reply);
-        let (context, instance) = (Arc::clone(&self.me.context), Arc::clone(&self.me.instance));
-        self.me.context.node.tasks.spawn(async move {
+        let (linked, (reply, durable)) = (std::mem::take(&mut self.0), oneshot::channel());
+        outcomes.reply_when_durable(reply);
+        let (context, instance) = (Arc::clone(&me.context), Arc::clone(&me.instance));
+        me.context.node.tasks.spawn(async move {
             let is_stored = durable.await.is_ok();
             let set = context.opt_outs.suppressions(instance.account).await;
             for addresses in linked {

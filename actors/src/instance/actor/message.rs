@@ -7,12 +7,13 @@ use tokio::sync::oneshot;
 use zajil_model::channel_template::MovedToMarketing;
 use zajil_model::first_contacts::FirstContactUsage;
 use zajil_model::hold::HoldScope;
-use zajil_model::hold::review::{HealthRead, Verdict};
+use zajil_model::hold::review::{HealthRead, NextStep};
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::Chunk;
 use zajil_model::time::Timestamp;
+use zajil_model::verdict::Count;
 use zajil_model::wait::WaitStatus;
 use zajil_storage::{MessageRecord, StoreError, ZoneBacklog};
 use zajil_transport::{OpenError, Transport};
@@ -22,7 +23,6 @@ use crate::instance::actor::daily_cap::CapReservationWritten;
 use crate::instance::actor::expiry_scan::ScannedPage;
 use crate::instance::actor::handover::InstanceHandover;
 use crate::instance::actor::inbox::LoadedChunks;
-use crate::instance::actor::places::Count;
 use crate::instance::actor::schedule::DueMessages;
 use crate::instance::{InstanceFigures, InstanceView, PairingAction, PairingRefusal, PairingView};
 use crate::opt_outs::SuppressionSet;
@@ -72,8 +72,8 @@ pub enum InstanceMsg {
     /// Whether the channel has answered a probe.
     Probed(bool),
     /// An operator wants the restrictions verified. Replies when those that have ended are lifted.
-    ReviewHolds(oneshot::Sender<Option<Verdict>>),
-    HealthRead(Box<HealthRead>, Option<oneshot::Sender<Option<Verdict>>>),
+    ReviewHolds(oneshot::Sender<Option<NextStep>>),
+    HealthRead(Box<HealthRead>, Option<oneshot::Sender<Option<NextStep>>>),
     CapWritten(Box<CapReservationWritten>),
     /// Events of a transport have arrived.
     TransportEvents,

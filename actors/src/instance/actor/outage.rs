@@ -5,6 +5,8 @@ use zajil_model::refusal::{Failure, Reason};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_model::wa_id::WaId;
 
+use crate::instance::actor::actor_context::ActorContext;
+use crate::instance::actor::session::SessionManager;
 use crate::instance::actor::{InstanceMsg, InstanceState};
 
 impl InstanceState {
@@ -31,20 +33,6 @@ impl InstanceState {
         }
     }
 
-    pub(super) fn probe_when_due(&mut self, mono: Mono) {
-        if !self.outbox.lost_answers_mut().begin_probe(mono) {
-            return;
-        }
-        let (transport, send) = (self.session.transport().cloned(), self.me.sender());
-        self.me.context.node.tasks.spawn(async move {
-            let is_good = match transport {
-                Some(transport) => transport.probe().await,
-                None => false,
-            };
-            send(InstanceMsg::Probed(is_good));
-        });
-    }
-
     /// Counts a message that the channel accepted, and then lost to a fault of its service.
     pub(super) fn on_late_error(&mut self, wa_id: WaId, code: u32, now: Timestamp) {
         if let Some(id) = self.me.context.node.wa_key.message_id(wa_id)
@@ -61,4 +49,16 @@ impl InstanceState {
             self.add_hold(hold, now);
         }
     }
+}
+
+/// Asks the channel whether it responds again, with a request that sends no message.
+pub(super) fn probe(me: &ActorContext, session: &SessionManager) {
+    let (transport, send) = (session.transport().cloned(), me.sender());
+    me.context.node.tasks.spawn(async move {
+        let is_good = match transport {
+            Some(transport) => transport.probe().await,
+            None => false,
+        };
+        send(InstanceMsg::Probed(is_good));
+    });
 }

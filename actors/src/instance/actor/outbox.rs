@@ -17,6 +17,7 @@ use zajil_model::pace::{
 use zajil_model::send_window::{KEPT_CAPACITY, WindowEntry, max_in_flight};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_model::wa_id::WaId;
+use zajil_model::wait::SLOW_AFTER;
 use zajil_transport::Outbound;
 
 use crate::instance::actor::claims::OpenClaims;
@@ -231,8 +232,14 @@ impl Outbox {
         })
     }
 
-    pub(super) fn unanswered_since(&self) -> Option<Mono> {
-        self.flights.unanswered_since()
+    /// Whether attempts are in flight, and the channel has answered none for seconds.
+    pub(super) fn hangs(&self, mono: Mono) -> bool {
+        let since = self.flights.unanswered_since();
+        since.is_some_and(|since| mono.since(since) >= SLOW_AFTER)
+    }
+
+    pub(super) fn is_in_flight(&self, id: MessageId) -> bool {
+        self.flights.contains(id)
     }
 
     pub(super) fn times_out_at(&self) -> Option<Mono> {

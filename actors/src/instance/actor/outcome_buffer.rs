@@ -45,6 +45,8 @@ pub(super) struct OutcomeBuffer {
     delayed: bool,
     /// The last append failed. The next one waits until it is due, even if the buffer is full.
     failed: bool,
+    /// Since when entries have waited without any append succeeding.
+    unconfirmed_since: Option<Mono>,
     /// Empty content, whose memory is reused.
     spare: Option<Box<AppendContent>>,
     /// Empty list of results, whose memory is reused.
@@ -61,6 +63,7 @@ impl OutcomeBuffer {
             open: None,
             delayed: false,
             failed: false,
+            unconfirmed_since: None,
             spare: None,
             results: Vec::new(),
             periods: BTreeSet::new(),
@@ -80,6 +83,9 @@ impl OutcomeBuffer {
     /// to add nothing before they are due. Otherwise, the timer appends it later. `is_urgent` says
     /// that the actor cannot continue before the content is durable.
     pub(super) fn end_turn(&mut self, mono: Mono, is_urgent: bool, outbox: &Outbox) {
+        if self.unconfirmed_since.is_none() && !self.is_empty() {
+            self.unconfirmed_since = Some(mono);
+        }
         let Some(open) = &mut self.open else {
             return;
         };
@@ -215,6 +221,7 @@ impl OutcomeBuffer {
 
     /// Takes back the content of a durable append, to reuse its memory.
     pub(super) fn on_durable(&mut self, mut content: Box<AppendContent>) {
+        self.unconfirmed_since = None;
         if content.outcomes.len() <= MAX_REUSED {
             content.outcomes.clear();
             content.prepared.clear();
@@ -261,6 +268,13 @@ impl OutcomeBuffer {
     pub(super) fn await_result(&self) -> bool {
         let is_expected = self.delayed || !self.appender.is_idle();
         is_expected && self.appender.await_result()
+    }
+
+    /// Returns since when the store has confirmed nothing, although entries wait for it. An actor
+    /// takes results only in its next turn, so one that has arrived counts as a confirmation.
+    pub(super) fn unconfirmed_since(&self) -> Option<Mono> {
+        self.unconfirmed_since
+            .filter(|_| !self.appender.has_results())
     }
 
     /// Whether all outcomes are durable.

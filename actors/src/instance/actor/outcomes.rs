@@ -37,7 +37,9 @@ impl InstanceState {
         event: MessageEvent,
     ) {
         self.outcome(id, at, event);
-        self.follow_trial(id, event);
+        if self.review.passes_trial(id, event, self.me.now()) {
+            self.pass_trial(self.me.now());
+        }
         let was_submitted = self.outbox.remove_in_flight(id).is_some();
         if !was_submitted
             && let Some(prepared) = self
@@ -58,7 +60,7 @@ impl InstanceState {
         code: u32,
         now: Timestamp,
     ) {
-        let was_trial = self.fails_trial(id);
+        let was_trial = self.review.fails_trial(id);
         if let Refusal::Throttled { wait_ms } = refusal {
             let mono = self.me.mono();
             self.outbox.on_throttled(throttle_wait(wait_ms), mono);

@@ -16,12 +16,12 @@ use zajil_model::message::{MessageRef, Purpose, Queue};
 use zajil_model::refusal::Failure;
 use zajil_model::send_window::{BlockedBy, WindowEntry};
 use zajil_model::time::{Mono, Timestamp};
-use zajil_model::wait::{WaitDetail, WaitReason, WaitStatus};
+use zajil_model::verdict::{Cause, Count, Place, Verdict};
 
 use crate::instance::actor::InstanceState;
-use crate::instance::actor::daily_limit::ReplyWindow;
+use crate::instance::actor::daily_limit::is_limited;
 use crate::instance::actor::holds::Delayed;
-use crate::instance::actor::message_window::QueuedMessage;
+use crate::instance::actor::message_window::{MessageWindow, QueuedMessage};
 use crate::marketing_cap::Ticket;
 
 mod ask;
@@ -32,7 +32,7 @@ mod limit;
 const PATIENCE: Duration = Duration::from_millis(250);
 
 /// Delay of messages after a request that has failed or is slow.
-const RETRY_DELAY: Duration = Duration::from_secs(1);
+pub(super) const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Time between the last moment to prepare a message and the last moment to submit it.
 const SUBMIT_WITHIN: Duration = Duration::from_secs(10);
@@ -41,13 +41,8 @@ const SUBMIT_WITHIN: Duration = Duration::from_secs(10);
 /// the window, so they wait in the schedule.
 const MAX_WAITING_SINGLES: usize = 256;
 
+/// In the order in which a message asks them.
 const COUNTS: [Count; 2] = [Count::DailyLimit, Count::MarketingCap];
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Count {
-    DailyLimit,
-    MarketingCap,
-}
 
 #[derive(Debug, Default)]
 pub(super) struct Places([PlacesInCount; 2]);
@@ -106,6 +101,19 @@ impl Places {
         self.0.iter().all(PlacesInCount::is_idle)
     }
 
+    /// Notes the submission of a message, so that its places are not given back.
+    pub(super) fn on_submitted(&mut self, ready: &WindowEntry<QueuedMessage>, now: Timestamp) {
+        for places in &mut self.0 {
+            if let Some(place) = places.known.get_mut(&ready.id)
+                && matches!(place.state, PlaceState::Taken | PlaceState::Submitted)
+                && now < place.use_by
+            {
+                place.state = PlaceState::Submitted;
+                place.is_doubtful |= ready.item.doubtful;
+            }
+        }
+    }
+
     pub(super) fn wakes_at(&self) -> Option<Mono> {
         self.0
             .iter()
@@ -129,6 +137,35 @@ impl IndexMut<Count> for Places {
 }
 
 impl PlacesInCount {
+    /// Returns what a message that has not asked yet can expect.
+    pub(super) fn place_of_next(&self, mono: Mono) -> Place {
+        if self.is_failing(mono) && !self.is_idle() {
+            Place::Unreadable
+        } else {
+            Place::Unasked
+        }
+    }
+
+    /// Returns the number of places whose messages are not prepared yet.
+    pub(super) fn taken_ahead(&self, window: &MessageWindow) -> u64 {
+        let ahead = self.known.iter().filter(|(id, place)| {
+            place.state == PlaceState::Taken && window.blocked_reason(**id) != BlockedBy::InFlight
+        });
+        ahead.count() as u64
+    }
+
+    /// Has all messages wait briefly, so that the next one is not overtaken while it asks.
+    pub(super) const fn await_answer(&mut self) {
+        self.is_awaited = true;
+    }
+
+    /// Lets a message ask again at its next turn.
+    pub(super) fn forget_denial(&mut self, id: MessageId) {
+        if self.known.get(&id).map(|place| place.state) == Some(PlaceState::Denied) {
+            self.known.remove(&id);
+        }
+    }
+
     fn is_idle(&self) -> bool {
         self.known.is_empty() && self.returns.due().is_none()
     }
@@ -149,104 +186,58 @@ impl PlacesInCount {
 }
 
 impl InstanceState {
-    /// Returns the message unless a count skips or delays it.
-    pub(super) fn with_place(
+    /// Returns the place of a message in a shared count. Before the message is prepared, a place
+    /// counts only if it lasts until the submission.
+    pub(super) fn place(&self, count: Count, message: &MessageRef, is_prepared: bool) -> Place {
+        let (now, places) = (self.me.now(), &self.places[count]);
+        let needed_at = if is_prepared {
+            now
+        } else {
+            now + SUBMIT_WITHIN
+        };
+        match places.state(message.id(), needed_at) {
+            Some(PlaceState::Taken | PlaceState::Submitted) => Place::Granted,
+            _ if !self.needs_place(count, message) => Place::Granted,
+            Some(PlaceState::Denied) => Place::Denied,
+            _ if places.is_failing(self.me.mono()) => Place::Unreadable,
+            _ => Place::Unasked,
+        }
+    }
+
+    /// Asks for the places of a message and the next ones of its queue, in the counts that its
+    /// verdict has reached. A message that waits for something else takes no place.
+    pub(super) fn ask_ahead(
         &mut self,
-        ready: WindowEntry<QueuedMessage>,
+        verdict: Verdict,
+        ready: &WindowEntry<QueuedMessage>,
         now: Timestamp,
-    ) -> Option<WindowEntry<QueuedMessage>> {
-        let ready = self.with_place_in(Count::DailyLimit, ready, now)?;
-        self.with_place_in(Count::MarketingCap, ready, now)
-    }
-
-    fn with_place_in(
-        &mut self,
-        count: Count,
-        mut ready: WindowEntry<QueuedMessage>,
-        now: Timestamp,
-    ) -> Option<WindowEntry<QueuedMessage>> {
-        if !self.needs_place(count, &ready.item.message) {
-            return Some(ready);
+    ) {
+        let reached: &[Count] = match verdict {
+            Verdict::Send | Verdict::Settle(MessageEvent::Failed(Failure::CAPPED)) => &COUNTS,
+            Verdict::Settle(_) => &[],
+            Verdict::Wait(wait) => match wait.cause {
+                Cause::Asking(count) | Cause::Unreadable(count) => &COUNTS[..=count as usize],
+                Cause::DailyLimit => &[Count::DailyLimit],
+                _ => &[],
+            },
+        };
+        for &count in reached {
+            if !self.needs_place(count, &ready.item.message) {
+                continue;
+            }
+            let (mono, places) = (self.me.mono(), &mut self.places[count]);
+            let is_unknown = places.state(ready.id, now + SUBMIT_WITHIN).is_none();
+            let may_retry = places.asked_at.is_none()
+                && places.unasked.is_empty()
+                && places.failed_at.is_none_or(|at| mono >= at + RETRY_DELAY);
+            let asks_for_more = places
+                .known
+                .get_mut(&ready.id)
+                .is_some_and(|place| std::mem::take(&mut place.asks_for_more));
+            if (is_unknown || asks_for_more) && (!places.is_failing(mono) || may_retry) {
+                self.add_group(count, ready, now);
+            }
         }
-        let (mono, places) = (self.me.mono(), &mut self.places[count]);
-        let state = places.state(ready.id, now + SUBMIT_WITHIN);
-        let is_failing = places.is_failing(mono);
-        let may_retry = places.asked_at.is_none()
-            && places.unasked.is_empty()
-            && places.failed_at.is_none_or(|at| mono >= at + RETRY_DELAY);
-        let asks_for_more = places
-            .known
-            .get_mut(&ready.id)
-            .is_some_and(|place| std::mem::take(&mut place.asks_for_more));
-        if (state.is_none() || asks_for_more) && (!is_failing || may_retry) {
-            self.add_group(count, &ready, now);
-        }
-        match state {
-            Some(PlaceState::Taken | PlaceState::Submitted) => return Some(ready),
-            Some(PlaceState::Denied) if count == Count::DailyLimit => {
-                self.places[count].known.remove(&ready.id);
-                ready.item.window = ReplyWindow::Closed;
-                // Without a hold, places have become free since the answer.
-                let until = self.hold_for_day(ready.queue.batch().is_some(), now);
-                let soon = Delayed::InQueue(now + RETRY_DELAY);
-                let delayed = until.map_or(soon, |until| Delayed::new(ready.queue, until, now));
-                self.delay(ready, delayed, now);
-            }
-            Some(PlaceState::Denied) => {
-                self.settle(&ready, MessageEvent::Failed(Failure::CAPPED), now)
-            }
-            _ if !is_failing => {
-                self.places[count].is_awaited = true;
-                self.window.retry(ready, now);
-            }
-            _ if self.window.len_of(ready.queue) > MAX_WAITING_SINGLES => {
-                let delayed = Delayed::new(ready.queue, now + RETRY_DELAY, now);
-                self.delay(ready, delayed, now);
-            }
-            _ => self.delay(ready, Delayed::InQueue(now + RETRY_DELAY), now),
-        }
-        None
-    }
-
-    /// Whether a prepared message may be submitted now. If so, its place is not given back.
-    pub(super) fn use_place(&mut self, ready: &WindowEntry<QueuedMessage>, now: Timestamp) -> bool {
-        COUNTS.into_iter().all(|count| {
-            let places = &mut self.places[count];
-            let state = places.state(ready.id, now);
-            let has_place = matches!(state, Some(PlaceState::Taken | PlaceState::Submitted));
-            if let Some(place) = places.known.get_mut(&ready.id).filter(|_| has_place) {
-                place.state = PlaceState::Submitted;
-                place.is_doubtful |= ready.item.doubtful;
-            }
-            has_place || !self.needs_place(count, &ready.item.message)
-        })
-    }
-
-    /// Returns why messages with this purpose wait, if the cap is the reason.
-    pub(super) fn place_wait(&self, purpose: Purpose) -> Option<WaitStatus> {
-        self.count_wait(Count::MarketingCap)
-            .filter(|_| purpose == Purpose::Marketing)
-    }
-
-    /// Returns why templates wait, if the daily limit cannot be read.
-    pub(super) fn limit_wait(&self) -> Option<WaitStatus> {
-        self.count_wait(Count::DailyLimit)
-            .filter(|_| !self.places[Count::DailyLimit].is_idle())
-    }
-
-    /// Number of places in the daily limit whose messages are not prepared yet.
-    pub(super) fn places_ahead(&self) -> u64 {
-        let known = self.places[Count::DailyLimit].known.iter();
-        let ahead = known.filter(|(id, place)| {
-            place.state == PlaceState::Taken
-                && self.window.blocked_reason(**id) != BlockedBy::InFlight
-        });
-        ahead.count() as u64
-    }
-
-    fn count_wait(&self, count: Count) -> Option<WaitStatus> {
-        let waits = self.places[count].is_failing(self.me.mono()) && self.is_counted_in(count);
-        waits.then(|| WaitStatus::new(WaitReason::Offline, None).with(WaitDetail::CapUnread))
     }
 
     fn is_counted_in(&self, count: Count) -> bool {
@@ -263,13 +254,22 @@ impl InstanceState {
 
     fn needs_place(&self, count: Count, message: &MessageRef) -> bool {
         let is_subject = match count {
-            Count::DailyLimit => self.is_limited(message),
+            Count::DailyLimit => is_limited(&self.session, message),
             Count::MarketingCap => {
                 self.opt_outs.purpose_of(message) == Purpose::Marketing
                     && !message.message().recipient.is_group()
             }
         };
         is_subject && self.is_counted_in(count)
+    }
+}
+
+/// Returns where a message waits while a count cannot be read.
+pub(super) fn delay_without_place(queue: Queue, window: &MessageWindow, now: Timestamp) -> Delayed {
+    if window.len_of(queue) > MAX_WAITING_SINGLES {
+        Delayed::new(queue, now + RETRY_DELAY, now)
+    } else {
+        Delayed::InQueue(now + RETRY_DELAY)
     }
 }
 

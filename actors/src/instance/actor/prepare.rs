@@ -1,26 +1,28 @@
-//! Prepares messages: checks whether they may be sent, and records their attempts.
+//! Prepares messages: acts on their verdict, and records their attempts.
 //!
 //! Messages are prepared shortly before their send time, so that sending does not wait for the log.
 
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::message::Queue;
-use zajil_model::refusal::{Failure, Reason};
+use zajil_model::refusal::Failure;
 use zajil_model::retry::AmbiguousDecision;
 use zajil_model::send_window::{BlockedBy, Dequeued, WindowEntry};
-use zajil_model::time::{Mono, Timestamp};
+use zajil_model::time::Timestamp;
+use zajil_model::verdict::{Cause, Count, MessageFacts, NumberFacts, Verdict, Wait, verdict};
 use zajil_storage::StoreError;
 
 use crate::instance::actor::InstanceState;
-use crate::instance::actor::daily_limit::Admission;
 use crate::instance::actor::holds::Delayed;
 use crate::instance::actor::message_window::QueuedMessage;
 use crate::instance::actor::outbox::{PreparedMessage, RETRY_DELAY};
+use crate::instance::actor::places::delay_without_place;
 
 impl InstanceState {
     /// Takes messages that are due soon from the send window, and records their attempts.
-    pub(super) fn prepare(&mut self, now: Timestamp, mono: Mono) {
-        if self.cap.until(now).is_some() {
+    pub(super) fn prepare(&mut self, number: &NumberFacts) {
+        let (now, mono) = (self.me.now(), self.me.mono());
+        if number.cap.is_some() {
             return;
         }
         self.claims
@@ -40,7 +42,7 @@ impl InstanceState {
                     self.settle(&ready, MessageEvent::Expired, now);
                 }
                 Some(Dequeued::Ready(ready)) => {
-                    if let Some(message) = self.clear(ready, now) {
+                    if let Some(message) = self.clear(number, ready, now) {
                         self.part_rates
                             .take(message.ready.queue, &mut self.window, now);
                         let claimed = self.claims.are_taken();
@@ -56,11 +58,11 @@ impl InstanceState {
         }
     }
 
-    /// Checks whether a message may be sent: restrictions by the channel (holds), opt-outs, earlier
-    /// crashes, an earlier attempt without an outcome, the marketing cap and the daily cap. Returns
-    /// `None` if the message was settled or delayed.
+    /// Acts on the verdict on a message whose turn has come. Returns `None` if the message was
+    /// settled or delayed.
     fn clear(
         &mut self,
+        number: &NumberFacts,
         ready: WindowEntry<QueuedMessage>,
         now: Timestamp,
     ) -> Option<PreparedMessage> {
@@ -68,28 +70,63 @@ impl InstanceState {
             self.window.retry(ready, now);
             return None;
         }
-        let ready = self.decide_deferred(ready, now)?;
-        let ready = self.unless_held(ready, now)?;
-        if self.opt_outs.is_erased(&ready) {
-            self.settle(&ready, MessageEvent::Cancelled, now);
-            return None;
-        }
-        if self.opt_outs.has_opted_out(&ready) {
-            self.settle(&ready, MessageEvent::Suppressed, now);
-            return None;
-        }
-        if self.me.is_poison(ready.id) {
-            let failure = Failure {
-                reason: Reason::Poison,
-                code: 0,
-            };
+        let mut ready = self.decide_deferred(ready, now)?;
+        if self.follows_passed_row(&ready) {
             self.window.complete(ready.id);
-            // Each attempt crashed the actor. This reason is more useful to the sender than the
-            // status `unknown`.
-            self.outcome(ready.id, now, MessageEvent::Failed(failure));
             return None;
         }
-        let mut ready = self.with_place(ready, now)?;
+        ready.item.is_delayed = false;
+        let verdict = self.judge_next(number, &ready);
+        self.ask_ahead(verdict, &ready, now);
+        match verdict {
+            Verdict::Send => return self.begin_attempt(ready, now),
+            // Each attempt crashed the actor. This reason is more useful to the sender than the
+            // status `unknown`, which `settle` would give.
+            Verdict::Settle(event @ MessageEvent::Failed(Failure::POISON)) => {
+                self.window.complete(ready.id);
+                self.outcome(ready.id, now, event);
+            }
+            Verdict::Settle(event) => self.settle(&ready, event, now),
+            Verdict::Wait(wait) => self.keep_waiting(ready, wait, now),
+        }
+        None
+    }
+
+    /// Returns the verdict on a message whose turn has come. If the message would wait for something
+    /// that needs a trial, it may become that trial.
+    fn judge_next(&mut self, number: &NumberFacts, ready: &WindowEntry<QueuedMessage>) -> Verdict {
+        let (message, now) = (&ready.item.message, self.me.now());
+        // Each of the two trials chooses a message only once, so the loop ends.
+        loop {
+            let facts = MessageFacts {
+                is_erased: self.opt_outs.is_erased(ready),
+                has_opted_out: self.opt_outs.has_opted_out(ready),
+                is_poison: self.me.is_poison(ready.id),
+                ..self.message_facts(message, ready.item.window, false)
+            };
+            let verdict = verdict(number, &facts);
+            let Verdict::Wait(wait) = verdict else {
+                return verdict;
+            };
+            let (window, holds) = (&self.window, self.holds.saved());
+            let is_chosen = match wait.cause {
+                Cause::Hold => self.review.offer_trial(message, holds, window, now),
+                Cause::Callbacks => self.faults.offer_trial(ready.id, window, now),
+                _ => false,
+            };
+            if !is_chosen {
+                return verdict;
+            }
+        }
+    }
+
+    /// Counts a message towards its limits, and claims its attempt.
+    fn begin_attempt(
+        &mut self,
+        mut ready: WindowEntry<QueuedMessage>,
+        now: Timestamp,
+    ) -> Option<PreparedMessage> {
+        self.count_in_own_limit(&ready, now);
         let attempt = ready.attempts.saturating_add(1);
         if self.claims.claim(ready.id, attempt).is_err() {
             // The outcome of the previous attempt is not durable yet.
@@ -97,13 +134,18 @@ impl InstanceState {
             self.window.retry(ready, now);
             return None;
         }
-        if !self.try_acquire_daily(now) {
+        let is_within_cap = self.cap.try_acquire(now);
+        // The next reservation of the daily cap starts before the current one is used up.
+        if let Some(reservation) = self.cap.reserve(now) {
+            self.me.reserve_daily(reservation);
+        }
+        if !is_within_cap {
             self.claims.release(ready.id);
             self.window.retry(ready, now);
             return None;
         }
         ready.item.first_attempt_at.get_or_insert(now);
-        self.watch_attempt(&ready.item.message, now);
+        self.faults.watch_attempt(&ready.item.message, now);
         Some(PreparedMessage {
             ready,
             attempt,
@@ -139,42 +181,32 @@ impl InstanceState {
         }
     }
 
-    /// Counts a message towards the daily cap. Starts the next reservation before the current one
-    /// is used up. Returns `false` if the message has to wait.
-    fn try_acquire_daily(&mut self, now: Timestamp) -> bool {
-        let acquired = self.cap.try_acquire(now);
-        if let Some(reservation) = self.cap.reserve(now) {
-            self.me.reserve_daily(reservation);
-        }
-        acquired
-    }
-
-    /// Returns the message unless a hold or the daily limit delays it.
-    fn unless_held(
-        &mut self,
-        mut ready: WindowEntry<QueuedMessage>,
-        now: Timestamp,
-    ) -> Option<WindowEntry<QueuedMessage>> {
-        if self.follows_passed_row(&ready) {
-            self.window.complete(ready.id);
-            return None;
-        }
-        ready.item.is_delayed = false;
-        let held_until = self.held_until(&ready.item.message, now);
-        let held_until = held_until.or_else(|| self.silenced_until(&ready, now));
-        let admission = held_until.map_or_else(|| self.admit(&mut ready, now), Admission::Full);
-        let delayed = match admission {
-            Admission::Granted => return Some(ready),
-            Admission::Reading(until) => Delayed::InQueue(until),
-            Admission::Full(_) if held_until.is_none() && self.pass_row(&ready, now) => {
-                self.window.complete(ready.id);
-                return None;
+    /// Puts a message back until it is worth asking for its verdict again.
+    fn keep_waiting(&mut self, mut ready: WindowEntry<QueuedMessage>, wait: Wait, now: Timestamp) {
+        let delayed = match (wait.cause, wait.until) {
+            (Cause::Hold, Some(until)) => {
+                let delayed = Delayed::new(ready.queue, until, now);
+                if let Some(hold) = self.holds.of(&ready.item.message, now) {
+                    self.review.on_delayed(&self.me, hold);
+                    self.faults.watch_delay(hold, delayed, now);
+                }
+                delayed
             }
-            Admission::Full(until) => Delayed::new(ready.queue, until, now),
+            (Cause::Callbacks, _) => {
+                Delayed::new(ready.queue, self.faults.next_check(&ready, now), now)
+            }
+            (Cause::DailyLimit, until) => return self.wait_for_limit(ready, until, now),
+            (Cause::Asking(Count::DailyLimit), _) if !self.shares_count() => {
+                Delayed::InQueue(self.daily_limit.request_window(&mut ready, now))
+            }
+            (Cause::Asking(count), _) => {
+                self.places[count].await_answer();
+                self.window.retry(ready, now);
+                return;
+            }
+            _ => delay_without_place(ready.queue, &self.window, now),
         };
-        self.watch_delay(&ready.item.message, delayed, now);
         self.delay(ready, delayed, now);
-        None
     }
 
     pub(super) fn delay(

@@ -69,12 +69,12 @@ impl InstanceState {
         });
     }
 
-    pub(super) fn view(&mut self) -> InstanceView {
+    pub(super) fn view(&self) -> InstanceView {
         let (now, status) = (self.me.now(), self.me.handle.status());
         let (mut holds, first_contacts) = (self.holds.active(now), self.daily_limit.usage(now));
         if holds.is_empty() {
             // Too brief to be stored or reported as an event.
-            holds.extend(self.minute_hold(now));
+            holds.extend(self.daily_limit.minute_hold(&self.session, now));
         }
         let errors = holds
             .iter()
@@ -92,7 +92,7 @@ impl InstanceState {
             first_contacts,
             device: self.session.device_view(),
             depth: [0; 3],
-            in_flight: self.in_flight(),
+            in_flight: u32::try_from(self.outbox.in_flight()).unwrap_or(u32::MAX),
             rate: self.outbox.rate(),
         }
     }
@@ -105,16 +105,12 @@ impl InstanceState {
             session: self.me.handle.status().session,
             is_asleep: false,
             rate: self.outbox.rate(),
-            in_flight: self.in_flight(),
+            in_flight: u32::try_from(self.outbox.in_flight()).unwrap_or(u32::MAX),
             depth: 0,
             oldest_age: None,
             sent: self.me.totals.sent(),
             failed: self.me.totals.failed(),
             daily_cap: self.cap.usage(),
         }
-    }
-
-    fn in_flight(&self) -> u32 {
-        u32::try_from(self.outbox.in_flight()).unwrap_or(u32::MAX)
     }
 }

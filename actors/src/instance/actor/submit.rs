@@ -2,30 +2,47 @@
 
 use rand::Rng;
 use zajil_model::batch::rate::GRACE;
-use zajil_model::lifecycle::MessageEvent;
 use zajil_model::retry::may_resend;
+use zajil_model::send_window::WindowEntry;
 use zajil_model::time::{Mono, Timestamp};
+use zajil_model::verdict::{MessageFacts, NumberFacts, Verdict, verdict};
 use zajil_transport::Outbound;
 
 use crate::instance::actor::InstanceState;
+use crate::instance::actor::message_window::QueuedMessage;
 use crate::instance::actor::outbox::PreparedMessage;
 
 impl InstanceState {
     /// Submits the prepared messages that are due. Returns whether there were any. If so, the actor
     /// has to process the events that arrived during the submission.
-    pub(super) fn submit_due(&mut self, now: Timestamp, mono: Mono) -> bool {
+    pub(super) fn submit_due(&mut self, number: &NumberFacts) -> bool {
+        let (now, mono) = (self.me.now(), self.me.mono());
         let (mut frames, mut careful, mut submitted) = (Vec::new(), None, false);
         while let Some(prepared) = self.outbox.next_due(mono) {
-            let Some(mut frame) = self.check_again(&prepared, now) else {
-                continue;
+            let (ready, message) = (&prepared.ready, &prepared.ready.item.message);
+            // The second check for opt-outs. Only this call creates a frame.
+            let wa_id = self.me.context.node.wa_key.wa_id(ready.id);
+            let cleared = self.opt_outs.clear(&prepared, wa_id);
+            let verdict = self.judge_prepared(number, ready, cleared.is_none());
+            let mut frame = match (verdict, cleared) {
+                (Verdict::Send, Some(frame)) => frame,
+                (Verdict::Settle(event), _) => {
+                    self.settle_unsent(&prepared, event, now);
+                    continue;
+                }
+                _ => {
+                    self.requeue(prepared, now);
+                    continue;
+                }
             };
-            if self.is_restricted(&prepared.ready.item.message, now)
-                || !self.use_place(&prepared.ready, now)
-            {
-                self.requeue(prepared, now);
-                continue;
+            self.places.on_submitted(ready, now);
+            self.faults.on_submitted(ready.id, now);
+            frame.is_trial = self
+                .review
+                .on_submitted(&self.me, message, self.holds.saved());
+            if frame.is_trial {
+                self.housekeeping.request_checkpoint();
             }
-            frame.is_trial = self.begins_trial(&prepared.ready.item.message, now);
             self.measure_waits(&prepared, now, mono);
             if now.since(prepared.counted_at) > GRACE {
                 self.part_rates
@@ -45,26 +62,23 @@ impl InstanceState {
         submitted | self.submit(frames, mono)
     }
 
-    /// Checks a prepared message again, and returns it in the form that the transport accepts.
-    /// Settles the message and returns `None` if the recipient has opted out, or if an earlier
-    /// attempt has an unknown outcome and is too old for a resend.
-    fn check_again(&mut self, prepared: &PreparedMessage, now: Timestamp) -> Option<Outbound> {
-        let item = &prepared.ready.item;
-        let began = item.first_attempt_at.filter(|_| item.doubtful);
-        if began.is_some_and(|began| !may_resend(began, now)) {
-            self.settle_unsent(prepared, MessageEvent::Unknown, now);
-            return None;
-        }
-        if self.opt_outs.is_erased(&prepared.ready) {
-            self.settle_unsent(prepared, MessageEvent::Cancelled, now);
-            return None;
-        }
-        let wa_id = self.me.context.node.wa_key.wa_id(prepared.ready.id);
-        let frame = self.opt_outs.clear(prepared, wa_id);
-        if frame.is_none() {
-            self.settle_unsent(prepared, MessageEvent::Suppressed, now);
-        }
-        frame
+    /// Returns the verdict on a prepared message, whose facts may have changed while its attempt was
+    /// being recorded.
+    fn judge_prepared(
+        &self,
+        number: &NumberFacts,
+        ready: &WindowEntry<QueuedMessage>,
+        has_opted_out: bool,
+    ) -> Verdict {
+        let item = &ready.item;
+        let doubtful_since = item.first_attempt_at.filter(|_| item.doubtful);
+        let facts = MessageFacts {
+            is_too_old_to_resend: doubtful_since.is_some_and(|at| !may_resend(at, self.me.now())),
+            is_erased: self.opt_outs.is_erased(ready),
+            has_opted_out,
+            ..self.message_facts(&item.message, item.window, true)
+        };
+        verdict(number, &facts)
     }
 
     /// Measures how long a message waited in total, and how long it waited although its schedule

@@ -1,7 +1,7 @@
 //! One turn of the actor: a message from its mailbox, and then all work that is possible.
 
 use crate::instance::actor::queue_reader::ChunkOrder;
-use crate::instance::actor::{InstanceMsg, InstanceState, requests};
+use crate::instance::actor::{InstanceMsg, InstanceState, outage, requests};
 
 impl InstanceState {
     pub(super) fn handle_message(&mut self, msg: InstanceMsg) {
@@ -86,20 +86,24 @@ impl InstanceState {
         self.session.open_when_due(&self.me, now);
         self.expire(now);
         // Nobody reports the return of the lease or of disk space, so the actor polls for both.
-        let may_send = self.me.may_send() && !self.is_disk_full();
+        let node = self.me.node_facts();
         let is_braked = self.braked_until(mono).is_some();
-        self.probe_when_due(mono);
+        if self.outbox.lost_answers_mut().begin_probe(mono) {
+            outage::probe(&self.me, &self.session);
+        }
         self.review_when_due(now);
-        self.follow_faults(now, may_send);
-        let has_sent = self.can_send(now, may_send) && !is_braked && self.submit_due(now, mono);
+        self.follow_faults(now, node);
+        let number = self.number_facts(node);
+        let has_sent = number.stop().is_none() && !is_braked && self.submit_due(&number);
         if has_sent {
             // Answers may have arrived during the submission.
             self.process_events();
         }
-        if self.can_send(now, may_send) {
+        let number = self.number_facts(node);
+        if number.stop().is_none() {
             if !is_braked {
-                self.prepare(now, mono);
-                self.read_windows();
+                self.prepare(&number);
+                self.daily_limit.read_windows(&self.me, &self.session);
             }
         } else if self.claims.are_taken() {
             // Nothing can be sent now, so return the prepared messages to their queues. Otherwise,
@@ -118,19 +122,20 @@ impl InstanceState {
         self.housekeeping
             .count_bytes(bytes, &self.me.context.window_bytes);
         // Check again, because a hold may have begun in this turn.
-        let can_send = self.can_send(now, may_send);
+        let number = self.number_facts(node);
+        let can_send = number.stop().is_none();
         self.ask_for_places(now, mono);
         self.give_places_back(now, mono, can_send);
-        self.wake_when_needed(now, mono, may_send, can_send);
+        self.wake_when_needed(now, mono, node.may_send(), can_send);
         if can_send && !is_braked && self.outbox.submits_at_next_tick(mono) {
             self.me.events.suspend_notifications();
         }
         let next_group = self.outbox.next_group_at(mono).filter(|_| can_send);
         self.defers_events = next_group.is_some();
         self.me.events.set_paced_until(next_group);
-        self.finish_links();
+        self.linked.finish(&self.me, &mut self.outcomes);
         self.finish_appends(mono, can_send);
-        let is_stuck = !has_sent && !is_braked && self.is_stuck(may_send);
+        let is_stuck = !has_sent && !is_braked && number.should_send() && self.has_unsent_due();
         self.me.handle.set_stuck(is_stuck, mono);
     }
 }

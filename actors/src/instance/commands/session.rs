@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use zajil_model::hold::review::Verdict;
+use zajil_model::hold::review::NextStep;
 use zajil_model::instance::{CloseReason, DesiredSession, Instance, SessionState};
 use zajil_transport::Quality;
 
@@ -30,7 +30,7 @@ owner_request!(
     pub struct ReviewHolds(pub Arc<Instance>);
 
     #[retry(Always)]
-    async fn execute(self, instances: &Instances) -> Option<Verdict> {
+    async fn execute(self, instances: &Instances) -> Option<NextStep> {
         let guard = instances.guard(&self.0);
         call_actor(&guard, InstanceMsg::ReviewHolds).await?
     }
@@ -61,7 +61,7 @@ impl Instances {
 
     /// Ends the restrictions that the channel has lifted. Returns `None` if none was verified: the
     /// instance has none, or its owner does not respond.
-    pub async fn review_holds(&self, instance: &Arc<Instance>) -> Option<Verdict> {
+    pub async fn review_holds(&self, instance: &Arc<Instance>) -> Option<NextStep> {
         self.ask_owner(instance.id, ReviewHolds(Arc::clone(instance)))
             .await
             .ok()?

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use zajil_model::first_contacts::UNLIMITED;
 use zajil_model::instance::{Instance, SessionState};
-use zajil_model::wait::{WaitReason, WaitStatus};
+use zajil_model::verdict::{MessageFacts, NumberFacts, explain};
+use zajil_model::wait::WaitStatus;
 
 use crate::instance::InstanceView;
 use crate::instance::actor::InstanceMsg;
@@ -59,14 +60,16 @@ impl Instances {
 
     /// Returns what would keep an instance without an actor from sending.
     pub(super) fn idle_wait(&self, instance: &Instance) -> Option<WaitStatus> {
-        let is_closed = matches!(
-            self.known_status(instance).session,
-            SessionState::Closed { .. }
-        );
-        if instance.paused || instance.held || self.node.is_sending_held() {
-            Some(WaitStatus::new(WaitReason::Paused, None))
-        } else {
-            is_closed.then_some(WaitStatus::new(WaitReason::Offline, None))
+        explain(&self.idle_facts(instance), &MessageFacts::default())
+    }
+
+    /// Returns the facts about an instance that are known without its actor.
+    pub(super) fn idle_facts(&self, instance: &Instance) -> NumberFacts {
+        let session = self.known_status(instance).session;
+        NumberFacts {
+            is_paused: instance.paused || instance.held || self.node.is_sending_held(),
+            is_offline: matches!(session, SessionState::Closed { .. }),
+            ..NumberFacts::default()
         }
     }
 

@@ -1,7 +1,8 @@
 //! Returns why an unsettled message was not sent yet.
 
 use zajil_model::lifecycle::Status;
-use zajil_model::wait::{WaitReason, WaitStatus};
+use zajil_model::verdict::{MessageFacts, NumberFacts, Position, explain};
+use zajil_model::wait::WaitStatus;
 use zajil_storage::MessageRecord;
 
 use crate::instance::actor::InstanceMsg;
@@ -17,12 +18,7 @@ owner_request!(
     async fn execute(self, instances: &Instances) -> Option<WaitStatus> {
         let record = self.0;
         let Some(handle) = instances.registry.running(record.chunk.instance) else {
-            let reason = if record.state.status == Status::Scheduled {
-                WaitReason::Schedule
-            } else {
-                WaitReason::Paused
-            };
-            return Some(WaitStatus::new(reason, record.state.next_at));
+            return instances.wait_without_actor(&record).await;
         };
         let msg = |reply| InstanceMsg::Waiting(Box::new(record.clone()), reply);
         call_actor(&handle, msg).await.flatten()
@@ -39,5 +35,27 @@ impl Instances {
         self.ask_owner(record.chunk.instance, GetWaitReason(record.clone()))
             .await
             .ok()?
+    }
+
+    async fn wait_without_actor(&self, record: &MessageRecord) -> Option<WaitStatus> {
+        let instance = self.context.directory.instance_by_id(record.chunk.instance);
+        let number = NumberFacts {
+            // If nothing else keeps the message back, it waits for the start of an actor.
+            is_moving: true,
+            ..self.idle_facts(&*instance.await.ok()??)
+        };
+        let position = if record.state.status == Status::Scheduled {
+            Position::NotDue(record.state.next_at)
+        } else if record.chunk.queue.batch().is_some() {
+            // The instances of a running batch have actors.
+            Position::BatchPaused
+        } else {
+            Position::Queued
+        };
+        let message = MessageFacts {
+            position,
+            ..MessageFacts::default()
+        };
+        explain(&number, &message)
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::json;
-use zajil_model::hold::review::{Health, Verdict};
+use zajil_model::hold::review::{Health, NextStep};
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::id::MessageId;
 use zajil_model::instance::DesiredSession;
@@ -93,7 +93,7 @@ impl Held {
             .await;
     }
 
-    async fn check(&self) -> Option<Verdict> {
+    async fn check(&self) -> Option<NextStep> {
         self.world
             .engine
             .instances()
@@ -140,7 +140,7 @@ async fn confirmed_restriction_stays_until_the_channel_lifts_it() {
         }
         held.world.whatsapp.files.set_health(None);
         held.world.crash_and_restart().await;
-        assert_eq!(held.check().await, Some(Verdict::Confirmed));
+        assert_eq!(held.check().await, Some(NextStep::Confirmed));
         assert_eq!(held.attempts_after(HOUR + 600).await, 0, "{scope:?}");
 
         held.world
@@ -170,7 +170,7 @@ async fn refused_trial_waits_and_is_the_only_one_that_hour() {
         let world = with_health(Some(Health::Limited)).await;
         world.whatsapp.set_script(silent_once());
         let mut held = Held::new(world, scope).await;
-        assert_eq!(held.check().await, Some(Verdict::Trial));
+        assert_eq!(held.check().await, Some(NextStep::Trial));
         assert_eq!(held.attempts_after(3).await, 1);
 
         held.refuse_trial(Refusal::Hold {
@@ -181,7 +181,7 @@ async fn refused_trial_waits_and_is_the_only_one_that_hour() {
         held.world.whatsapp.set_script(json!({}));
         held.world.crash_and_restart().await;
 
-        assert!(matches!(held.check().await, Some(Verdict::TrialAt(_))));
+        assert!(matches!(held.check().await, Some(NextStep::TrialAt(_))));
         assert_eq!(held.holds().await, std::slice::from_ref(&held.hold));
         assert_eq!(held.attempts_after(HOUR - 60).await, 1, "{scope:?}");
         assert_eq!(held.attempts_after(600).await, 1 + 3, "{scope:?}");
@@ -268,7 +268,7 @@ async fn check_does_not_trust_a_health_that_never_showed_the_restriction() {
     )
     .await;
 
-    assert_eq!(held.check().await, Some(Verdict::Trial));
+    assert_eq!(held.check().await, Some(NextStep::Trial));
 
     assert_eq!(held.attempts_after(30).await, 1);
 }

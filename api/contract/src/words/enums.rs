@@ -187,6 +187,7 @@ words! {
         DailyLimit = "daily_limit", Schedule = "schedule", SendingHours = "sending_hours",
         Paused = "paused", AwaitsHistory = "awaits_history", OtherNumber = "other_number",
         UnconfirmedNumber = "unconfirmed_number", Restricted = "restricted", Stalled = "stalled",
-        DiskFull = "disk_full", CallbacksStopped = "callbacks_stopped",
+        DiskFull = "disk_full", CallbacksStopped = "callbacks_stopped", Database = "database",
+        Node = "node", Retry = "retry",
     }
 }

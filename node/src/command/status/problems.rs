@@ -60,7 +60,7 @@ pub(super) fn of_instance(instance: &InstanceDetail) -> Vec<String> {
     match &instance.waiting {
         Some(wait) if wait.stalled => problems.push(format!("stalled: {}", wait.message)),
         Some(wait) if wait.reason == WaitReason::Offline && is_open => {
-            problems.push("WhatsApp does not respond".to_owned());
+            problems.push(wait.message.clone());
         }
         _ => {}
     }
@@ -88,29 +88,52 @@ fn spaced(word: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
+    use zajil_model::problem;
 
     use super::*;
     use crate::command::sample;
 
-    #[test]
-    fn problems_tell_why_an_instance_sends_nothing() {
-        let time = "2027-01-15T08:00:00.000000Z";
+    const TIME: &str = "2027-01-15T08:00:00.000000Z";
+
+    /// Returns an open instance without problems, with these fields replaced.
+    fn instance(fields: &Value) -> InstanceDetail {
         let pacing = json!({
             "rate": { "count": 1, "per": "second" }, "burst": 1, "jitter": 0,
             "follows_channel": false, "singles_percent": 0,
         });
-        let instance = sample(json!({
-            "id": 1, "instance_name": "shop", "connection_status": "close", "transport": "cloud",
+        let mut instance = json!({
+            "id": 1, "instance_name": "shop", "connection_status": "open", "transport": "cloud",
             "transport_settings": {}, "pacing": pacing, "queue_while_disconnected": false,
             "depth": { "high": 0, "normal": 0, "bulk": 0 }, "in_flight": 0, "rate_now": 0,
-            "created_at": time, "reason": "logged_out", "paused": true, "held": false,
-            "holds": [{ "scope": "marketing", "reason": "newer", "channel_code": 0, "until": time }],
+            "created_at": TIME, "paused": false, "held": false, "holds": [],
+        });
+        for (name, value) in fields.as_object().unwrap() {
+            instance[name] = value.clone();
+        }
+        sample(instance)
+    }
+
+    #[test]
+    fn problems_tell_why_an_instance_sends_nothing() {
+        let instance = instance(&json!({
+            "connection_status": "close", "reason": "logged_out", "paused": true,
+            "holds": [{ "scope": "marketing", "reason": "newer", "channel_code": 0, "until": TIME }],
         }));
 
         let problems = of_instance(&instance);
 
         assert_eq!(problems[..2], ["logged out", "paused"]);
         assert!(problems[2].starts_with("restricted (marketing) until 2027-01-15 08:00:00 UTC ("));
+    }
+
+    #[test]
+    fn wait_is_shown_in_the_words_of_the_node() {
+        let message = problem::cap_unread().to_string();
+        let waiting = json!({ "reason": "offline", "message": message, "stalled": false });
+
+        let problems = of_instance(&instance(&json!({ "waiting": waiting })));
+
+        assert_eq!(problems, [message]);
     }
 }

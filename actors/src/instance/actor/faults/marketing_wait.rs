@@ -1,23 +1,20 @@
-//! Marketing waits while callbacks have stopped. One trial message a minute gives the channel
-//! something to report.
+//! Marketing waits while callbacks have stopped. One [trial](zajil_model::trial) a minute gives the
+//! channel something to report.
 
 use std::time::Duration;
 
 use zajil_model::id::MessageId;
 use zajil_model::message::Purpose;
-use zajil_model::send_window::{BlockedBy, WindowEntry};
+use zajil_model::send_window::WindowEntry;
 use zajil_model::time::Timestamp;
-use zajil_model::wait::{WaitDetail, WaitReason, WaitStatus};
+use zajil_model::trial::Trial;
 
-use crate::instance::actor::InstanceState;
+use super::Faults;
 use crate::instance::actor::holds::MESSAGE_CHECK_INTERVAL;
-use crate::instance::actor::message_window::QueuedMessage;
+use crate::instance::actor::message_window::{MessageWindow, QueuedMessage};
 
 /// Interval at which waiting messages ask to be the trial.
 const CHECK_INTERVAL: Duration = Duration::from_secs(20);
-
-/// Time for which the chosen message stays the only one, even if it gets no ack.
-const CHOSEN_FOR: Duration = Duration::from_secs(50);
 
 /// Single messages that ask so often, because each check writes two records. They outlast the trials
 /// until all the others are checked.
@@ -25,52 +22,66 @@ const MAX_CANDIDATES: usize = 16;
 
 #[derive(Debug, Default)]
 pub(super) struct MarketingWait {
-    trial_at: Timestamp,
-    chosen: Option<(MessageId, Timestamp)>,
+    trial: Trial,
     candidates: Vec<MessageId>,
     candidates_until: Timestamp,
 }
 
-impl InstanceState {
-    /// Returns until when a message waits for callbacks, unless it is chosen for the trial.
-    pub(in crate::instance::actor) fn silenced_until(
+impl Faults {
+    pub(in crate::instance::actor) const fn delays_marketing(&self) -> bool {
+        self.marketing.is_some()
+    }
+
+    /// Whether a message has to wait for callbacks.
+    pub(in crate::instance::actor) fn delays(
+        &self,
+        id: MessageId,
+        purpose: impl FnOnce() -> Purpose,
+        now: Timestamp,
+    ) -> bool {
+        let wait = self.marketing.as_ref();
+        wait.is_some_and(|wait| purpose() == Purpose::Marketing && !wait.trial.admits(id, now))
+    }
+
+    /// Offers a message that waits for callbacks as the trial. Returns whether it was chosen.
+    pub(in crate::instance::actor) fn offer_trial(
+        &mut self,
+        id: MessageId,
+        window: &MessageWindow,
+        now: Timestamp,
+    ) -> bool {
+        let wait = self.marketing.as_mut();
+        wait.is_some_and(|wait| wait.trial.offer(id, |id| window.blocked_reason(id), now))
+    }
+
+    pub(in crate::instance::actor) fn on_submitted(&mut self, id: MessageId, now: Timestamp) {
+        if let Some(wait) = &mut self.marketing {
+            wait.trial.on_submitted(id, now);
+        }
+    }
+
+    /// Returns when a message that waits for callbacks is offered as the trial again.
+    pub(in crate::instance::actor) fn next_check(
         &mut self,
         ready: &WindowEntry<QueuedMessage>,
         now: Timestamp,
-    ) -> Option<Timestamp> {
-        let wait = self.faults.marketing.as_mut()?;
-        let (id, purpose) = (ready.id, self.opt_outs.purpose_of(&ready.item.message));
-        // A message to someone who has opted out is settled at once.
-        if purpose != Purpose::Marketing || self.opt_outs.has_opted_out(ready) {
-            return None;
+    ) -> Timestamp {
+        if let Some(wait) = &mut self.marketing
+            && ready.queue.batch().is_none()
+            && !wait.is_candidate(ready.id, now)
+        {
+            return wait.candidates_until;
         }
-        let is_kept = |(chosen, at): &(MessageId, Timestamp)| {
-            now.since(*at) < CHOSEN_FOR
-                || self.window.blocked_reason(*chosen) == BlockedBy::InFlight
+        next_multiple(CHECK_INTERVAL, now)
+    }
+
+    /// Begins, continues or ends the wait. Returns whether it has ended.
+    pub(super) fn follow_silence(&mut self, trial_at: Option<Timestamp>) -> bool {
+        let Some(at) = trial_at else {
+            return self.marketing.take().is_some();
         };
-        wait.chosen = wait.chosen.filter(is_kept);
-        if wait.trial_at <= now && wait.chosen.get_or_insert((id, now)).0 == id {
-            return None;
-        }
-        let asks_soon = ready.queue.batch().is_some() || wait.is_candidate(id, now);
-        Some(if asks_soon {
-            next_multiple(CHECK_INTERVAL, now)
-        } else {
-            wait.candidates_until
-        })
-    }
-
-    pub(in crate::instance::actor) fn silence_wait(&self, purpose: Purpose) -> Option<WaitStatus> {
-        let waits = self.faults.marketing.is_some() && purpose == Purpose::Marketing;
-        waits.then(|| WaitStatus::new(WaitReason::Offline, None).with(WaitDetail::CallbacksStopped))
-    }
-
-    pub(super) fn follow_silence(&mut self, trial_at: Option<Timestamp>, now: Timestamp) {
-        if let Some(trial_at) = trial_at {
-            self.faults.marketing.get_or_insert_default().trial_at = trial_at;
-        } else if self.faults.marketing.take().is_some() {
-            self.on_lifted(now);
-        }
+        self.marketing.get_or_insert_default().trial.open(at);
+        false
     }
 }
 

@@ -1,198 +1,162 @@
-//! The one message that may pass a restriction, to find out whether it has ended.
+//! Sends a [trial](zajil_model::trial) through a restriction, and judges its outcome.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use zajil_model::address::Address;
-use zajil_model::hold::review::REVIEW_INTERVAL;
-use zajil_model::hold::{HeldContent, Hold, HoldScope};
+use zajil_model::hold::{HeldContent, HoldScope, Holds};
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::message::MessageRef;
-use zajil_model::send_window::BlockedBy;
 use zajil_model::time::Timestamp;
 
+use super::HoldReview;
+use crate::instance::actor::actor_context::ActorContext;
 use crate::instance::actor::daily_limit::windows_of;
+use crate::instance::actor::message_window::MessageWindow;
 use crate::instance::actor::{InstanceMsg, InstanceState};
-
-/// Time after which a chosen message that waits for something else gives way to another.
-const CHOSEN_FOR: Duration = Duration::from_secs(30);
 
 /// Time after which an ack counts without a receipt. Meta reports a failure within seconds.
 const PASSES_AFTER: Duration = Duration::from_secs(120);
 
+/// A trial whose outcome is not known yet.
 #[derive(Debug)]
-pub(super) enum Trial {
-    Open,
-    Chosen {
-        id: MessageId,
-        at: Timestamp,
-    },
-    Sent {
-        id: MessageId,
-        recipient: Address,
-        scopes: Vec<HoldScope>,
-        passes_at: Option<Timestamp>,
-    },
+pub(super) struct SentTrial {
+    id: MessageId,
+    recipient: Address,
+    /// The restrictions that end if it succeeds.
+    scopes: Vec<HoldScope>,
+    passes_at: Option<Timestamp>,
 }
 
-impl InstanceState {
-    /// Whether a hold stops every message, so that none has to be looked at.
-    pub(in crate::instance::actor) fn is_wholly_held(&self, now: Timestamp) -> bool {
-        let needs_message = matches!(self.review.trial, Some(Trial::Open | Trial::Chosen { .. }));
-        self.holds
-            .of_all(now)
-            .is_some_and(|hold| !(needs_message && hold.is_restriction()))
+impl HoldReview {
+    /// Whether a message may pass a restriction now.
+    pub(in crate::instance::actor) fn seeks_trial(&self, now: Timestamp) -> bool {
+        self.trial.is_open(now)
     }
 
-    /// Returns until when a hold delays a message, unless it is chosen for the trial.
-    pub(in crate::instance::actor) fn held_until(
-        &mut self,
-        message: &MessageRef,
-        now: Timestamp,
-    ) -> Option<Timestamp> {
-        let hold = self.holds.of(message, now)?;
-        if hold.is_of_stopped_template(now) && self.review.templates_due <= now {
-            self.review.templates_due = now + REVIEW_INTERVAL;
-            self.ask_for_templates(None);
-        }
-        let chosen_at = match self.review.trial {
-            Some(Trial::Open) => Some(now),
-            Some(Trial::Chosen { id, at }) if id == message.id() => Some(at),
-            Some(Trial::Chosen { id, at }) => match self.window.blocked_reason(id) {
-                BlockedBy::InFlight => None,
-                BlockedBy::Absent => Some(now),
-                _ => (now.since(at) >= CHOSEN_FOR).then_some(now),
-            },
-            Some(Trial::Sent { .. }) | None => None,
-        };
-        let Some(at) = chosen_at.filter(|_| self.tested_by(message, now).is_some()) else {
-            return Some(hold.until);
-        };
-        self.review.trial = Some(Trial::Chosen {
-            id: message.id(),
-            at,
-        });
-        None
-    }
-
-    /// Whether a prepared message has to wait after all, because of a restriction.
-    pub(in crate::instance::actor) fn is_restricted(
+    /// Whether this is the message that may pass.
+    pub(in crate::instance::actor) fn is_trial(
         &self,
         message: &MessageRef,
+        holds: &Holds,
         now: Timestamp,
     ) -> bool {
-        self.review.applies
-            && self
-                .holds
-                .of(message, now)
-                .is_some_and(Hold::is_restriction)
-            && !self.is_chosen(message)
+        self.trial.admits(message.id(), now) && tested_by(message, holds, now).is_some()
+    }
+
+    /// Offers a held message as the trial. Returns whether it was chosen.
+    pub(in crate::instance::actor) fn offer_trial(
+        &mut self,
+        message: &MessageRef,
+        holds: &Holds,
+        window: &MessageWindow,
+        now: Timestamp,
+    ) -> bool {
+        let find = |id| window.blocked_reason(id);
+        self.trial.is_open(now)
+            && tested_by(message, holds, now).is_some()
+            && self.trial.offer(message.id(), find, now)
     }
 
     /// Notes the submission of a message, and returns whether it is the trial.
-    pub(in crate::instance::actor) fn begins_trial(
+    pub(in crate::instance::actor) fn on_submitted(
         &mut self,
+        me: &ActorContext,
         message: &MessageRef,
-        now: Timestamp,
+        holds: &Holds,
     ) -> bool {
-        if !self.is_chosen(message) {
+        let (id, now) = (message.id(), me.now());
+        if !self.trial.on_submitted(id, now) {
             return false;
         }
-        let (id, scopes) = (
-            message.id(),
-            self.tested_by(message, now).unwrap_or_default(),
-        );
         tracing::info!(
-            account = %self.me.instance.account,
-            instance = %self.me.id(),
+            account = %me.instance.account,
+            instance = %me.id(),
             %id,
             "one message tests whether a restriction has ended"
         );
-        self.review.trial = Some(Trial::Sent {
+        self.trial.close();
+        self.sent = Some(SentTrial {
             id,
             recipient: message.message().recipient.clone(),
-            scopes,
+            scopes: tested_by(message, holds, now).unwrap_or_default(),
             passes_at: None,
         });
-        self.review.history.on_tried(now);
-        self.housekeeping.request_checkpoint();
+        self.history.on_tried(now);
         true
     }
 
     /// Notes the refusal of a message, and returns whether it was the trial.
     pub(in crate::instance::actor) fn fails_trial(&mut self, refused: MessageId) -> bool {
-        let is_refused =
-            |trial: &mut Trial| matches!(trial, Trial::Sent { id, .. } if *id == refused);
-        self.review.trial.take_if(is_refused).is_some()
+        self.sent.take_if(|sent| sent.id == refused).is_some()
     }
 
-    pub(in crate::instance::actor) fn follow_trial(
+    /// Notes a report about a message, and returns whether it shows that the trial has passed.
+    pub(in crate::instance::actor) fn passes_trial(
         &mut self,
         reported: MessageId,
         event: MessageEvent,
-    ) {
-        if let Some(Trial::Sent { id, passes_at, .. }) = &mut self.review.trial
-            && *id == reported
-        {
-            let now = self.me.now();
-            match event {
-                MessageEvent::Acked => *passes_at = passes_at.or(Some(now + PASSES_AFTER)),
-                MessageEvent::Delivered | MessageEvent::Read => self.pass_trial(now),
-                _ => {}
-            }
+        now: Timestamp,
+    ) -> bool {
+        let Some(sent) = self.sent.as_mut().filter(|sent| sent.id == reported) else {
+            return false;
+        };
+        if event == MessageEvent::Acked {
+            sent.passes_at.get_or_insert(now + PASSES_AFTER);
         }
+        matches!(event, MessageEvent::Delivered | MessageEvent::Read)
     }
 
-    pub(super) fn open_trial(&mut self, now: Timestamp) {
-        if matches!(self.review.trial, None | Some(Trial::Sent { .. })) {
-            self.review.trial = Some(Trial::Open);
-            self.on_lifted(now);
+    /// Lets the next fit message pass. Returns `false` if that was allowed already.
+    pub(super) fn open_trial(&mut self, now: Timestamp) -> bool {
+        let is_new = !self.trial.is_open(now);
+        if is_new {
+            self.end_trial();
+            self.trial.open(now);
         }
+        is_new
     }
 
-    pub(super) const fn trial_passes_at(&self) -> Option<Timestamp> {
-        match self.review.trial {
-            Some(Trial::Sent { passes_at, .. }) => passes_at,
-            _ => None,
-        }
+    pub(super) fn end_trial(&mut self) {
+        self.trial.close();
+        self.sent = None;
     }
 
-    pub(super) fn pass_trial(&mut self, now: Timestamp) {
-        let Some(Trial::Sent {
-            scopes, recipient, ..
-        }) = self.review.trial.take()
-        else {
+    pub(super) fn trial_passes_at(&self) -> Option<Timestamp> {
+        self.sent.as_ref()?.passes_at
+    }
+}
+
+impl InstanceState {
+    /// Ends the restrictions that the trial has passed.
+    pub(in crate::instance::actor) fn pass_trial(&mut self, now: Timestamp) {
+        let Some(sent) = self.review.sent.take() else {
             return;
         };
-        for scope in scopes {
+        for scope in sent.scopes {
             match (scope, self.session.reply_window()) {
                 (HoldScope::FirstContacts, Some(length)) => {
-                    self.pass_if_first_contact(recipient.clone(), length)
+                    pass_if_first_contact(&self.me, sent.recipient.clone(), length);
                 }
                 _ => self.end_restriction(scope, now),
             }
         }
     }
+}
 
-    /// A message within an open window may pass a restriction of first contacts that still applies.
-    fn pass_if_first_contact(&self, recipient: Address, length: Duration) {
-        let (context, instance) = (Arc::clone(&self.me.context), Arc::clone(&self.me.instance));
-        let (send, sent_from) = (self.me.sender(), self.me.now() - PASSES_AFTER);
-        self.me.context.node.tasks.spawn(async move {
-            let ends = windows_of(&context, &instance, &[recipient], length).await;
-            if ends.is_ok_and(|ends| ends[0] < Some(sent_from)) {
-                send(InstanceMsg::TrialPassed(HoldScope::FirstContacts));
-            }
-        });
-    }
+/// A message within an open window may pass a restriction of first contacts that still applies.
+fn pass_if_first_contact(me: &ActorContext, recipient: Address, length: Duration) {
+    let (context, instance) = (Arc::clone(&me.context), Arc::clone(&me.instance));
+    let (send, sent_from) = (me.sender(), me.now() - PASSES_AFTER);
+    me.context.node.tasks.spawn(async move {
+        let ends = windows_of(&context, &instance, &[recipient], length).await;
+        if ends.is_ok_and(|ends| ends[0] < Some(sent_from)) {
+            send(InstanceMsg::TrialPassed(HoldScope::FirstContacts));
+        }
+    });
+}
 
-    fn is_chosen(&self, message: &MessageRef) -> bool {
-        matches!(self.review.trial, Some(Trial::Chosen { id, .. }) if id == message.id())
-    }
-
-    fn tested_by(&self, message: &MessageRef, now: Timestamp) -> Option<Vec<HoldScope>> {
-        let content = HeldContent::of(message.message(), message.purpose());
-        self.holds.saved().tested_by(&content, now)
-    }
+fn tested_by(message: &MessageRef, holds: &Holds, now: Timestamp) -> Option<Vec<HoldScope>> {
+    holds.tested_by(&HeldContent::of(message.message(), message.purpose()), now)
 }

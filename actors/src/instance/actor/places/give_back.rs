@@ -10,7 +10,9 @@ use zajil_model::refusal::Failure;
 use zajil_model::send_window::BlockedBy;
 use zajil_model::time::{Mono, Timestamp};
 
+use super::limit::LimitClient;
 use super::{COUNTS, Count, PlaceState, PlacesInCount};
+use crate::instance::actor::actor_context::ActorContext;
 use crate::instance::actor::{InstanceMsg, InstanceState};
 use crate::marketing_cap::Ticket;
 use crate::runtime::EngineError;
@@ -137,55 +139,50 @@ impl InstanceState {
         }
         let ended = std::mem::take(&mut returns.ended);
         if !tickets.is_empty() || !ended.is_empty() {
-            self.send_returns(
-                count,
-                tickets,
-                ended,
-                self.places[count].use_by.max(now + USE_WITHIN),
-            );
+            let use_by = self.places[count].use_by.max(now + USE_WITHIN);
+            send_returns(&self.me, self.limit_client(), count, tickets, ended, use_by);
         }
     }
+}
 
-    fn send_returns(
-        &self,
-        count: Count,
-        mut tickets: Vec<Ticket>,
-        ended: Vec<MessageId>,
-        use_by: Timestamp,
-    ) {
-        let (context, account) = (Arc::clone(&self.me.context), self.me.instance.account);
-        let (limit, send) = (self.limit_client(), self.me.sender());
-        self.me.context.node.tasks.spawn(async move {
-            let returned = async {
-                for record in context
-                    .node
-                    .store
-                    .messages(&ended)
-                    .await?
-                    .into_iter()
-                    .flatten()
-                {
-                    let (message, recipient) = (record.id(), record.message().recipient.clone());
-                    tickets.extend(frees_place(&record.state).then_some(Ticket {
-                        message,
-                        recipient,
-                        use_by,
-                    }));
-                }
-                match count {
-                    _ if tickets.is_empty() => {}
-                    Count::MarketingCap => {
-                        context.marketing_caps.give_back(account, &tickets).await?
-                    }
-                    Count::DailyLimit => {
-                        send(InstanceMsg::PeopleCounted(limit.give_back(&tickets).await?))
-                    }
-                }
-                Ok::<_, EngineError>(())
-            };
-            if let Err(error) = returned.await {
-                tracing::warn!(%account, ?error, ?count, "unsent messages still count");
+/// Gives back the places of `tickets`, and of those `ended` messages that have reached nobody.
+fn send_returns(
+    me: &ActorContext,
+    limit: LimitClient,
+    count: Count,
+    mut tickets: Vec<Ticket>,
+    ended: Vec<MessageId>,
+    use_by: Timestamp,
+) {
+    let (context, account, send) = (Arc::clone(&me.context), me.instance.account, me.sender());
+    me.context.node.tasks.spawn(async move {
+        let returned = async {
+            for record in context
+                .node
+                .store
+                .messages(&ended)
+                .await?
+                .into_iter()
+                .flatten()
+            {
+                let (message, recipient) = (record.id(), record.message().recipient.clone());
+                tickets.extend(frees_place(&record.state).then_some(Ticket {
+                    message,
+                    recipient,
+                    use_by,
+                }));
             }
-        });
-    }
+            match count {
+                _ if tickets.is_empty() => {}
+                Count::MarketingCap => context.marketing_caps.give_back(account, &tickets).await?,
+                Count::DailyLimit => {
+                    send(InstanceMsg::PeopleCounted(limit.give_back(&tickets).await?))
+                }
+            }
+            Ok::<_, EngineError>(())
+        };
+        if let Err(error) = returned.await {
+            tracing::warn!(%account, ?error, ?count, "unsent messages still count");
+        }
+    });
 }

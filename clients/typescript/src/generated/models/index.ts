@@ -7480,6 +7480,9 @@ export const WaitCause = {
     Stalled: 'stalled',
     DiskFull: 'disk_full',
     CallbacksStopped: 'callbacks_stopped',
+    Database: 'database',
+    Node: 'node',
+    Retry: 'retry',
 } as const;
 export type WaitCause = typeof WaitCause[keyof typeof WaitCause];
 

@@ -31,6 +31,9 @@ class WaitCause(str, Enum):
     STALLED = 'stalled'
     DISK_FULL = 'disk_full'
     CALLBACKS_STOPPED = 'callbacks_stopped'
+    DATABASE = 'database'
+    NODE = 'node'
+    RETRY = 'retry'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

@@ -1,0 +1,221 @@
+//! Tests of the verdict: the reason that is shown is one that keeps the message back.
+
+use std::time::Duration;
+
+use proptest::prelude::*;
+use serde::{Deserialize, Serialize};
+use zajil_model::hold::{Hold, HoldScope};
+use zajil_model::lifecycle::MessageEvent;
+use zajil_model::pace::CapWait;
+use zajil_model::refusal::{Failure, Reason};
+use zajil_model::time::Timestamp;
+use zajil_model::verdict::{
+    Cause, Count, MessageFacts, NumberFacts, Place, Position, Verdict, explain, verdict,
+};
+use zajil_model::wait::{NewerDetail, STALLED_AFTER, WaitDetail, WaitReason, WaitStatus};
+
+const LATER: Timestamp = Timestamp::from_seconds(1_800_000_000);
+
+const fn hold(scope: HoldScope) -> Hold {
+    Hold {
+        scope,
+        template: None,
+        failure: Failure {
+            reason: Reason::Restricted,
+            code: 368,
+        },
+        until: LATER,
+    }
+}
+
+static MARKETING_HOLD: Hold = hold(HoldScope::Marketing);
+
+/// Something that keeps a message back, with its cause and the wait that people must see.
+struct Obstacle {
+    cause: Cause,
+    shown: WaitStatus,
+    raise: fn(&mut NumberFacts, &mut MessageFacts<'static>),
+}
+
+#[rustfmt::skip]
+fn obstacles() -> Vec<Obstacle> {
+    use WaitReason::{Cap, Offline, Order, Pace, Paused, Schedule, SendingHours};
+    let open = |reason| WaitStatus::new(reason, None);
+    let timed = |reason| WaitStatus::new(reason, Some(LATER));
+    let database = |reason| open(reason).with_newer(NewerDetail::Database);
+    let unread = || open(Offline).with(WaitDetail::CapUnread);
+    vec![
+        obstacle(Cause::Paused, open(Paused), |number, _| number.is_paused = true),
+        obstacle(Cause::DiskFull, open(Pace).with(WaitDetail::DiskFull), |number, _| {
+            number.node.is_disk_full = true;
+        }),
+        obstacle(Cause::Lease, database(Offline), |number, _| number.node.lacks_lease = true),
+        obstacle(Cause::Offline, open(Offline), |number, _| number.is_offline = true),
+        obstacle(Cause::Moving, WaitStatus::for_node(), |number, _| number.is_moving = true),
+        obstacle(Cause::OptOutsUnread, database(Pace), |number, _| number.lacks_opt_outs = true),
+        obstacle(Cause::NumberHold, WaitStatus::held(&hold(HoldScope::Account)), |number, _| {
+            number.hold = Some(hold(HoldScope::Account));
+        }),
+        obstacle(Cause::Outage, open(Offline).with(WaitDetail::Outage), |number, _| {
+            (number.has_outage, number.is_probing) = (true, true);
+        }),
+        obstacle(Cause::DailyCap, timed(Cap), |number, _| number.cap = Some(CapWait::Until(LATER))),
+        obstacle(Cause::CapReservation, database(Pace), |number, _| {
+            number.cap = Some(CapWait::Reservation);
+        }),
+        obstacle(Cause::Hold, WaitStatus::held(&MARKETING_HOLD), |_, message| {
+            message.hold = Some(&MARKETING_HOLD);
+        }),
+        obstacle(Cause::Callbacks, open(Offline).with(WaitDetail::CallbacksStopped), |_, message| {
+            message.awaits_callbacks = true;
+        }),
+        obstacle(Cause::DailyLimit, WaitStatus::held(&Hold::own_limit(LATER)), |_, message| {
+            (message.daily_limit, message.full_limit) = (Place::Denied, Some(Hold::own_limit(LATER)));
+        }),
+        obstacle(Cause::Unreadable(Count::DailyLimit), unread(), |_, message| {
+            (message.daily_limit, message.full_limit) = (Place::Unreadable, None);
+        }),
+        obstacle(Cause::Unreadable(Count::MarketingCap), unread(), |_, message| {
+            message.marketing_cap = Place::Unreadable;
+        }),
+        obstacle(Cause::Schedule, timed(Schedule), |_, message| {
+            message.position = Position::NotDue(Some(LATER));
+        }),
+        obstacle(Cause::BatchPaused, open(Paused), |_, message| {
+            message.position = Position::BatchPaused;
+        }),
+        obstacle(Cause::SendingHours, timed(SendingHours), |_, message| {
+            message.position = Position::OutsideHours(LATER);
+        }),
+        obstacle(Cause::Order, open(Order), |_, message| message.position = Position::BehindEarlier),
+        obstacle(Cause::Retry, timed(Schedule).with_newer(NewerDetail::Retry), |_, message| {
+            message.position = Position::RetryAt(LATER);
+        }),
+        obstacle(Cause::AnswerLost, WaitStatus::answer_lost(LATER), |_, message| {
+            message.position = Position::AwaitsReport(LATER);
+        }),
+    ]
+}
+
+fn obstacle(
+    cause: Cause,
+    shown: WaitStatus,
+    raise: fn(&mut NumberFacts, &mut MessageFacts<'static>),
+) -> Obstacle {
+    Obstacle {
+        cause,
+        shown,
+        raise,
+    }
+}
+
+/// Returns the facts of a message that would be at `position` without the obstacles.
+fn facts(obstacles: &[Obstacle], position: Position) -> (NumberFacts, MessageFacts<'static>) {
+    let mut number = NumberFacts::default();
+    let mut message = MessageFacts {
+        position,
+        ..MessageFacts::default()
+    };
+    for obstacle in obstacles {
+        (obstacle.raise)(&mut number, &mut message);
+    }
+    (number, message)
+}
+
+proptest! {
+    /// An operator removes whatever is shown, again and again. Each step must remove a real
+    /// obstacle, and the message must leave after the last one, and no sooner.
+    #[test]
+    fn reason_shown_is_the_one_that_keeps_a_message_back(selected in any::<u32>()) {
+        let numbered = obstacles().into_iter().enumerate();
+        let mut left: Vec<_> = numbered
+            .filter_map(|(bit, obstacle)| ((selected >> bit) & 1 == 1).then_some(obstacle))
+            .collect();
+        while !left.is_empty() {
+            let (number, at_its_turn) = facts(&left, Position::Next);
+            let Verdict::Wait(wait) = verdict(&number, &at_its_turn) else {
+                return Err(TestCaseError::fail(format!("{:?} is passed", left[0].cause)));
+            };
+            let at = left.iter().position(|obstacle| obstacle.cause == wait.cause);
+            prop_assert!(at.is_some(), "{:?} is no obstacle", wait.cause);
+
+            let (number, queued) = facts(&left, Position::Queued);
+            prop_assert_eq!(explain(&number, &queued), Some(left.remove(at.unwrap()).shown));
+        }
+        let (number, message) = facts(&left, Position::Next);
+        prop_assert_eq!(verdict(&number, &message), Verdict::Send);
+    }
+}
+
+#[test]
+fn slow_database_is_never_blamed_on_the_channel() {
+    for position in [
+        Position::Queued,
+        Position::BehindEarlier,
+        Position::Submitted,
+    ] {
+        let (mut number, message) = facts(&[], position);
+        (number.delays.is_database_slow, number.delays.hangs) = (true, true);
+
+        let shown = explain(&number, &message).unwrap();
+
+        let details = (shown.detail, shown.newer_detail);
+        assert_eq!(details, (None, Some(NewerDetail::Database)), "{position:?}");
+    }
+}
+
+#[test]
+fn unread_opt_outs_become_a_problem_and_then_a_stall() {
+    let shown_after = |stuck_for| {
+        let (mut number, message) = facts(&[], Position::Queued);
+        (number.lacks_opt_outs, number.delays.stuck_for) = (true, stuck_for);
+        assert!(number.should_send());
+        let shown = explain(&number, &message).unwrap();
+        (shown.reason, shown.detail)
+    };
+
+    let stalled = (WaitReason::Offline, Some(WaitDetail::Stalled));
+    assert_eq!(shown_after(Duration::ZERO), (WaitReason::Pace, None));
+    assert_eq!(shown_after(STALLED_AFTER / 2), (WaitReason::Offline, None));
+    assert_eq!(shown_after(STALLED_AFTER), stalled);
+}
+
+#[test]
+fn opt_out_settles_a_held_message_at_its_turn() {
+    let message = MessageFacts {
+        has_opted_out: true,
+        hold: Some(&MARKETING_HOLD),
+        ..MessageFacts::default()
+    };
+
+    let settled = Verdict::Settle(MessageEvent::Suppressed);
+    assert_eq!(verdict(&NumberFacts::default(), &message), settled);
+}
+
+#[test]
+fn daily_cap_lets_a_counted_message_leave() {
+    let (mut number, mut message) = facts(&[], Position::Next);
+    (number.cap, message.is_prepared) = (Some(CapWait::Until(LATER)), true);
+
+    assert_eq!(verdict(&number, &message), Verdict::Send);
+}
+
+#[test]
+fn waits_are_exchanged_with_nodes_of_version_0_4() {
+    #[derive(Debug, PartialEq, Serialize, Deserialize)]
+    struct Released {
+        reason: WaitReason,
+        next_attempt_at: Option<Timestamp>,
+        detail: Option<WaitDetail>,
+    }
+
+    let sent = rmp_serde::to_vec_named(&WaitStatus::for_node()).unwrap();
+    let released: Released = rmp_serde::from_slice(&sent).unwrap();
+    let returned = rmp_serde::to_vec_named(&released).unwrap();
+
+    let plain = WaitStatus::new(WaitReason::Offline, None);
+    assert_eq!(
+        rmp_serde::from_slice::<WaitStatus>(&returned).unwrap(),
+        plain
+    );
+}

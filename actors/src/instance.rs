@@ -31,6 +31,7 @@ pub mod crash_tracker;
 mod fault_watches;
 mod figures;
 mod gauges;
+mod lasting_holds;
 mod opt_out_barrier;
 mod particulars;
 mod phone;
@@ -64,6 +65,7 @@ pub struct Instances {
     /// Running actors of this node.
     registry: InstanceRegistry,
     management: ChannelManagement,
+    remote_holds: Arc<lasting_holds::RemoteHolds>,
 }
 
 impl Instances {
@@ -71,6 +73,7 @@ impl Instances {
         let (node, context) = (context.node.clone(), Arc::new(context));
         Self {
             registry: InstanceRegistry::start(InstanceKind(context.clone()), node.tasks.clone()),
+            remote_holds: Arc::new(lasting_holds::remote_holds(&node)),
             node,
             context,
             management,

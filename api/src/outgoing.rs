@@ -8,6 +8,7 @@ use zajil_actors::runtime::ids::ReservedIds;
 use zajil_contract::validate::ValidationReport;
 use zajil_contract::words::Status;
 use zajil_model::address::Address;
+use zajil_model::hold::HeldContent;
 use zajil_model::id::{AccountId, ContactId, RequestId, TemplateId};
 use zajil_model::instance::Instance;
 use zajil_model::message::{
@@ -216,6 +217,21 @@ pub(crate) fn message(
         reply_to: delivery.reply_to,
         list_position: None,
         origin_at: None,
+    }
+}
+
+/// Warns if a hold that needs a person will keep the message back.
+pub(crate) async fn warn_of_hold(call: &Context, instance: &Arc<Instance>, message: &Message) {
+    let content = HeldContent::of(message, message.purpose.unwrap_or(Purpose::Service));
+    if let Some(hold) = call.instances().lasting_hold(instance, content).await {
+        let remedy = call
+            .channels()
+            .advice(instance.transport, hold.failure)
+            .remedy;
+        call.warn([problem::queued_behind_hold(
+            hold.failure.reason.message(),
+            remedy,
+        )]);
     }
 }
 

@@ -151,6 +151,10 @@ pub(crate) async fn send<T>(
         return Err(problem::no_open_window().into());
     }
     call.warn(rules.warning(&message));
+    // Meta's format has no place for warnings.
+    if !draft.is_graph {
+        outgoing::warn_of_hold(call, &instance, &message).await;
+    }
     let sender = Arc::clone(&instance);
     let plan = SendPlan {
         instance,

@@ -4,6 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::message::Purpose;
+use crate::message::limits::MAX_TTL_SECONDS;
 use crate::opt_out::button::is_same_label;
 use crate::problem::{self, Problem};
 
@@ -32,6 +33,9 @@ pub const MAX_NAME: usize = 512;
 const MAX_HEADER: usize = 60;
 const MAX_BODY: usize = 1_024;
 const MAX_URL: usize = 2_000;
+
+/// Meta's time to live for an authentication template that has none of its own, in seconds.
+const DEFAULT_CODE_TTL: u32 = 600;
 
 crate::listed_enum! {
     /// Category that the channel assigned to a template.
@@ -106,11 +110,25 @@ pub struct TemplateDetails {
     pub rejection_explanation: Option<Box<str>>,
     /// The category to which the channel is going to move the template.
     pub next_category: Option<TemplateCategory>,
+    /// Seconds for which the channel tries to deliver a message. -1 stands for 30 days.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ttl_seconds: Option<i32>,
 }
 
 impl ChannelTemplate {
     pub fn components(&self) -> TemplateComponents {
         TemplateComponents::parse(&self.components)
+    }
+
+    /// Returns for how many seconds a login code with this template is worth sending. `None` if it
+    /// is no authentication template.
+    pub fn code_ttl(&self) -> Option<u32> {
+        let seconds = match self.details.ttl_seconds.map(u32::try_from) {
+            None | Some(Ok(0)) => DEFAULT_CODE_TTL,
+            Some(Ok(seconds)) => seconds.min(MAX_TTL_SECONDS),
+            Some(Err(_)) => MAX_TTL_SECONDS,
+        };
+        (self.category == TemplateCategory::Authentication).then_some(seconds)
     }
 
     /// Returns the labels of the quick replies, also those of cards, each once.
@@ -147,5 +165,33 @@ impl ChannelTemplate {
                 (Disabled, _) => problem::replace_template(),
             },
         )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_login_codes_take_the_ttl_of_their_template() {
+        let ttl = |category, ttl_seconds| {
+            let template = ChannelTemplate {
+                name: "code".into(),
+                language: "ar".into(),
+                category,
+                status: TemplateStatus::Approved,
+                components: "[]".into(),
+                details: TemplateDetails {
+                    ttl_seconds,
+                    ..TemplateDetails::default()
+                },
+            };
+            template.code_ttl()
+        };
+
+        let of_codes =
+            [None, Some(30), Some(-1)].map(|own| ttl(TemplateCategory::Authentication, own));
+        assert_eq!(of_codes, [600, 30, MAX_TTL_SECONDS].map(Some));
+        assert_eq!(ttl(TemplateCategory::Utility, Some(30)), None);
     }
 }

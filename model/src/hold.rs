@@ -59,7 +59,11 @@ pub struct HeldContent<'a> {
 
 impl<'a> HeldContent<'a> {
     pub fn of(message: &'a Message, purpose: Purpose) -> Self {
-        let template = match &message.payload {
+        Self::of_payload(&message.payload, purpose)
+    }
+
+    pub fn of_payload(payload: &'a Payload, purpose: Purpose) -> Self {
+        let template = match payload {
             Payload::Template(template) => Some((&*template.name, &*template.language)),
             _ => None,
         };
@@ -130,7 +134,17 @@ impl Hold {
             && (self.is_announced() || self.until > now + Duration::from_secs(3_600))
     }
 
-    fn affects(&self, content: &HeldContent<'_>) -> bool {
+    /// Whether somebody has to act before the messages can leave, for example replace a token, pay,
+    /// or appeal. Outages and rate limits pass by themselves.
+    pub fn needs_person(&self, now: Timestamp) -> bool {
+        // Without a code, a proxy has refused a request of the instance.
+        let is_from_proxy = self.scope == HoldScope::Instance && self.is_announced();
+        Reason::NEED_REPAIR.contains(&self.failure.reason)
+            || (self.failure.reason == Reason::Restricted && !is_from_proxy)
+            || self.is_of_stopped_template(now)
+    }
+
+    pub fn affects(&self, content: &HeldContent<'_>) -> bool {
         match self.scope {
             HoldScope::Account | HoldScope::Instance => true,
             HoldScope::Recipient => false,
@@ -342,6 +356,26 @@ mod tests {
             holds.add(hold.unwrap(), NOW);
 
             assert_eq!(holds.lift_own_limit(), is_own, "{reason:?}");
+        }
+    }
+
+    #[test]
+    fn only_holds_that_do_not_pass_need_a_person() {
+        use HoldScope::{Account, Instance, Template};
+        for (scope, reason, code, seconds, expected) in [
+            (Instance, Reason::InvalidToken, 190, 600, true),
+            (Account, Reason::PaymentRequired, 131_042, 600, true),
+            (Account, Reason::Restricted, 0, 600, true),
+            (Template, Reason::TemplateUnavailable, 132_015, 10_800, true),
+            (Template, Reason::TemplateUnavailable, 134_101, 600, false),
+            (Instance, Reason::Restricted, 0, 60, false),
+            (Instance, Reason::Temporary, 2, 30, false),
+            (Account, Reason::Throttled, 4, 60, false),
+        ] {
+            let (failure, until) = (Failure { reason, code }, NOW + Duration::from_secs(seconds));
+            let hold = Hold::from_refusal(scope, &template("code"), failure, until).unwrap();
+
+            assert_eq!(hold.needs_person(NOW), expected, "{hold:?}");
         }
     }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use rustc_hash::FxHashSet;
 use zajil_model::batch::{Batch, DEFAULT_ROW_TTL_SECONDS, MAX_INSTANCES, START_TOLERANCE};
 use zajil_model::id::{AccountId, BatchId};
-use zajil_model::message::limits::{check_due, check_template, check_ttl};
+use zajil_model::message::limits::{MIN_TTL_SECONDS, check_due, check_template, check_ttl};
 use zajil_model::problem;
 use zajil_model::time::Timestamp;
 use zajil_storage::WriteResult;
@@ -47,8 +47,7 @@ pub(super) fn check(new: &NewBatch, now: Timestamp) -> Result<(), BatchError> {
         check_ttl(i64::from(ttl))?;
     }
     if let Some(at) = new.start_at {
-        let ttl = new.ttl_seconds.unwrap_or(DEFAULT_ROW_TTL_SECONDS);
-        check_due("start_at", at, ttl, now)?;
+        check_due("start_at", at, new.ttl_or_default(), now)?;
     }
     check_end(new.rules.end_at, new.start_at, now)
 }
@@ -76,6 +75,14 @@ pub(super) fn check_end(
 }
 
 impl NewBatch {
+    fn ttl_or_default(&self) -> u32 {
+        // A retry repeats this value as its own `ttl`, so it must be one that a request may have.
+        let of_codes = self.text.code_ttl().map(|ttl| ttl.max(MIN_TTL_SECONDS));
+        self.ttl_seconds
+            .or(of_codes)
+            .unwrap_or(DEFAULT_ROW_TTL_SECONDS)
+    }
+
     pub(super) fn into_record(
         self,
         id: BatchId,
@@ -87,9 +94,9 @@ impl NewBatch {
             id,
             account,
             senders: senders.collect(),
+            ttl_seconds: self.ttl_or_default(),
             name: self.name,
             text: self.text,
-            ttl_seconds: self.ttl_seconds.unwrap_or(DEFAULT_ROW_TTL_SECONDS),
             start_at: self.start_at,
             deadline: self.deadline,
             duplicates: self.duplicates,

@@ -60,6 +60,12 @@ impl BatchText {
             .unwrap_or(Purpose::Marketing)
     }
 
+    /// Returns the time to live in seconds that the template gives its messages, if they are login
+    /// codes.
+    pub fn code_ttl(&self) -> Option<u32> {
+        self.channel_template.as_ref()?.template.code_ttl()
+    }
+
     /// Whether the messages have a file and no text.
     pub(super) fn is_file_alone(&self) -> bool {
         self.media.is_some() && self.content.is_empty() && self.channel_template.is_none()

@@ -89,6 +89,7 @@ async fn plan(
     for to in recipients {
         let delivery = DeliveryOptions {
             purpose: Some(record.text.purpose()),
+            ttl: record.text.code_ttl(),
             ..DeliveryOptions::default()
         };
         let mut message = outgoing::message(to.clone(), row.payload.clone(), delivery, None);

@@ -9,7 +9,7 @@ use zajil_contract::envelope;
 use zajil_contract::validate::sentences_by_field;
 use zajil_contract::words::ErrorCode;
 use zajil_model::lifecycle::Status;
-use zajil_model::problem;
+use zajil_model::problem::{self, Problem};
 use zajil_model::refusal::{Failure, Reason};
 
 use crate::error::{ApiError, MetaCode};
@@ -56,6 +56,12 @@ pub(super) fn of_content(error: ApiError) -> ApiError {
     error
 }
 
+/// Returns the error with which Meta refuses messages during a hold.
+pub(super) fn of_hold(failure: Failure, remedy: Problem) -> ApiError {
+    let problem = problem::followed_by(problem::quoted(failure.reason.message()), remedy);
+    ApiError::Meta(code_of(failure.reason, failure.code), problem)
+}
+
 /// Rewrites the response of an [`ApiError`]. Its headers stay.
 pub(crate) async fn reshape(response: Response, request_id: &HeaderValue) -> Response {
     let (mut parts, body) = response.into_parts();
@@ -65,6 +71,12 @@ pub(crate) async fn reshape(response: Response, request_id: &HeaderValue) -> Res
     };
     let (status, code) = status_and_code(&failure.error_code, parts.status);
     let code = parts.extensions.get::<MetaCode>().map_or(code, |own| own.0);
+    // Clients of Meta also know an expired token by its status.
+    let status = if code == INVALID_TOKEN {
+        StatusCode::UNAUTHORIZED
+    } else {
+        status
+    };
     let details = details(&failure);
     let mut error = json!({
         "message": format!("(#{code}) {details}"),
@@ -111,7 +123,7 @@ pub(super) fn failure_of(status: Status, failure: Option<Failure>) -> Option<(u3
     })
 }
 
-fn code_of(reason: Reason, channel_code: u32) -> u32 {
+pub(super) fn code_of(reason: Reason, channel_code: u32) -> u32 {
     // Linked phones have codes like those of HTTP, which Meta's clients do not know.
     if !matches!(channel_code, 0 | 400..600) {
         return channel_code;

@@ -7,9 +7,10 @@ use http::Method;
 use serde_json::{Value, json};
 use zajil_contract::graph::{GraphNumbers, GraphRead};
 use zajil_contract::route::File;
+use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::instance::{Instance, SessionState};
 
-use super::error::not_offered;
+use super::error::{code_of, not_offered};
 use super::numbers::{self, business_id, number_id};
 use super::query::GraphQuery;
 use super::{answer, files};
@@ -64,16 +65,53 @@ pub(super) fn colour(quality: Option<&str>) -> &'static str {
 
 async fn show_number(api: &ApiState, instance: &Arc<Instance>, query: &GraphQuery) -> Value {
     let view = api.instances().instance_view(instance).await;
+    let now = api.now();
+    let mut holds = view.holds;
+    holds.retain(|hold| hold.until > now && hold.template.is_none() && hold.needs_person(now));
+    let is_blocked = holds
+        .iter()
+        .any(|hold| matches!(hold.scope, HoldScope::Account | HoldScope::Instance));
     let status = match view.session {
+        SessionState::Open if is_blocked => "RESTRICTED",
         SessionState::Open => "CONNECTED",
         SessionState::Connecting => "PENDING",
         SessionState::Closed { .. } => "DISCONNECTED",
     };
+    let can_send = if is_blocked || status == "DISCONNECTED" {
+        "BLOCKED"
+    } else if holds.is_empty() {
+        "AVAILABLE"
+    } else {
+        "LIMITED"
+    };
+    // Meta shows the health only on request. A hold is too important for that.
+    let shows_health = !holds.is_empty() || query.get("fields").is_some();
     query.select(json!({
         "id": number_id(instance),
         "display_phone_number": view.phone.or(instance.phone).map(|phone| phone.to_string()),
         "status": status,
+        "health_status": shows_health.then(|| show_health(api, instance, can_send, &holds)),
         "quality_rating": colour(view.quality.rating.as_deref()),
         "whatsapp_business_manager_messaging_limit": view.quality.messaging_limit,
     }))
+}
+
+fn show_health(api: &ApiState, instance: &Instance, can_send: &str, holds: &[Hold]) -> Value {
+    let mut number = json!({
+        "entity_type": "PHONE_NUMBER",
+        "id": number_id(instance),
+        "can_send_message": can_send,
+    });
+    let show_error = |&Hold { failure, .. }: &Hold| {
+        let remedy = api.channels().advice(instance.transport, failure).remedy;
+        json!({
+            "error_code": code_of(failure.reason, failure.code),
+            "error_description": failure.reason.message(),
+            "possible_solution": remedy.to_string(),
+        })
+    };
+    if !holds.is_empty() {
+        number["errors"] = holds.iter().map(show_error).collect();
+    }
+    json!({ "can_send_message": can_send, "entities": [number] })
 }

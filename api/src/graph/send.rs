@@ -7,9 +7,10 @@ use zajil_contract::graph::{GraphPost, GraphSend, MessageBody, NewMessage};
 use zajil_contract::route::File;
 use zajil_contract::validate::ValidationReport;
 use zajil_model::address::{Address, UserId};
+use zajil_model::hold::HeldContent;
 use zajil_model::instance::Instance;
 use zajil_model::message::limits::check_emoji;
-use zajil_model::message::{Lane, MessageKey, Payload, Reaction};
+use zajil_model::message::{Lane, MessageKey, Payload, Purpose, Reaction};
 use zajil_model::problem;
 
 use super::ids::{NamedMessage, message_id};
@@ -84,6 +85,10 @@ async fn send_message(
             MessageBody::Content { kind, value } => {
                 let content = Content::read(call, instance, &kind, value).await;
                 let content = content.map_err(error::of_content)?;
+                if content.code_ttl.is_some() {
+                    refuse_held_code(call, instance, &content).await?;
+                }
+                delivery.ttl = content.code_ttl;
                 (file, delivery.purpose) = (content.file, content.purpose);
                 Ok(content.payload)
             }
@@ -104,6 +109,19 @@ async fn send_message(
     let answer = |sent: PendingSend<'_>| show_accepted(&sent, &message.input, is_template);
     let report = ValidationReport::default();
     sends::send(call, draft, report, answer).await
+}
+
+/// Refuses a login code that would expire in the queue, so that the program can send it another way.
+async fn refuse_held_code(api: &ApiState, instance: &Arc<Instance>, code: &Content) -> Answer<()> {
+    let held = HeldContent::of_payload(&code.payload, code.purpose.unwrap_or(Purpose::Service));
+    let Some(hold) = api.instances().lasting_hold(instance, held).await else {
+        return Ok(());
+    };
+    let remedy = api
+        .channels()
+        .advice(instance.transport, hold.failure)
+        .remedy;
+    Err(error::of_hold(hold.failure, remedy))
 }
 
 async fn reaction(

@@ -65,6 +65,7 @@ fn show(template: &ChannelTemplate, now: Timestamp) -> Value {
         "language": template.language,
         "status": upper(template.status.label()),
         "category": upper(template.category.label()),
+        "message_send_ttl_seconds": details.ttl_seconds,
         "correct_category": details.next_category.map(|next| upper(next.label())),
         "rejected_reason": upper(details.rejection_reason.as_deref().unwrap_or("none")),
         "quality_score": { "score": colour(details.quality.as_deref()), "date": now.as_seconds() },

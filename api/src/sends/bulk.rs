@@ -75,7 +75,7 @@ pub(super) async fn send_bulk(call: &Call<SendBulk>) -> Answer<Reply<BulkSent>> 
     let mut delivery = bulk.delivery;
     let instance = find_instance(call, Some(&bulk.instance), &mut report).await?;
     let last_attempt = last_expiry(&bulk.items, &delivery, call.now());
-    let sender = instance.as_ref();
+    let (sender, mut code_ttl) = (instance.as_ref(), None);
     let (shared, file) = match (bulk.template, sender) {
         (Some(chosen), Some(instance)) => {
             let instances = from_ref(instance);
@@ -85,6 +85,7 @@ pub(super) async fn send_bulk(call: &Call<SendBulk>) -> Answer<Reply<BulkSent>> 
             let text = text.filter(|_| report.is_clean());
             let shared = text.map_or(DefaultText::Faulty, |mut text| {
                 delivery.purpose = Some(template_purpose(delivery.purpose, text.purpose()));
+                code_ttl = text.code_ttl().filter(|_| delivery.ttl.is_none());
                 text.media = file.clone().map(Box::new);
                 DefaultText::Channel(Wording::parse(&text))
             });
@@ -111,6 +112,9 @@ pub(super) async fn send_bulk(call: &Call<SendBulk>) -> Answer<Reply<BulkSent>> 
         .transpose()?;
     let mut messages = Vec::with_capacity(bulk.items.len());
     for item in &mut bulk.items {
+        if matches!(item.text, ItemText::Default(_)) {
+            item.delivery.ttl = item.delivery.ttl.or(code_ttl);
+        }
         let message = validate_item(
             call,
             item,
@@ -131,6 +135,9 @@ pub(super) async fn send_bulk(call: &Call<SendBulk>) -> Answer<Reply<BulkSent>> 
     merge_reports(&mut report, &mut bulk.items, refuse);
     call.validate(report)?;
     let instance = instance.ok_or(ApiError::INTERNAL)?;
+    if let Some(first) = messages.first() {
+        outgoing::warn_of_hold(call, &instance, first).await;
+    }
     let bytes = call.body_size();
     let plan = SendPlan {
         instance,

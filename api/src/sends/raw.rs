@@ -8,6 +8,7 @@ use std::sync::Arc;
 use zajil_contract::json::JsonValue;
 use zajil_contract::sends::{SendRaw, SentShort};
 use zajil_contract::validate::ValidationReport;
+use zajil_model::channel_template::ChannelTemplate;
 use zajil_model::instance::Instance;
 use zajil_model::message::{Payload, Purpose, RawContent, RawMessage, TemplateMessage};
 use zajil_model::problem;
@@ -55,6 +56,8 @@ pub(crate) struct Content {
     pub(crate) file: Option<FileChoice>,
     /// That of a template.
     pub(crate) purpose: Option<Purpose>,
+    /// Time to live in seconds, if the message is a login code.
+    pub(crate) code_ttl: Option<u32>,
 }
 
 pub(super) async fn send_raw(call: &Call<SendRaw>) -> Answer<Reply<SentShort>> {
@@ -74,7 +77,7 @@ pub(super) async fn send_raw(call: &Call<SendRaw>) -> Answer<Reply<SentShort>> {
             .purpose
             .map(|own| template_purpose(asked, own))
             .or(asked);
-        message.file = content.file;
+        (message.file, message.code_ttl) = (content.file, content.code_ttl);
         DraftBody::Other(content.payload)
     });
     message.send_with(draft, show_sent).await
@@ -97,10 +100,12 @@ impl Content {
         if is_device {
             return Self::for_linked_phone(reading, unread);
         }
-        let mut purpose = None;
+        let (mut purpose, mut code_ttl) = (None, None);
         let payload = match reading {
             Reading::Template(mut template) => {
-                purpose = Some(check_template(api, instance, &mut template).await?);
+                let found = check_template(api, instance, &template).await?;
+                (purpose, code_ttl) = (Some(found.category.purpose()), found.code_ttl());
+                template.language = found.language;
                 let may_name_files = content.json.contains(r#""id":"#);
                 template.raw = (may_name_files || !unread.is_empty()).then(|| Box::new(content));
                 Payload::Template(Box::new(template))
@@ -115,6 +120,7 @@ impl Content {
             payload,
             file: None,
             purpose,
+            code_ttl,
         })
     }
 
@@ -138,6 +144,7 @@ impl Content {
             payload,
             file,
             purpose: None,
+            code_ttl: None,
         })
     }
 }
@@ -164,12 +171,12 @@ fn raw_content(kind: &str, value: &JsonValue<'_>) -> Answer<RawContent> {
     })
 }
 
-/// Checks that a template can be sent with its parameters, and returns its purpose.
+/// Returns the template of a message, if it can be sent with the parameters of the message.
 async fn check_template(
     api: &ApiState,
     instance: &Arc<Instance>,
-    message: &mut TemplateMessage,
-) -> Answer<Purpose> {
+    message: &TemplateMessage,
+) -> Answer<ChannelTemplate> {
     let mut report = ValidationReport::default();
     let named = (&*message.name, Some(&*message.language));
     let found = find(api, instance, named, "template.", &mut report).await?;
@@ -181,8 +188,7 @@ async fn check_template(
             problem::template_parts_missing(missing.join(", ")),
         ));
     }
-    message.language = template.language;
-    Ok(template.category.purpose())
+    Ok(template)
 }
 
 #[cfg(test)]

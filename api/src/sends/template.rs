@@ -2,7 +2,7 @@
 
 use zajil_contract::sends::{SendTemplate, SentShort, TemplateRequest};
 use zajil_contract::validate::ValidationReport;
-use zajil_model::channel_template::{ParameterFault, TemplateSlots};
+use zajil_model::channel_template::{ChannelTemplate, ParameterFault, TemplateSlots};
 use zajil_model::message::{Payload, TemplateMessage};
 use zajil_model::problem;
 
@@ -34,6 +34,7 @@ pub(super) async fn send_template(call: &Call<SendTemplate>) -> Answer<Reply<Sen
     };
     message.file = file;
     let language = template.as_ref().map(|template| template.language.clone());
+    message.code_ttl = template.as_ref().and_then(ChannelTemplate::code_ttl);
     let asked = message.options.purpose;
     let purpose = template.map(|template| template_purpose(asked, template.category.purpose()));
     if asked.is_some() && asked != purpose {

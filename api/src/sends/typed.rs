@@ -24,6 +24,8 @@ pub(crate) struct TypedSend<'a> {
     pub(super) link_preview: bool,
     /// File that gets the text as its caption, or fills the header of the template.
     pub(super) file: Option<FileChoice>,
+    /// Time to live in seconds if the message is a login code, unless the request has its own.
+    pub(super) code_ttl: Option<u32>,
     /// Errors in the body. If there are any, nothing is sent.
     pub(super) report: ValidationReport,
 }
@@ -44,6 +46,7 @@ impl<'a> TypedSend<'a> {
             options: body.take_options(),
             link_preview: false,
             file: None,
+            code_ttl: None,
             report,
         };
         Ok((body, typed))
@@ -71,7 +74,12 @@ impl<'a> TypedSend<'a> {
         show: impl Fn(&PendingSend<'_>) -> T,
     ) -> Answer<Reply<T>> {
         let (mut options, mut report) = (self.options, self.report);
-        let mut delivery = request::take_delivery(&mut options, self.context, &mut report);
+        let context = SendContext {
+            ttl: self.code_ttl.unwrap_or(self.context.ttl),
+            ..self.context
+        };
+        let mut delivery = request::take_delivery(&mut options, context, &mut report);
+        delivery.ttl = delivery.ttl.or(self.code_ttl);
         delivery.link_preview = self.link_preview;
         let draft = SendDraft {
             instance: options.instance.0,

@@ -15,6 +15,7 @@ mod cloud_daily_limit;
 mod cloud_holds;
 mod cloud_isolation;
 mod cloud_kills;
+mod cloud_login_codes;
 mod cloud_media;
 mod cloud_messages;
 mod cloud_notices;

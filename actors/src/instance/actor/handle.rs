@@ -287,6 +287,13 @@ impl InstanceHandle {
         self.status.lock().clone()
     }
 
+    /// Returns some of the holds, without copying the rest of the status.
+    pub(crate) fn holds_where(&self, selects: impl Fn(&Hold) -> bool) -> Vec<Hold> {
+        let status = self.status.lock();
+        let selected = status.holds.iter().filter(|hold| selects(hold));
+        selected.cloned().collect()
+    }
+
     pub fn update_status(&self, change: impl FnOnce(&mut SessionStatus)) {
         change(&mut self.status.lock());
     }

@@ -13,8 +13,8 @@ use crate::graph::{Graph, encoded};
 use crate::json::{Items, Lenient, Scalar};
 use crate::profile::rating;
 
-const FIELDS: &str =
-    "id,name,language,category,status,components,rejected_reason,quality_score,correct_category";
+const FIELDS: &str = "id,name,language,category,status,components,rejected_reason,quality_score,\
+                      correct_category,message_send_ttl_seconds";
 
 /// Page size.
 const PAGE: usize = 200;
@@ -43,6 +43,7 @@ struct Item<'a> {
     components: Option<&'a RawValue>,
     id: Scalar<'a>,
     rejected_reason: Scalar<'a>,
+    message_send_ttl_seconds: Scalar<'a>,
     quality_score: Lenient<Quality<'a>>,
 }
 
@@ -143,6 +144,7 @@ impl Item<'_> {
                 quality: quality.map(Into::into),
                 rejection_reason: reason.map(|reason| reason.to_ascii_lowercase().into()),
                 rejection_explanation: None,
+                ttl_seconds: self.message_send_ttl_seconds.number(),
                 next_category: parse(self.correct_category.text()).filter(|next| *next != category),
             },
         })

@@ -39,6 +39,7 @@ mod answered;
 mod attribution;
 pub(crate) mod confirmation;
 mod dispatch;
+mod doubtful;
 mod erased;
 mod group;
 mod intake;
@@ -53,6 +54,7 @@ mod times;
 mod unrepeated;
 mod warnings;
 
+pub use doubtful::{DoubtfulOptOut, DoubtfulPage};
 pub use report::STORE_TIMEOUT;
 
 /// Minimum time between two warnings about the secret of an app. Channels repeat refused posts.

@@ -113,6 +113,7 @@ async fn show_account_settings(
 ) -> Answer<AccountSettings> {
     let record = caller.directory().account(caller.account).await?;
     let record = record.ok_or(ApiError::NOT_FOUND)?;
+    let ambiguous_scope = record.ambiguous_scope();
     Ok(AccountSettings {
         sending_hours: rules.hours.as_deref().map(SendingHours::from),
         rate: rules.rate.map(Rate::from),
@@ -122,7 +123,7 @@ async fn show_account_settings(
         marketing_cap: caller.marketing_caps().of(caller.account).map(Into::into),
         country: record.country.map(String::from),
         stop_words: record.stop_words,
-        ambiguous_words_stop: Some(record.ambiguous_words_stop.into()),
+        ambiguous_words_stop: Some(ambiguous_scope.into()),
         possible_opt_outs_stop_marketing: Some(!record.sends_while_undecided),
         opt_out_confirmation: record.opt_out_confirmation,
     })

@@ -18,6 +18,7 @@ use crate::error::{Answer, ApiError};
 use crate::page;
 use crate::router::Router;
 
+mod doubtful;
 mod import;
 pub(crate) mod possible;
 
@@ -26,6 +27,8 @@ pub(crate) fn serve(router: &mut Router) {
         .serve(list_suppressions)
         .serve(create_suppression)
         .serve(delete_suppression)
+        .serve(doubtful::list_doubtful_opt_outs)
+        .serve(doubtful::lift_doubtful_opt_out)
         .serve(import::import_suppressions)
         .serve(import::preview_suppression_import)
         .serve(possible::list_possible_opt_outs)
@@ -134,9 +137,11 @@ async fn delete_suppression(call: &Call<DeleteSuppression>) -> Answer<Nothing> {
                 recipient.masked(),
                 Some("their own opt-out stays".to_owned()),
             );
-            return Err(problem::own_opt_out().into());
+            return Err(doubtful::why_opt_out_stays(call, &recipient).await.into());
         }
-        Lifted::ByRecipientOnly => return Err(problem::own_opt_out().into()),
+        Lifted::ByRecipientOnly => {
+            return Err(doubtful::why_opt_out_stays(call, &recipient).await.into());
+        }
     }
     Ok(())
 }

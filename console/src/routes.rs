@@ -135,6 +135,8 @@ const ROUTES: &[Route] = routes! {
     SENDER POST "/contacts/{id}/delete" contacts::delete;
     VIEWER GET  "/opt-outs" opt_outs::list;
     SENDER POST "/opt-outs" opt_outs::create;
+    VIEWER GET  "/opt-outs/doubtful" opt_outs::doubtful;
+    ADMIN  POST "/opt-outs/doubtful" opt_outs::lift;
     SENDER GET  "/opt-outs/import" imports::form;
     SENDER POST "/opt-outs/import" imports::opt_outs;
     SENDER POST "/opt-outs/import/preview" imports::preview_opt_outs;

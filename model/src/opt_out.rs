@@ -35,7 +35,8 @@ pub const MAX_ADDED_WORDS: usize = 100;
 #[derive(Clone, Debug, Default)]
 pub struct StopWords {
     added: Phrases,
-    ambiguous: OptOutScope,
+    /// Whether a word such as "cancel" stops all messages, instead of being a possible opt-out.
+    ambiguous_stops_all: bool,
     /// What an undeclared button stops at most. A declaration may name less than its label.
     widest_button: OptOutScope,
     /// Whether a doubtful reply means nothing, instead of a possible opt-out.
@@ -48,74 +49,81 @@ impl StopWords {
     /// What a reply means at least, whatever its account has chosen.
     pub const NARROWEST: Self = Self {
         added: Phrases(Vec::new()),
-        ambiguous: OptOutScope::Marketing,
+        ambiguous_stops_all: false,
         widest_button: OptOutScope::Marketing,
         ignores_doubtful: true,
         declared_taps: BTreeMap::new(),
     };
 
-    /// `ambiguous` is what words such as "cancel" stop.
+    /// `ambiguous` is what words such as "cancel" stop. With `Marketing`, they are possible
+    /// opt-outs, which the account can dismiss.
     pub fn new(added: &[String], ambiguous: OptOutScope) -> Self {
         let added = Phrases::of(added);
         Self {
             added,
-            ambiguous,
+            ambiguous_stops_all: ambiguous == OptOutScope::All,
             ..Self::default()
         }
     }
 
     /// Interprets a message as a stop word, a stop button or a start word.
     pub fn read_message(&self, message: &InboundMessage) -> Option<Wish> {
-        match &*message.kind {
-            // In a group, a stop word may be meant for anybody.
-            _ if message.group.is_some() => return None,
-            // These are no replies, though they may offer to stop.
-            InboundMessage::POLL_VOTE | InboundMessage::POLL | InboundMessage::TEMPLATE => {
-                return None;
-            }
-            InboundMessage::UNDECRYPTABLE => {
-                return self.read_doubtful();
-            }
-            _ => {}
+        if !is_reply(message) {
+            return None;
         }
-        match (message.template_button(), &message.selected, &message.text) {
-            (Some(label), ..) => match self.declared_taps.get(&message.channel_id) {
-                Some(stop @ Wish::Stop(_)) => Some(*stop),
-                unsure => self.read_button(label).map(Wish::Stop).or(unsure.copied()),
-            },
-            (None, None, Some(text)) => self.read_text(text),
-            _ => None,
+        if *message.kind == *InboundMessage::UNDECRYPTABLE {
+            return self.read_doubtful();
         }
+        let Some(label) = message.template_button() else {
+            return self.read_text(typed_text(message)?);
+        };
+        match self.declared_taps.get(&message.channel_id) {
+            Some(stop @ Wish::Stop(_)) => Some(*stop),
+            unsure => self.read_button(label).map(Wish::Stop).or(unsure.copied()),
+        }
+    }
+
+    /// Whether a message is a word such as "cancel", which may be meant for an order or a menu.
+    pub fn is_ambiguous(&self, message: &InboundMessage) -> bool {
+        typed_text(message).and_then(|text| self.read_phrase(text)) == Some(Meaning::Ambiguous)
     }
 
     fn read_text(&self, text: &str) -> Option<Wish> {
-        self.read_phrase(text).or_else(|| self.read_sentence(text))
+        match self.read_phrase(text) {
+            Some(Meaning::Stop(scope)) => Some(Wish::Stop(scope)),
+            Some(Meaning::Ambiguous) if self.ambiguous_stops_all => {
+                Some(Wish::Stop(OptOutScope::All))
+            }
+            Some(Meaning::Ambiguous) => Some(Wish::PossibleStop(None)),
+            Some(Meaning::Start) => Some(Wish::Start(OptOutScope::All)),
+            None => self.read_sentence(text),
+        }
     }
 
-    fn read_phrase(&self, text: &str) -> Option<Wish> {
-        let (reply, known) = (normalized(text)?, &*BUILT_IN);
+    fn read_phrase(&self, text: &str) -> Option<Meaning> {
+        let reply = normalized(text)?;
         if phrases::NOT_STOP.iter().any(|idiom| reply.contains(idiom)) && !self.added.has(&reply) {
             return None;
         }
-        let stops = [&self.added, &known.stop];
-        let is_stop = |phrase: &str| stops.iter().any(|list| list.has(phrase));
-        let scope = without_polite_words(&reply).find_map(|phrase| {
-            // People who are unsure of the language write two stop words.
-            let mut halves = phrase.match_indices(' ').map(|(at, _)| phrase.split_at(at));
-            if is_stop(phrase) || halves.any(|(one, other)| is_stop(one) && is_stop(other)) {
-                Some(OptOutScope::All)
-            } else if known.ambiguous.has(phrase) {
-                Some(self.ambiguous)
-            } else {
-                known
-                    .stop_marketing
-                    .has(phrase)
-                    .then_some(OptOutScope::Marketing)
-            }
-        });
-        // A consent must be beyond doubt, so nothing may stand beside a start word.
-        let start = || is_start(&reply, text).then_some(Wish::Start(OptOutScope::All));
-        scope.map(Wish::Stop).or_else(start)
+        let stop = without_polite_words(&reply).find_map(|phrase| self.read_stop_phrase(phrase));
+        stop.or_else(|| is_start(&reply, text).then_some(Meaning::Start))
+    }
+
+    fn read_stop_phrase(&self, phrase: &str) -> Option<Meaning> {
+        let known = &*BUILT_IN;
+        let is_clear = |part: &str| self.added.has(part) || known.stop.has(part);
+        let is_stop = |part: &str| is_clear(part) || known.ambiguous_if_typed.has(part);
+        // People who are unsure of the language write two stop words.
+        let mut halves = phrase.match_indices(' ').map(|(at, _)| phrase.split_at(at));
+        let pair = halves.find(|(one, other)| is_stop(one) && is_stop(other));
+        if is_clear(phrase) || pair.is_some_and(|(one, other)| is_clear(one) || is_clear(other)) {
+            Some(Meaning::Stop(OptOutScope::All))
+        } else if pair.is_some() || is_stop(phrase) || known.ambiguous.has(phrase) {
+            Some(Meaning::Ambiguous)
+        } else {
+            let stops_marketing = known.stop_marketing.has(phrase);
+            stops_marketing.then_some(Meaning::Stop(OptOutScope::Marketing))
+        }
     }
 
     fn read_sentence(&self, text: &str) -> Option<Wish> {
@@ -135,7 +143,12 @@ impl StopWords {
         if known.stop_all_button.has(&reply) {
             return Some(self.widest_button);
         }
-        let stops = [&self.added, &known.stop, &known.stop_marketing];
+        let stops = [
+            &self.added,
+            &known.stop,
+            &known.ambiguous_if_typed,
+            &known.stop_marketing,
+        ];
         let is_stop = |phrase| stops.iter().any(|list| list.has(phrase));
         let found = without_polite_words(&reply).any(is_stop)
             || matches!(sentence::read(label), Some(Verdict::Plain(_)));
@@ -164,6 +177,14 @@ pub fn check_words(words: &[String]) -> Result<(), Problem> {
     Ok(())
 }
 
+/// What a reply means that is one known phrase.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Meaning {
+    Stop(OptOutScope),
+    Ambiguous,
+    Start,
+}
+
 /// Phrases in their [`normalized`] form.
 #[derive(Clone, Debug, Default)]
 struct Phrases(Vec<String>);
@@ -187,6 +208,7 @@ struct BuiltIn {
     stop: Phrases,
     stop_all_button: Phrases,
     ambiguous: Phrases,
+    ambiguous_if_typed: Phrases,
     stop_marketing: Phrases,
     start: Phrases,
     polite: Phrases,
@@ -196,14 +218,40 @@ static BUILT_IN: LazyLock<BuiltIn> = LazyLock::new(|| BuiltIn {
     stop: Phrases::of(phrases::STOP),
     stop_all_button: Phrases::of(phrases::STOP_ALL_BUTTON),
     ambiguous: Phrases::of(phrases::AMBIGUOUS),
+    ambiguous_if_typed: Phrases::of(phrases::AMBIGUOUS_IF_TYPED),
     stop_marketing: Phrases::of(phrases::STOP_MARKETING),
     start: Phrases::of(phrases::START),
     polite: Phrases::of(phrases::POLITE),
 });
 
-fn is_start(phrase: &str, written: &str) -> bool {
+/// In a group, a stop word may be meant for anybody. Polls, votes and templates are no replies,
+/// though they may offer to stop.
+fn is_reply(message: &InboundMessage) -> bool {
+    let others = [
+        InboundMessage::POLL_VOTE,
+        InboundMessage::POLL,
+        InboundMessage::TEMPLATE,
+    ];
+    message.group.is_none() && !others.contains(&&*message.kind)
+}
+
+/// Returns the text of a reply, unless the person has only chosen a button or a row of a list.
+fn typed_text(message: &InboundMessage) -> Option<&str> {
+    let is_typed = is_reply(message) && message.selected.is_none();
+    message.text.as_deref().filter(|_| is_typed)
+}
+
+/// A consent must be beyond doubt, so only polite words may stand beside a start word.
+fn is_start(reply: &str, written: &str) -> bool {
+    let is_start_word = |phrase: &str| BUILT_IN.start.has(phrase);
+    let is_declined = || {
+        reply
+            .split(' ')
+            .any(|word| phrases::NOT_BESIDE_START.contains(&word))
+    };
     let is_written = |word: &&str| written.to_lowercase().contains(word);
-    BUILT_IN.start.has(phrase) && !phrases::NOT_START.iter().any(is_written)
+    (is_start_word(reply) || (without_polite_words(reply).any(is_start_word) && !is_declined()))
+        && !phrases::NOT_START.iter().any(is_written)
 }
 
 /// Returns a reply, and then what is left as each polite phrase at its ends is removed. The steps in

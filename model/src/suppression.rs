@@ -14,6 +14,7 @@ use crate::time::Timestamp;
 
 mod consent;
 mod decision;
+mod lift;
 mod missing_text;
 mod packed;
 mod packed_map;
@@ -22,6 +23,7 @@ mod undecided;
 
 pub use consent::{Consent, Wishes};
 pub use decision::Decision;
+pub use lift::Lift;
 pub use missing_text::PersonRequests;
 use packed_map::PackedMap;
 pub use request::{CHANNEL, OptOutRequest, REPLY, Wish};

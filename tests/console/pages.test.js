@@ -19,6 +19,7 @@ const LISTS = [
 ];
 const OTHERS = [
   "campaigns/new",
+  "opt-outs/doubtful",
   "numbers",
   "numbers/new",
   "settings",

@@ -82,7 +82,8 @@ impl Directory {
             created_at: self.now(),
             on_ambiguous: defaults.on_ambiguous,
             stop_words: Vec::new(),
-            ambiguous_words_stop: OptOutScope::All,
+            ambiguous_words_stop: OptOutScope::Marketing,
+            has_chosen_ambiguous_scope: false,
             sends_while_undecided: false,
             opt_out_confirmation: None,
             country: defaults.country,
@@ -134,7 +135,7 @@ impl Directory {
     pub(crate) async fn opt_out_rules(&self, id: AccountId) -> Result<OptOutRules, StoreError> {
         let keep = |row: Option<Account>| {
             row.map_or_else(Default::default, |account| {
-                let words = StopWords::new(&account.stop_words, account.ambiguous_words_stop);
+                let words = StopWords::new(&account.stop_words, account.ambiguous_scope());
                 (words, account.opt_out_confirmation)
             })
         };

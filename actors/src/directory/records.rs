@@ -26,9 +26,12 @@ pub struct Account {
     /// Replies that opt a recipient out, in addition to those of [`opt_out`](zajil_model::opt_out).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stop_words: Vec<String>,
-    /// What words such as "cancel" stop.
+    /// What words such as "cancel" stop. Read it with [`Self::ambiguous_scope`].
     #[serde(default, skip_serializing_if = "OptOutScope::is_default")]
-    pub ambiguous_words_stop: OptOutScope,
+    pub(super) ambiguous_words_stop: OptOutScope,
+    /// Whether somebody has chosen `ambiguous_words_stop`. Up to 0.4, `all` was also the default.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_chosen_ambiguous_scope: bool,
     /// Whether people with a possible opt-out still get marketing.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub sends_while_undecided: bool,
@@ -44,6 +47,27 @@ pub struct Account {
     /// Highest quota of each of its keys.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_rate_limit: Option<u64>,
+}
+
+impl Account {
+    /// Returns what words such as "cancel" stop.
+    pub fn ambiguous_scope(&self) -> OptOutScope {
+        if self.has_earlier_ambiguous_default() {
+            OptOutScope::Marketing
+        } else {
+            self.ambiguous_words_stop
+        }
+    }
+
+    pub const fn choose_ambiguous_scope(&mut self, scope: OptOutScope) {
+        self.ambiguous_words_stop = scope;
+        self.has_chosen_ambiguous_scope = true;
+    }
+
+    /// Whether the account has `all` from an earlier version, which may or may not be a choice.
+    pub(crate) fn has_earlier_ambiguous_default(&self) -> bool {
+        self.ambiguous_words_stop == OptOutScope::All && !self.has_chosen_ambiguous_scope
+    }
 }
 
 /// Defaults for the requests of an account.

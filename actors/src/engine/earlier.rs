@@ -1,10 +1,13 @@
-//! Converts the opt-outs and inbound messages that versions 0.1 and 0.2 stored.
+//! Converts what earlier versions stored: the opt-outs and inbound messages of 0.1 and 0.2, and a
+//! default that accounts had up to 0.4.
 
 use zajil_storage::{DiskPressure, StoreError};
 
 use super::Engine;
 use crate::directory::{Account, DirectoryError};
 use crate::inbound;
+
+mod ambiguous_words;
 
 impl Engine {
     /// Converts the opt-outs and indexes the inbound messages that earlier versions stored. Call
@@ -19,6 +22,9 @@ impl Engine {
                 Ok(true) => {}
                 Ok(false) => result = result.and(Ok(false)),
                 Err(error) => result = Err(error.into()),
+            }
+            if let Err(error) = Box::pin(self.settle_ambiguous_scope(&account)).await {
+                result = Err(error);
             }
         }
         result

@@ -57,6 +57,9 @@ pub struct Conversation {
     pub(super) written_at: Timestamp,
     pub(super) received_at: Timestamp,
     pub(super) checked_at: Option<Timestamp>,
+    /// Whether the message is a word such as "cancel". It may be about an order, so it asks for an
+    /// answer even while it is a possible opt-out.
+    is_ambiguous: bool,
 }
 
 #[derive(Debug, Default)]
@@ -173,13 +176,15 @@ impl Conversation {
             InboundMessage::EDIT,
             InboundMessage::DELETE,
         ];
+        let is_ambiguous = words.is_ambiguous(&message);
         let asks = message.is_by_person()
             && message.group.is_none()
             && !remarks.contains(&&*message.kind)
-            && !matches!(
-                words.read_message(&message),
-                Some(Wish::Stop(_) | Wish::Start(_))
-            );
+            && (is_ambiguous
+                || !matches!(
+                    words.read_message(&message),
+                    Some(Wish::Stop(_) | Wish::Start(_))
+                ));
         asks.then(|| Self {
             latest: record.id,
             state: ReplyState::Unanswered,
@@ -193,6 +198,7 @@ impl Conversation {
             written_at: message.at,
             received_at: record.received_at,
             checked_at: None,
+            is_ambiguous,
         })
     }
 
@@ -202,7 +208,7 @@ impl Conversation {
             let consent = opt_outs.consent(&address);
             let stops = [
                 consent.person.stopped_at(OptOutScope::Marketing),
-                consent.undecided_since(),
+                consent.undecided_since().filter(|_| !self.is_ambiguous),
             ];
             consent.scope() == Some(OptOutScope::All)
                 || consent.erased_at() >= Some(self.received_at)

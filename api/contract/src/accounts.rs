@@ -66,7 +66,8 @@ pub struct AccountSettings {
     /// Replies that opt a person out, in addition to the built-in ones.
     #[serde(default)]
     pub stop_words: Vec<String>,
-    /// What words such as "cancel" stop: `all` messages, or `marketing`.
+    /// What words such as "cancel" stop: `marketing`, as a possible opt-out that you decide
+    /// (default), or `all` messages.
     pub ambiguous_words_stop: Option<words::OptOutScope>,
     /// Whether people with a possible opt-out get no marketing until it is decided.
     pub possible_opt_outs_stop_marketing: Option<bool>,
@@ -110,7 +111,8 @@ request_body! {
         country: Option<Option<Country>>,
         /// Replaces your own stop words: up to 100 replies that opt a person out.
         stop_words: Option<Option<StopWords>>,
-        /// What words such as "cancel" stop: `all` messages, or `marketing`.
+        /// What words such as "cancel" stop: `marketing`, as a possible opt-out that you decide
+    /// (default), or `all` messages.
         ambiguous_words_stop: Option<OptOutScope>,
         /// Whether people with a possible opt-out get no marketing until it is decided.
         possible_opt_outs_stop_marketing: Option<bool>,

@@ -58,6 +58,7 @@ pub const ROUTES: &[&[&route::RouteInfo]] = &[
     messages::ROUTES,
     operations::ROUTES,
     opt_outs::ROUTES,
+    opt_outs::doubtful::ROUTES,
     opt_outs::possible::ROUTES,
     overview::ROUTES,
     people::ROUTES,

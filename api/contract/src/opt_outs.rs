@@ -16,8 +16,10 @@ use crate::validate::request_body;
 use crate::validate::values::{Text, WrittenAddress, choice};
 use crate::words::{self, OptOutSource};
 
+pub mod doubtful;
 pub mod possible;
 
+pub use doubtful::*;
 pub use possible::*;
 
 routes! {

@@ -31,7 +31,7 @@ fn apply(body: &AccountChange, account: &mut Account) {
         account.stop_words.clone_from(words);
     }
     if let Some(scope) = body.ambiguous_words_stop {
-        account.ambiguous_words_stop = scope;
+        account.choose_ambiguous_scope(scope);
     }
     if let Some(stops) = body.possible_opt_outs_stop_marketing {
         account.sends_while_undecided = !stops;

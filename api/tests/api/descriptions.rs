@@ -197,8 +197,8 @@ async fn send_examples(path: &str, base: &str) -> usize {
                 let answer = server.send(request.body(Body::from(body)).unwrap()).await;
                 // The example batch has not ended, so a retry gets no further than its state.
                 // Nor does an edit, unless the example message has been sent meanwhile.
-                // Nobody has written a possible opt-out.
-                let needs_state = collection == "possible-opt-outs"
+                // Nobody has written a possible or a doubtful opt-out.
+                let needs_state = ["possible-opt-outs", "doubtful-opt-outs"].contains(&collection)
                     || path.contains("/retry")
                     || path == "/messages/{id}/edit";
                 // Only routes of an instance itself may need a real number.

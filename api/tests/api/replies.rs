@@ -55,6 +55,18 @@ async fn window_that_closes_first_leads_the_list() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn cancel_waits_for_an_answer_though_it_may_be_an_opt_out() {
+    let server = TestServer::with_window_of_a_day().await;
+    write(&server, SARA, "Cancel", 0).await;
+
+    assert_eq!(listed(&server).await, ["Cancel unanswered"]);
+    assert_eq!(
+        get(&server, "/replies/counts").await["possible_opt_outs"],
+        1
+    );
+}
+
+#[tokio::test(start_paused = true)]
 async fn offer_or_cancelled_answer_leaves_the_person_waiting() {
     let server = TestServer::with_window_of_a_day().await;
     write(&server, SARA, "Size?", 0).await;

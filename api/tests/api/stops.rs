@@ -209,6 +209,62 @@ async fn start_ends_a_possible_opt_out_and_erasure_only_its_text() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn cancel_stops_only_marketing_until_it_is_dismissed() {
+    let server = TestServer::new().await;
+    write(&server, SARA, "Cancel", 9).await;
+
+    assert_eq!(statuses(&server, SARA).await, [403, 201]);
+    assert_eq!(decide(&server, "dismiss").await, 200);
+    assert_eq!(statuses(&server, SARA).await, [201, 201]);
+}
+
+async fn change_account(server: &TestServer, change: Value) -> TestResponse {
+    server.dashboard("PATCH", "/account", change).await
+}
+
+async fn lift(server: &TestServer, phone: &str) -> u16 {
+    let person = json!({ "phone_number": phone });
+    let lifted = server.post("/doubtful-opt-outs/lift", person).await;
+    lifted.status.as_u16()
+}
+
+/// Returns the number and the reply of each doubtful opt-out.
+async fn doubtful(server: &TestServer) -> Value {
+    let page = server.get("/doubtful-opt-outs").await.data();
+    let entries = page["data"].as_array().unwrap().iter();
+    entries
+        .map(|entry| json!([entry["phone_number"], entry["text"]]))
+        .collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_the_opt_out_of_a_doubtful_word_can_be_lifted() {
+    let server = TestServer::new().await;
+    change_account(&server, json!({ "ambiguous_words_stop": "all" })).await;
+    for (phone, clear) in [(SARA, "Stop promotions"), (OMAR, "STOP")] {
+        write(&server, phone, clear, 9).await;
+        write(&server, phone, "Sair", 7).await;
+        write(&server, phone, "Cancel", 5).await;
+    }
+    assert_eq!(statuses(&server, SARA).await, [403, 403]);
+    assert_eq!(doubtful(&server).await, json!([[SARA, "Cancel"]]));
+    let removal = server.delete("/suppressions/SA.7").await;
+    assert!(removal.has_cause("doubtful_opt_out"));
+
+    assert_eq!(
+        [lift(&server, SARA).await, lift(&server, OMAR).await],
+        [200, 409]
+    );
+
+    server.engine.opt_outs().list().forget_all();
+    assert_eq!(statuses(&server, SARA).await, [403, 201]);
+    assert_eq!(statuses(&server, OMAR).await, [403, 403]);
+    assert_eq!(doubtful(&server).await, json!([]));
+    write(&server, OMAR, "START please", 1).await;
+    assert_eq!(statuses(&server, OMAR).await, [201, 201]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn declaration_outlasts_its_template_until_it_is_removed() {
     let server = TestServer::new().await;
     server

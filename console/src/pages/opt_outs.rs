@@ -3,7 +3,8 @@
 use askama::Template;
 use zajil_client::Client;
 use zajil_contract::opt_outs::{
-    CreateSuppression, DeleteSuppression, ListSuppressions, NewSuppression, Suppression,
+    CreateSuppression, DeleteSuppression, DoubtfulOptOut, LiftDoubtfulOptOut, LiftedOptOut,
+    ListDoubtfulOptOuts, ListSuppressions, NewSuppression, Suppression,
 };
 use zajil_contract::people::GetPerson;
 use zajil_contract::words::{OptOutScope, OptOutSource};
@@ -23,6 +24,13 @@ struct ListPage<'a> {
     page: Page<Suppression>,
     /// The search is no phone number, so an empty list says nothing about the person.
     is_unreadable: bool,
+}
+
+#[derive(Template)]
+#[template(path = "contacts/doubtful_opt_outs.html")]
+struct DoubtfulPage<'a> {
+    visit: &'a Visit,
+    page: Page<DoubtfulOptOut>,
 }
 
 pub(crate) async fn list(visit: &Visit) -> Outcome {
@@ -63,4 +71,15 @@ pub(crate) async fn create(visit: &Visit) -> Outcome {
 pub(crate) async fn delete(visit: &Visit) -> Outcome {
     let call = DeleteSuppression::call(&visit.id);
     visit.submit(call, "delete", LIST).await
+}
+
+pub(crate) async fn doubtful(visit: &Visit) -> Outcome {
+    let page = visit.list(ListDoubtfulOptOuts::call()).await?;
+    visit.render(&DoubtfulPage { visit, page })
+}
+
+pub(crate) async fn lift(visit: &Visit) -> Outcome {
+    let person = LiftedOptOut::fields().phone_number(visit.form.optional("phone_number"));
+    let call = LiftDoubtfulOptOut::call(person);
+    visit.submit(call, "opt_out_lifted", visit.page()).await
 }

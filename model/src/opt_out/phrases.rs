@@ -30,13 +30,9 @@ pub(super) const STOP: &[&str] = &[
     "no more messages",
     "parar",
     "detener",
-    "baja",
     "dar de baja",
     "quiero darme de baja",
-    "no más",
     "no más mensajes",
-    "sair",
-    "quero sair",
     "pare",
     "parar mensagens",
     "arrêt",
@@ -80,9 +76,7 @@ pub(super) const STOP: &[&str] = &[
     "stopp",
     "stoppen",
     "aufhören",
-    "dur",
     "durdur",
-    "ret",
     "aboneliği iptal et",
     "стоп",
     "прекратите",
@@ -93,7 +87,6 @@ pub(super) const STOP: &[&str] = &[
     "سٹاپ",
     "اسٹاپ",
     "band karein",
-    "basta",
     "interrompi",
     "annulla iscrizione",
     "annulla l'iscrizione",
@@ -117,6 +110,18 @@ pub(super) const AMBIGUOUS: &[&str] = &[
     "remover",
     "बंद",
     "iptal",
+];
+
+/// Like [`AMBIGUOUS`] if they are typed: they also leave a menu, or mean "low" or "enough". As the
+/// label of a button, they stop marketing.
+pub(super) const AMBIGUOUS_IF_TYPED: &[&str] = &[
+    "baja",
+    "no más",
+    "sair",
+    "quero sair",
+    "dur",
+    "ret",
+    "basta",
 ];
 
 /// Labels of buttons that stop marketing, also if they are typed.
@@ -147,6 +152,7 @@ pub(super) const START: &[&str] = &[
     "start",
     "unstop",
     "subscribe",
+    "resubscribe",
     "opt in",
     "resume",
     "empezar",
@@ -181,6 +187,10 @@ pub(super) const START: &[&str] = &[
 /// Other words that folding would turn into a start word: "never" in Arabic, and "summary". Nor
 /// is a question a consent. These are compared as they are written.
 pub(super) const NOT_START: &[&str] = &["أبدا", "بداً", "بدًا", "sumé", "?", "؟"];
+
+/// A reply with one of these words is no consent, unless it is the whole start word. "No thanks" is
+/// polite but declines, and "Resume please" may ask for a CV.
+pub(super) const NOT_BESIDE_START: &[&str] = &["no", "non", "لا", "resume"];
 
 /// Phrases that may stand before or after another without changing its meaning.
 pub(super) const POLITE: &[&str] = &[

@@ -6,9 +6,11 @@ const ALL: Option<Wish> = Some(Wish::Stop(OptOutScope::All));
 
 const MARKETING: Option<Wish> = Some(Wish::Stop(OptOutScope::Marketing));
 
+const POSSIBLE: Option<Wish> = Some(Wish::PossibleStop(None));
+
 /// Returns what a reply means for certain.
 fn read_text(text: &str, added: &[String]) -> Option<Wish> {
-    let wish = StopWords::new(added, OptOutScope::All).read_text(text);
+    let wish = StopWords::new(added, OptOutScope::Marketing).read_text(text);
     wish.filter(|wish| !matches!(wish, Wish::PossibleStop(_)))
 }
 
@@ -22,8 +24,9 @@ fn stop_words_of_every_language_stop_all_messages() {
         "\u{200f}ايقاف",
         "\u{61c}ايقاف",
         "أَوقِف",
-        "Baja",
-        "SAIR",
+        "Detener",
+        "PARAR",
+        "stop baja",
         "Arrêt",
         "arret",
         "रोकें",
@@ -68,6 +71,9 @@ fn sentences_that_contain_a_stop_word_stop_nothing() {
         "Résumé",
         "Start?",
         "Resume please",
+        "No thanks, subscribe",
+        "please start?",
+        "start my order please",
         "stop cancel",
         "",
         "👍",
@@ -113,7 +119,16 @@ fn metas_button_for_everything_stops_all_messages() {
 
 #[test]
 fn start_words_end_an_opt_out() {
-    for reply in ["START", "ابدأ", "إبدأ", "começar", "शुरू करें"] {
+    for reply in [
+        "START",
+        "START please",
+        "Hola, alta por favor",
+        "Resubscribe",
+        "ابدأ",
+        "إبدأ",
+        "começar",
+        "शुरू करें",
+    ] {
         assert_eq!(
             read_text(reply, &[]),
             Some(Wish::Start(OptOutScope::All)),
@@ -190,25 +205,41 @@ fn typed_label_of_a_stop_button_stops_marketing() {
 
 #[test]
 fn account_chooses_what_ambiguous_words_stop() {
-    let narrow = StopWords::new(&["quit".to_owned()], OptOutScope::Marketing);
-    for reply in ["Cancel", "إلغاء"] {
-        assert_eq!(read_text(reply, &[]), ALL);
-        assert_eq!(narrow.read_text(reply), MARKETING);
+    let wide = StopWords::new(&[], OptOutScope::All);
+    for reply in [
+        "Cancel",
+        "/cancel",
+        "cancel please",
+        "End",
+        "إلغاء",
+        "SAIR",
+        "Baja",
+        "No más",
+        "Basta",
+        "sair baja",
+    ] {
+        assert_eq!(wide.read_text(reply), ALL, "{reply}");
+        assert_eq!(StopWords::default().read_text(reply), POSSIBLE, "{reply}");
+        assert_eq!(StopWords::NARROWEST.read_text(reply), POSSIBLE, "{reply}");
     }
+    let added = ["quit".to_owned()];
     assert_eq!(
-        ["stop", "quit"].map(|word| narrow.read_text(word)),
+        ["stop", "quit"].map(|word| read_text(word, &added)),
         [ALL; 2]
     );
 }
 
 #[test]
 fn no_phrase_is_listed_twice() {
-    use phrases::{AMBIGUOUS, POLITE, START, STOP, STOP_ALL_BUTTON, STOP_MARKETING};
+    use phrases::{
+        AMBIGUOUS, AMBIGUOUS_IF_TYPED, POLITE, START, STOP, STOP_ALL_BUTTON, STOP_MARKETING,
+    };
     let mut seen = std::collections::BTreeSet::new();
     for phrase in [
         STOP,
         STOP_ALL_BUTTON,
         AMBIGUOUS,
+        AMBIGUOUS_IF_TYPED,
         STOP_MARKETING,
         START,
         POLITE,

@@ -94,7 +94,8 @@ pub enum AccountAction {
         /// replace the previous list; an empty text clears it.
         #[arg(long, value_name = "WORDS")]
         stop_words: Option<String>,
-        /// What replies such as "cancel" stop, which may be meant for an order.
+        /// What replies such as "cancel" stop, which may be meant for an order. With `marketing`,
+        /// the default, they are possible opt-outs that you decide.
         #[arg(long, value_parser = OptOutScope::WORDS.to_vec(), value_name = "SCOPE")]
         ambiguous_words_stop: Option<String>,
         /// What a reply that probably asks to stop does, until you confirm or dismiss it.

@@ -16,6 +16,7 @@ use crate::client::{Client, NodeClient};
 use crate::input;
 use crate::output::{self, Column, shown, shown_time};
 
+mod doubtful;
 mod possible;
 
 const COLUMNS: &[Column<Suppression>] = &[
@@ -56,7 +57,7 @@ pub enum SuppressionAction {
         #[command(flatten)]
         options: OptOut,
     },
-    /// Remove an opt-out. One that the recipient chose cannot be removed.
+    /// Remove an opt-out. One that the recipient chose cannot be removed, but see `lift`.
     #[command(visible_alias = "delete")]
     Remove {
         /// Phone number or user id.
@@ -68,6 +69,8 @@ pub enum SuppressionAction {
     },
     #[command(flatten)]
     Possible(possible::PossibleAction),
+    #[command(flatten)]
+    Doubtful(doubtful::DoubtfulAction),
 }
 
 /// Options of `zajil suppression add` and `import`.
@@ -108,6 +111,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<SuppressionAction>) -> Re
             list.import(&client, call, json).await?;
         }
         SuppressionAction::Possible(action) => possible::run(&client, action, json).await?,
+        SuppressionAction::Doubtful(action) => doubtful::run(&client, action, json).await?,
         SuppressionAction::Remove { recipient, country } => {
             let call = DeleteSuppression::call(&recipient).country(country);
             client.call(call).await?;

@@ -52,6 +52,9 @@ const PACKED_FOLDER: &str = "folder.tar.gz";
 /// A corrected result: the button of an authentication template needs no value of its own.
 const CORRECTED: &str = r#"/parameters: ["1","button.0"] → ["1"]"#;
 
+/// An account that has not chosen what words such as "cancel" stop takes today's default.
+const NEW_DEFAULT: &str = r#"/ambiguous_words_stop: "all" → "marketing""#;
+
 /// Time limit for a node to stop, and for a node with a database to acquire the next shard.
 const NODE_TIMEOUT: Duration = seconds(60);
 
@@ -156,12 +159,13 @@ impl StoredData {
         copy_secret(&self.files.join("secrets.key"), &key)?;
         self.options = self.options.with("secrets.keys", key.to_string_lossy());
         let mut responses = self.run(scripts, self.names()?).await?.0;
-        // Reading the reports adds entries to the audit log.
+        // Reading the reports adds entries to the audit log, and so does the new default.
         for lines in responses
             .iter_mut()
             .filter_map(|response| response.pointer_mut("/content/lines")?.as_array_mut())
         {
             lines.retain(|line| line["action"] != "batch.downloaded");
+            lines.retain(|line| line["action"] != "account.updated" || line["actor"] != "system");
         }
         Ok(responses)
     }
@@ -240,7 +244,7 @@ fn compare(released: &str, responses: &[Value]) -> Result<()> {
         let released = serde_json::from_str(released)?;
         changes.extend(differences(&request, &released, today));
     }
-    changes.retain(|change| !change.ends_with(CORRECTED));
+    changes.retain(|change| !change.ends_with(CORRECTED) && !change.ends_with(NEW_DEFAULT));
     ensure!(changes.is_empty(), "\n{}", changes.join("\n"));
     Ok(())
 }

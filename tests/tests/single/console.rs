@@ -40,7 +40,10 @@ fn documented_rank(method: &str, path: &str) -> usize {
             | ["numbers", "new"],
         )
         | (_, [.., "export" | "erase"] | ["templates" | "opt-outs", .., "delete"])
-        | ("POST", ["settings", "account" | "consent" | "prices" | "rules"]) => 2,
+        | (
+            "POST",
+            ["settings", "account" | "consent" | "prices" | "rules"] | ["opt-outs", "doubtful"],
+        ) => 2,
         ("GET", ["contacts", "groups"]) => 0,
         (_, [.., "import" | "retry" | "stop-buttons"]) => 1,
         (_, [_, "new" | "editor"] | ["contacts" | "drafts", _]) => 1,

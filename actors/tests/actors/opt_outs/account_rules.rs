@@ -1,5 +1,7 @@
 //! Tests of what an account chooses for opt-outs: ambiguous words, and a confirmation.
 
+use serde_json::json;
+use zajil_actors::audit::{AuditFilter, AuditLine};
 use zajil_actors::directory::Account;
 use zajil_model::suppression::OptOutScope;
 
@@ -27,11 +29,63 @@ async fn sent(world: &World) -> Vec<String> {
 #[tokio::test(start_paused = true)]
 async fn cancel_stops_what_the_account_has_chosen() {
     for (scope, stops_service) in [(OptOutScope::All, true), (OptOutScope::Marketing, false)] {
-        let world = world_with(|account| account.ambiguous_words_stop = scope).await;
+        let world = world_with(|account| account.choose_ambiguous_scope(scope)).await;
 
         world.receive(&person(Some(ANNA), None), "Cancel", 0).await;
 
         assert_eq!(world.suppresses(ANNA).await, stops_service);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn account_of_0_4_keeps_all_only_if_it_chose_that() {
+    let form =
+        "ambiguous_words_stop, opt_out_confirmation, possible_opt_outs_stop_marketing, stop_words";
+    for (detail, expected, notices) in [
+        ("country", OptOutScope::Marketing, 1),
+        (form, OptOutScope::Marketing, 1),
+        ("ambiguous_words_stop", OptOutScope::All, 0),
+        (
+            r#"ambiguous_words_stop "all", country "SA""#,
+            OptOutScope::All,
+            0,
+        ),
+    ] {
+        // Version 0.4 leaves the value `all` out.
+        let world = world_with(|account| {
+            let stored =
+                json!({ "id": account.id, "name": "shop", "created_at": account.created_at });
+            *account = serde_json::from_value(stored).unwrap();
+        })
+        .await;
+        let line = AuditLine {
+            at: world.clock.now(),
+            actor: "operator".to_owned(),
+            actor_name: None,
+            action: "account.updated".to_owned(),
+            subject: world.account.to_string(),
+            address: None,
+            detail: Some(detail.to_owned()),
+        };
+        let log = world.engine.audit_log();
+        log.append(world.account, &line).await.unwrap();
+
+        for _ in 0..2 {
+            world.engine.convert_earlier_data().await.unwrap();
+        }
+
+        let account = world.engine.directory().account(world.account).await;
+        assert_eq!(
+            account.unwrap().unwrap().ambiguous_scope(),
+            expected,
+            "{detail}"
+        );
+        let by_system = AuditFilter {
+            actor: Some("system".to_owned()),
+            ..AuditFilter::default()
+        };
+        let (lines, _) = log.page(world.account, &by_system, None, 9).await.unwrap();
+        assert_eq!(lines.len(), notices, "{detail}");
     }
 }
 

@@ -95,6 +95,7 @@ async fn every_form_holds_without_its_owner_and_counts_once() {
     let engine = cluster.engine(cluster.other(&instance)).clone();
     let changed = engine.directory().change_account(account, |account| {
         account.stop_words = vec!["Genug".to_owned()];
+        account.choose_ambiguous_scope(OptOutScope::All);
         account.opt_out_confirmation = Some("Done.".into());
     });
     changed.await.unwrap();

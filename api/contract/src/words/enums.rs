@@ -114,7 +114,7 @@ words! {
         RestoreConfirmed = "restore.confirmed",
         StopButtonDeclared = "stop_button.declared", StopButtonRemoved = "stop_button.removed",
         SuppressionConfirmed = "suppression.confirmed",
-        SuppressionDismissed = "suppression.dismissed",
+        SuppressionDismissed = "suppression.dismissed", SuppressionLifted = "suppression.lifted",
         SuppressionCreated = "suppression.created", SuppressionDeleted = "suppression.deleted",
         TemplateCreated = "template.created", TemplateDeleted = "template.deleted",
         TemplateEdited = "template.edited", TemplateUnpaused = "template.unpaused",

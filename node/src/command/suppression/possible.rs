@@ -42,10 +42,10 @@ pub enum PossibleAction {
 #[derive(Args, Debug)]
 pub struct Person {
     /// Phone number or user id.
-    recipient: String,
+    pub(super) recipient: String,
     /// Country of a phone number without a country code, such as SA [default: that of the account].
     #[arg(long)]
-    country: Option<String>,
+    pub(super) country: Option<String>,
 }
 
 pub(super) async fn run(client: &NodeClient, action: PossibleAction, json: bool) -> Result<()> {

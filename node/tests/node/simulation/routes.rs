@@ -37,6 +37,10 @@ pub(super) const LEFT_OUT: &[(&str, &str)] = &[
         "dismiss_reply",
     ),
     (
+        "It needs a doubtful reply, which nobody writes here, and stores like `dismiss_possible_opt_out`.",
+        "lift_doubtful_opt_out",
+    ),
+    (
         "They keep the forms and the file of a draft, which has no rows.",
         "create_draft update_draft delete_draft upload_draft_list preview_draft",
     ),

@@ -1,0 +1,52 @@
+//! `zajil suppression doubtful` and `lift`: opt-outs that only a word such as "Cancel" has caused.
+
+use anyhow::Result;
+use clap::Subcommand;
+use zajil_contract::opt_outs::{
+    DoubtfulOptOut, LiftDoubtfulOptOut, LiftedOptOut, ListDoubtfulOptOuts,
+};
+
+use super::possible::Person;
+use crate::client::{Client, NodeClient};
+use crate::output::{self, Column, shown, shown_time};
+
+const COLUMNS: &[Column<DoubtfulOptOut>] = &[
+    ("recipient", |entry| shown(&entry.phone_number)),
+    ("written", |entry| shown_time(entry.written_at)),
+    ("scope", |entry| shown(&entry.scope)),
+    ("reply", |entry| shown(&entry.text)),
+];
+
+#[derive(Debug, Subcommand)]
+pub enum DoubtfulAction {
+    /// List the opt-outs that only a word such as "Cancel" has caused, the latest first.
+    Doubtful {
+        /// Maximum number of people.
+        #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
+        limit: u32,
+    },
+    /// Lift a doubtful opt-out: the reply meant something else. A clear STOP stays.
+    Lift(Person),
+}
+
+pub(super) async fn run(client: &NodeClient, action: DoubtfulAction, json: bool) -> Result<()> {
+    match action {
+        DoubtfulAction::Doubtful { limit } => {
+            let entries = client.list(ListDoubtfulOptOuts::call(), limit as usize);
+            Ok(output::print_table(&entries.await?, COLUMNS, json)?)
+        }
+        DoubtfulAction::Lift(person) => {
+            let body = LiftedOptOut::fields()
+                .phone_number(person.recipient)
+                .country(person.country);
+            let reply = client.call(LiftDoubtfulOptOut::call(body)).await?;
+            let missing = shown(&reply.data.missing);
+            if !missing.is_empty() {
+                output::warning(&format!("{missing} may not know the change yet"));
+            }
+            let recipient = shown(&reply.data.phone_number);
+            let text = format!("the doubtful opt-out of {recipient} is lifted\n");
+            Ok(output::print_either(&reply.json(), &text, json)?)
+        }
+    }
+}

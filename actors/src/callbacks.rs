@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use tokio::sync::Semaphore;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::TransportKind;
 use zajil_model::problem::{self, Problem};
@@ -38,11 +39,13 @@ use report::ReportEvents;
 mod answered;
 mod attribution;
 pub(crate) mod confirmation;
+mod declarations;
 mod dispatch;
 mod doubtful;
 mod erased;
 mod group;
 mod intake;
+mod keywords;
 mod late_failures;
 mod recipients;
 mod repetitions;
@@ -54,6 +57,7 @@ mod times;
 mod unrepeated;
 mod warnings;
 
+pub use declarations::AppliedDeclarations;
 pub use doubtful::{DoubtfulOptOut, DoubtfulPage};
 pub use report::STORE_TIMEOUT;
 
@@ -91,6 +95,7 @@ pub struct Callbacks {
     recent_batches: Arc<RecentBatches>,
     periods: Arc<KnownPeriods>,
     earlier_ids: Arc<EarlierIds>,
+    searches: Arc<Semaphore>,
 }
 
 impl Callbacks {
@@ -119,6 +124,7 @@ impl Callbacks {
             known_inbound: Arc::default(),
             periods: Arc::default(),
             earlier_ids: Arc::default(),
+            searches: Arc::new(Semaphore::new(declarations::MAX_SEARCHES)),
         }
     }
 

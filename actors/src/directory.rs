@@ -5,7 +5,8 @@
 use std::sync::Arc;
 
 use tokio_util::task::TaskTracker;
-use zajil_model::id::{AccountId, Shard, TemplateId};
+use zajil_model::id::{AccountId, InstanceId, Shard, TemplateId};
+use zajil_model::opt_out::keyword::OfferedKeywords;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::{RowStore, StoreError};
@@ -132,6 +133,7 @@ struct DirectoryInner {
     templates: ReadCache<(AccountId, TemplateId), Arc<StoredTemplate>>,
     defaults: ReadCache<AccountId, AccountDefaults>,
     opt_out_rules: ReadCache<AccountId, accounts::OptOutRules>,
+    keywords: ReadCache<InstanceId, Arc<OfferedKeywords>>,
 }
 
 impl Directory {
@@ -162,6 +164,12 @@ impl Directory {
             opt_out_rules: ReadCache::new(
                 accounts::DEFAULTS_CACHE_CAPACITY,
                 Lifetime::of(accounts::RULES_TTL),
+                &clock,
+                &tracker,
+            ),
+            keywords: ReadCache::new(
+                channel_templates::KEYWORD_CACHE_CAPACITY,
+                channel_templates::KEYWORD_LIFETIME,
                 &clock,
                 &tracker,
             ),

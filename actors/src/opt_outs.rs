@@ -26,6 +26,7 @@ use announcer::{Announcement, Announcer};
 mod announcer;
 pub(crate) mod apply;
 mod by_recipient;
+mod declared_later;
 pub(crate) mod earlier;
 mod early;
 mod follow;

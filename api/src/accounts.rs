@@ -14,6 +14,7 @@ use crate::error::{Answer, ApiError};
 use crate::router::Router;
 
 pub(crate) mod country;
+pub(crate) mod declarations;
 pub(crate) mod record;
 
 pub(crate) fn serve(router: &mut Router) {
@@ -84,6 +85,7 @@ async fn update_account(call: &Call<UpdateAccount>) -> Answer<AccountSettings> {
         .change_campaign_settings(call.account, change)
         .await?;
     call.changed(call.account, call.field_names());
+    call.warn(record::apply_stop_words(call, call.account, &of_record).await);
     show_account_settings(call, settings).await
 }
 

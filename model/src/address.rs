@@ -138,6 +138,16 @@ impl Address {
         }
     }
 
+    /// Like [`Self::opt_out_key`], and also the same before and after a country has
+    /// [changed its numbers](Phone::renumbered). It is never stored.
+    #[must_use]
+    pub fn consent_key(&self) -> Self {
+        match self {
+            Self::Phone(phone) => Self::Phone(phone.opt_out_key().renumbered()),
+            Self::User(_) => self.clone(),
+        }
+    }
+
     /// Returns a key for finding duplicates: all addresses that certainly belong to one person have
     /// the same key. See [`Phone::duplicate_key`].
     #[must_use]

@@ -63,7 +63,7 @@ impl AddressLink {
 
     /// Returns what a request means for the address `to`, if anything.
     pub fn carry(&self, request: &OptOutRequest) -> Option<OptOutRequest> {
-        let is_of_source = request.recipient.opt_out_key() == self.from.opt_out_key();
+        let is_of_source = request.recipient.consent_key() == self.from.consent_key();
         let is_in_time = self.moved_at.is_none_or(|moved_at| request.at <= moved_at);
         // Only the number joins a hidden id to the person's id at the Cloud API. So a stop of a hidden
         // id counts as one of its number, and a hidden id takes the copies that its number has.

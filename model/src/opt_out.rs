@@ -18,14 +18,20 @@ use sentence::Verdict;
 pub mod button;
 pub mod confirmation;
 mod demands;
+mod hidden;
+pub mod keyword;
 mod lexicon;
 mod phrases;
 mod sentence;
 #[cfg(test)]
 mod tests;
+mod typo;
 
 /// Maximum length of a reply that can be certain: the longest phrase, a greeting and thanks.
 const MAX_REPLY: usize = 96;
+
+/// Maximum number of words in a reply with a keyword: a short phrase and "thank you".
+const MAX_KEYWORD_REPLY: usize = 5;
 
 /// Maximum number of stop words that an account can add: enough for several words in each language
 /// of a business.
@@ -43,6 +49,8 @@ pub struct StopWords {
     ignores_doubtful: bool,
     /// What taps on declared buttons mean, by the channel's ids of these replies.
     pub declared_taps: BTreeMap<Box<str>, Wish>,
+    /// The same for replies with a [keyword] that an earlier message has offered.
+    pub keyword_replies: BTreeMap<Box<str>, Wish>,
 }
 
 impl StopWords {
@@ -53,6 +61,7 @@ impl StopWords {
         widest_button: OptOutScope::Marketing,
         ignores_doubtful: true,
         declared_taps: BTreeMap::new(),
+        keyword_replies: BTreeMap::new(),
     };
 
     /// `ambiguous` is what words such as "cancel" stop. With `Marketing`, they are possible
@@ -75,7 +84,11 @@ impl StopWords {
             return self.read_doubtful();
         }
         let Some(label) = message.template_button() else {
-            return self.read_text(typed_text(message)?);
+            let text = typed_text(message)?;
+            return match self.keyword_replies.get(&message.channel_id) {
+                Some(stop @ Wish::Stop(_)) => Some(*stop),
+                unsure => self.read_text(text).or(unsure.copied()),
+            };
         };
         match self.declared_taps.get(&message.channel_id) {
             Some(stop @ Wish::Stop(_)) => Some(*stop),
@@ -85,7 +98,30 @@ impl StopWords {
 
     /// Whether a message is a word such as "cancel", which may be meant for an order or a menu.
     pub fn is_ambiguous(&self, message: &InboundMessage) -> bool {
-        typed_text(message).and_then(|text| self.read_phrase(text)) == Some(Meaning::Ambiguous)
+        let is_offered = matches!(
+            self.keyword_replies.get(&message.channel_id),
+            Some(Wish::Stop(_))
+        );
+        let meaning = typed_text(message).and_then(|text| self.read_phrase(text));
+        meaning == Some(Meaning::Ambiguous) && !is_offered
+    }
+
+    /// Whether a reply could be a keyword that a message has offered. A clear stop word or a start
+    /// word keeps its meaning, whatever was offered.
+    pub fn may_be_keyword(&self, message: &InboundMessage) -> bool {
+        typed_text(message).is_some_and(|text| {
+            words_of(text).nth(MAX_KEYWORD_REPLY).is_none()
+                && matches!(self.read_phrase(text), None | Some(Meaning::Ambiguous))
+        })
+    }
+
+    /// Returns what a message means because of a stop word or a stop button of the account.
+    pub fn read_declared(&self, message: &InboundMessage) -> Option<Wish> {
+        let written = message.template_button().or_else(|| typed_text(message))?;
+        let is_added = normalized(written)
+            .is_some_and(|reply| without_polite_words(&reply).any(|phrase| self.added.has(phrase)));
+        let is_declared = is_added || self.declared_taps.contains_key(&message.channel_id);
+        is_declared.then(|| self.read_message(message)).flatten()
     }
 
     fn read_text(&self, text: &str) -> Option<Wish> {
@@ -127,10 +163,22 @@ impl StopWords {
     }
 
     fn read_sentence(&self, text: &str) -> Option<Wish> {
-        match sentence::read(text)? {
-            Verdict::Plain(scope) if demands::is_demand(text) => Some(Wish::Stop(scope)),
-            Verdict::Plain(_) | Verdict::Possible => self.read_doubtful(),
+        match sentence::read(text) {
+            Some(Verdict::Plain(scope)) if demands::is_demand(text) => Some(Wish::Stop(scope)),
+            Some(_) => self.read_doubtful(),
+            None => self
+                .read_doubtful()
+                .filter(|_| self.is_mistyped_keyword(text)),
         }
+    }
+
+    fn is_mistyped_keyword(&self, text: &str) -> bool {
+        let is_mistyped = |phrase: &str| {
+            typo::is_mistyped_frequent(phrase)
+                || typo::has_mistyped(&self.added, phrase, typo::LONG_CHOSEN)
+                || typo::has_mistyped(&BUILT_IN.stop, phrase, typo::LONG_BUILT_IN)
+        };
+        normalized(text).is_some_and(|reply| without_polite_words(&reply).any(is_mistyped))
     }
 
     fn read_doubtful(&self) -> Option<Wish> {

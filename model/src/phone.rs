@@ -11,6 +11,7 @@ mod calling_code;
 mod country;
 mod invalid;
 mod read;
+mod renumbered;
 mod same_person;
 mod two_columns;
 mod written;

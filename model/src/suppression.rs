@@ -71,7 +71,7 @@ impl OptOutScope {
 /// The opt-outs of one account. Also keeps the opt-ins, which a late opt-out must not undo.
 #[derive(Clone, Debug, Default)]
 pub struct Suppressions {
-    /// By [`Address::opt_out_key`], so that an entry applies to all notations of a number.
+    /// By [`Address::consent_key`], so that an entry applies to all notations of a number.
     consents: PackedMap,
     opted_out: usize,
     last_erasure: Option<Timestamp>,
@@ -87,7 +87,7 @@ impl Suppressions {
     }
 
     pub fn consent(&self, recipient: &Address) -> Consent {
-        let consent = self.consents.get(&packed::key(&recipient.opt_out_key()));
+        let consent = self.consents.get(&packed::key(&recipient.consent_key()));
         consent.map(packed::consent).unwrap_or_default()
     }
 
@@ -95,7 +95,7 @@ impl Suppressions {
         if consent == Consent::default() {
             return;
         }
-        let (address, mut old) = (recipient.opt_out_key(), Consent::default());
+        let (address, mut old) = (recipient.consent_key(), Consent::default());
         self.consents.update(&packed::key(&address), |value| {
             old = packed::consent(value);
             packed::value(old.merged(consent))
@@ -241,6 +241,8 @@ mod tests {
             ("+557588250000", "+5575988250000"),
             ("+5491123450000", "+541123450000"),
             ("+9660501234567", "+966501234567"),
+            ("+22548123456", "+2250748123456"),
+            ("+22996123456", "+2290196123456"),
         ] {
             for (out, recipient) in [(one, other), (other, one)] {
                 let mut suppressions = Suppressions::new();

@@ -1,4 +1,5 @@
 //! Doubtful opt-outs: those that only a word such as "Cancel" has caused, which the account may lift.
+//! The same holds if a mistaken declaration was applied to an earlier reply, and is removed again.
 //!
 //! An opt-out does not store its cause. So these are found by reading the stored replies again, and
 //! an opt-out whose reply is deleted counts as a clear one.
@@ -6,13 +7,16 @@
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::inbound::InboundMessage;
-use zajil_model::suppression::{OptOutRequest, OptOutScope, PersonRequests};
+use zajil_model::opt_out::StopWords;
+use zajil_model::suppression::{OptOutRequest, OptOutScope, PersonRequests, Wish};
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 
 use super::Callbacks;
+use super::keywords::Answer;
 use crate::inbound::{self, InboundRecord};
 use crate::opt_outs::SuppressionSet;
+use crate::rows::read_all;
 use crate::runtime::{Barrier, EngineError};
 
 /// Number of replies that are read for one page: about a second with a database.
@@ -49,23 +53,23 @@ impl Callbacks {
         before: Option<MessageId>,
         limit: usize,
     ) -> Result<DoubtfulPage, StoreError> {
-        let (words, _) = self.directory.opt_out_rules(account).await?;
         let set = self.opt_outs.list().suppressions(account).await?;
         let (store, ever) = (&*self.node.store, Timestamp::default());
-        let records = inbound::since(store, account, ever, before, REPLIES_OF_PAGE).await?;
+        let mut records = inbound::since(store, account, ever, before, REPLIES_OF_PAGE).await?;
         let last = records.last().filter(|_| records.len() == REPLIES_OF_PAGE);
         let mut page = DoubtfulPage {
             entries: Vec::new(),
             next: last.map(|record| record.id),
         };
-        let mut looked_up = 0;
+        records.retain(|record| has_stopped_sender(&record.message, &set));
+        let words = self.words_for_stored(account, &records).await?;
+        let mut reads = Vec::new();
         for record in &records {
-            let Some(sender) = stopped_sender(&record.message, &set) else {
-                continue;
-            };
-            if !words.is_ambiguous(&record.message) {
-                continue;
-            }
+            reads.push(self.sender_to_review(account, &record.message, &words));
+        }
+        let mut looked_up = 0;
+        for (record, sender) in records.iter().zip(read_all(reads).await?) {
+            let Some(sender) = sender else { continue };
             let found = Box::pin(self.doubtful_opt_out(account, &sender)).await?;
             page.entries
                 .extend(found.filter(|found| found.reply.id == record.id));
@@ -90,29 +94,29 @@ impl Callbacks {
             .await?;
         let mut history = Vec::new();
         for linked in &addresses {
-            history.extend(self.opt_outs.list().history(account, linked).await?);
+            history.extend(self.opt_outs.list().read(account, linked).await?.1);
         }
         let store = &*self.node.store;
-        let replies =
+        let mut replies =
             inbound::of_person(store, (account, None), &addresses, None, MESSAGES_OF_PERSON)
                 .await?;
-        let (words, _) = self.directory.opt_out_rules(account).await?;
+        replies.retain(|reply| history.iter().any(|request| request.at == reply.message.at));
+        let words = Box::pin(self.words_with_keywords(account, &replies)).await?;
         let is_guess = |stop: &OptOutRequest| {
             // Channels give whole seconds, so a clear STOP may have the same time.
-            let mut causes = replies
-                .iter()
-                .map(|reply| &reply.message)
-                .filter(|message| message.at == stop.at && words.read_message(message).is_some())
-                .peekable();
-            causes.peek().is_some() && causes.all(|message| words.is_ambiguous(message))
+            let all = replies.iter().map(|reply| &reply.message);
+            let of_time = Vec::from_iter(all.filter(|message| message.at == stop.at));
+            let is_cause =
+                |message: &&InboundMessage| stop.is_declared_later() || words.is_ambiguous(message);
+            of_time.iter().any(is_cause) && !of_time.iter().any(|message| is_clear(message, &words))
         };
         let Some(lift) = PersonRequests(&history).lift(is_guess) else {
             return Ok(None);
         };
-        let is_cause = |reply: &InboundRecord| {
-            reply.message.at == lift.written_at && words.is_ambiguous(&reply.message)
-        };
-        let reply = replies.into_iter().find(is_cause);
+        let causes = replies
+            .into_iter()
+            .filter(|reply| reply.message.at == lift.written_at);
+        let reply = causes.max_by_key(|reply| words.is_ambiguous(&reply.message));
         Ok(reply.map(|reply| DoubtfulOptOut {
             scope: lift.scope,
             reply,
@@ -129,11 +133,61 @@ impl Callbacks {
     ) -> Result<Barrier, EngineError> {
         self.opt_outs.enter(account, opt_out.lift).await
     }
+
+    /// Returns the sender of a reply that may be the cause of a doubtful opt-out.
+    async fn sender_to_review(
+        &self,
+        account: AccountId,
+        message: &InboundMessage,
+        words: &StopWords,
+    ) -> Result<Option<Address>, StoreError> {
+        let sender = message
+            .sender
+            .main_address()
+            .filter(|_| !is_clear(message, words));
+        match &sender {
+            Some(address) if !words.is_ambiguous(message) => {
+                let (_, history) = self.opt_outs.list().read(account, address).await?;
+                Ok(sender.filter(|_| history.iter().any(OptOutRequest::is_declared_later)))
+            }
+            _ => Ok(sender),
+        }
+    }
+
+    /// A doubtful word is a clear stop if the message before it has offered it for unsubscribing.
+    async fn words_with_keywords(
+        &self,
+        account: AccountId,
+        replies: &[InboundRecord],
+    ) -> Result<StopWords, StoreError> {
+        let mut words = self.words_for_stored(account, replies).await?;
+        for reply in replies {
+            let answer = Answer {
+                account,
+                instance: reply.instance,
+                message: &reply.message,
+                quoted: reply.reply_to,
+            };
+            if words.may_be_keyword(&reply.message)
+                && let Some(wish) = self.read_keyword(answer).await?
+            {
+                words
+                    .keyword_replies
+                    .insert(reply.message.channel_id.clone(), wish);
+            }
+        }
+        Ok(words)
+    }
 }
 
-/// Returns the sender of a message, if their opt-out has the time of that message.
-fn stopped_sender(message: &InboundMessage, set: &SuppressionSet) -> Option<Address> {
-    let sender = message.sender.main_address()?;
-    let wishes = set.consent(&sender).person;
-    (wishes.stopped_at(wishes.scope()?) == Some(message.at)).then_some(sender)
+/// Whether the sender of a message has an opt-out with the time of that message.
+fn has_stopped_sender(message: &InboundMessage, set: &SuppressionSet) -> bool {
+    message.sender.main_address().is_some_and(|sender| {
+        let wishes = set.consent(&sender).person;
+        wishes.scope().and_then(|scope| wishes.stopped_at(scope)) == Some(message.at)
+    })
+}
+
+fn is_clear(message: &InboundMessage, words: &StopWords) -> bool {
+    matches!(words.read_message(message), Some(Wish::Stop(_))) && !words.is_ambiguous(message)
 }

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use zajil_model::id::{AccountId, InstanceId, MessageId};
 use zajil_model::inbound::InboundMessage;
 use zajil_model::instance::Instance;
 use zajil_model::message::Payload;
 use zajil_model::opt_out::StopWords;
-use zajil_model::opt_out::button::{MAX_LABEL, read_untraced};
+use zajil_model::opt_out::button::{DeclaredButton, MAX_LABEL, read_untraced};
 use zajil_model::suppression::{OptOutRequest, Wish};
 use zajil_storage::StoreError;
 
@@ -26,38 +27,76 @@ impl Callbacks {
         let mut taps: BTreeMap<&str, Vec<&InboundMessage>> = BTreeMap::new();
         for reply in replies {
             if let Reply::Message(message) = reply
-                && let Some(label) = message.template_button()
-                && label.chars().count() <= MAX_LABEL
+                && let Some(label) = label_of(message)
             {
                 taps.entry(label).or_default().push(message);
             }
         }
         for (label, taps) in taps {
+            let declared = self
+                .directory
+                .stop_buttons_with(instance.account, label)
+                .await?;
+            if declared.is_empty() {
+                continue;
+            }
+            let taps = read_all(taps.into_iter().map(|tap| self.trace(instance.id, tap))).await?;
             words
                 .declared_taps
-                .extend(self.read_taps(instance, label, &taps).await?);
+                .extend(self.read_taps(instance.id, &declared, &taps).await?);
         }
         Ok(words)
     }
 
-    /// The template decides, because "No" may opt out in one and decline a date in another.
+    /// Like [`Self::words_for`], for stored replies to any instances of an account.
+    pub(super) async fn words_for_stored(
+        &self,
+        account: AccountId,
+        records: &[InboundRecord],
+    ) -> Result<StopWords, StoreError> {
+        let (mut words, _) = self.directory.opt_out_rules(account).await?;
+        let mut taps: BTreeMap<(InstanceId, &str), Vec<Tap<'_>>> = BTreeMap::new();
+        for record in records {
+            if let Some(label) = label_of(&record.message) {
+                taps.entry((record.instance, label)).or_default().push(Tap {
+                    message: &record.message,
+                    tapped: record.reply_to,
+                });
+            }
+        }
+        for ((instance, label), taps) in taps {
+            let declared = self.directory.stop_buttons_with(account, label).await?;
+            if !declared.is_empty() {
+                words
+                    .declared_taps
+                    .extend(self.read_taps(instance, &declared, &taps).await?);
+            }
+        }
+        Ok(words)
+    }
+
+    async fn trace<'a>(
+        &self,
+        instance: InstanceId,
+        message: &'a InboundMessage,
+    ) -> Result<Tap<'a>, StoreError> {
+        let mut reply = Reply::Message(Box::new(message.clone()));
+        let tapped = self.answered(instance, &mut reply).await?;
+        Ok(Tap { message, tapped })
+    }
+
+    /// Interprets taps on one label. The template decides, because "No" may opt out in one and
+    /// decline a date in another.
     async fn read_taps(
         &self,
-        instance: &Instance,
-        label: &str,
-        taps: &[&InboundMessage],
+        instance: InstanceId,
+        declared: &[DeclaredButton],
+        taps: &[Tap<'_>],
     ) -> Result<Vec<(Box<str>, Wish)>, StoreError> {
-        let declared = self
-            .directory
-            .stop_buttons_with(instance.account, label)
-            .await?;
-        if declared.is_empty() {
-            return Ok(Vec::new());
-        }
-        let names = read_all(taps.iter().map(|tap| self.template_of(instance, tap))).await?;
+        let names = read_all(taps.iter().map(|tap| self.template_of(tap.tapped))).await?;
         let untraced = if names.contains(&None) {
-            let templates = self.directory.channel_templates(instance.id, None).await?;
-            read_untraced(&declared, &templates)
+            let templates = self.directory.channel_templates(instance, None).await?;
+            read_untraced(declared, &templates)
         } else {
             None
         };
@@ -66,18 +105,16 @@ impl Callbacks {
             Some(Wish::Stop(button.scope))
         };
         let wishes = taps.iter().zip(names).filter_map(|(tap, name)| {
-            Some((tap.channel_id.clone(), name.map_or(untraced, traced)?))
+            Some((
+                tap.message.channel_id.clone(),
+                name.map_or(untraced, traced)?,
+            ))
         });
         Ok(wishes.collect())
     }
 
-    async fn template_of(
-        &self,
-        instance: &Instance,
-        tap: &InboundMessage,
-    ) -> Result<Option<Box<str>>, StoreError> {
-        let mut reply = Reply::Message(Box::new(tap.clone()));
-        let Some(id) = self.answered(instance.id, &mut reply).await? else {
+    async fn template_of(&self, id: Option<MessageId>) -> Result<Option<Box<str>>, StoreError> {
+        let Some(id) = id else {
             return Ok(None);
         };
         let sent = self.node.store.message(id).await?;
@@ -86,6 +123,18 @@ impl Callbacks {
             _ => None,
         }))
     }
+}
+
+struct Tap<'a> {
+    message: &'a InboundMessage,
+    /// The message that has the button, if it is still known.
+    tapped: Option<MessageId>,
+}
+
+/// Returns the label of a tapped button, unless it is too long to be declared.
+fn label_of(message: &InboundMessage) -> Option<&str> {
+    let label = message.template_button()?;
+    (label.chars().count() <= MAX_LABEL).then_some(label)
 }
 
 /// Gives each possible opt-out the id of its reply. It has no copy of the text, which an erasure and

@@ -1,13 +1,18 @@
 //! Message templates of an instance, with the status that the channel last reported.
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use zajil_model::channel_template::{ChannelTemplate, MAX_NAME, MovedToMarketing, TemplateChanges};
 use zajil_model::channel_warning::Rejection;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
+use zajil_model::opt_out::keyword::OfferedKeywords;
 use zajil_storage::{RowWrite, StoreError, Table};
 
 use super::Directory;
 use crate::rows::{Kept, Personal, Terminated, TypedRow, TypedTable};
+use crate::runtime::read_cache::Lifetime;
 
 /// Templates by name and language.
 pub(crate) const TEMPLATES: TypedTable<InstanceId, (Terminated, String), ChannelTemplate> =
@@ -43,6 +48,13 @@ const ROW_BATCH_SIZE: usize = 100;
 /// More languages than Meta offers for a template.
 const MAX_LANGUAGES: usize = 256;
 
+/// Number of instances whose keywords are cached. Each has a few words.
+pub(super) const KEYWORD_CACHE_CAPACITY: usize = 10_000;
+
+/// Finding the keywords reads all templates. The owner of an instance changes its templates and
+/// reads its replies, so as a rule it knows a new keyword at once.
+pub(super) const KEYWORD_LIFETIME: Lifetime = Lifetime::of(Duration::from_secs(60));
+
 fn template_row(instance: InstanceId, name: &str, language: &str) -> TypedRow<ChannelTemplate> {
     TEMPLATES.row(instance, (Terminated(name.to_owned()), language.to_owned()))
 }
@@ -75,6 +87,21 @@ impl Directory {
         }
     }
 
+    /// Returns the keywords that any template of an instance offers for unsubscribing.
+    pub(crate) async fn offered_keywords(
+        &self,
+        instance: InstanceId,
+    ) -> Result<Arc<OfferedKeywords>, StoreError> {
+        let read = || {
+            let store = Arc::clone(&self.inner.store);
+            async move {
+                let templates = TEMPLATES.scan(instance).all(&*store).await?;
+                Ok(Arc::new(OfferedKeywords::of_templates(&templates)))
+            }
+        };
+        self.inner.keywords.get(&instance, read).await
+    }
+
     pub(crate) async fn change_channel_templates(
         &self,
         instance: InstanceId,
@@ -96,6 +123,7 @@ impl Directory {
         }
         for batch in writes.chunks(ROW_BATCH_SIZE) {
             self.store().write(batch.to_vec()).await?;
+            self.inner.keywords.forget(&instance);
         }
         Ok(())
     }

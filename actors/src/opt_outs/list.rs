@@ -110,7 +110,10 @@ impl OptOutList {
         account: AccountId,
         address: &Address,
     ) -> Result<Vec<OptOutRequest>, StoreError> {
-        Ok(self.read(account, address).await?.1)
+        let (_, mut requests) = self.read(account, address).await?;
+        // The number before a renumbering is an address of its own, with its own history.
+        requests.retain(|request| request.recipient.opt_out_key() == address.opt_out_key());
+        Ok(requests)
     }
 
     /// Whether this node is still reading the opt-outs after its start.
@@ -170,7 +173,7 @@ impl OptOutList {
     }
 
     /// Returns the stored requests about an address, and what they and the set amount to.
-    pub(super) async fn read(
+    pub(crate) async fn read(
         &self,
         account: AccountId,
         recipient: &Address,

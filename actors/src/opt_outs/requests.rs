@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
+use zajil_model::phone::Phone;
 use zajil_model::suppression::{OptOutRequest, OptOutScope, Wish};
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, RowWrite, StoreError, Table};
@@ -65,14 +66,31 @@ fn marked_rows(account: AccountId, requests: &[OptOutRequest], mark: u16) -> Vec
     buckets.into_iter().map(put).chain(rows).collect()
 }
 
-/// Returns the requests about an address in all its notations, newest first. Those that are only
-/// stored as early ones come apart.
+/// Returns the requests about an address in all its notations, also the one before or after its
+/// country changed its numbers. Those that are only stored as early ones come apart.
 pub(super) async fn read(
     store: &dyn RowStore,
     account: AccountId,
     address: &Address,
 ) -> Result<(Vec<OptOutRequest>, Vec<OptOutRequest>), StoreError> {
-    let person = PersonKey::of(address);
+    let (mut stored, mut early) = read_key(store, account, PersonKey::of(address)).await?;
+    if let Some(other) = address
+        .opt_out_key()
+        .phone()
+        .and_then(Phone::across_renumbering)
+    {
+        let further = read_key(store, account, PersonKey::of(&other.into())).await?;
+        stored.extend(further.0);
+        early.extend(further.1);
+    }
+    Ok((stored, early))
+}
+
+async fn read_key(
+    store: &dyn RowStore,
+    account: AccountId,
+    person: PersonKey,
+) -> Result<(Vec<OptOutRequest>, Vec<OptOutRequest>), StoreError> {
     let scan = REQUESTS.scan((account, bucket_of(person.hash(), BUCKETS)));
     let found = scan
         .reversed()

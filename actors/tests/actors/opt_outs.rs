@@ -57,6 +57,24 @@ impl World {
 }
 
 #[tokio::test(start_paused = true)]
+async fn stop_holds_across_a_renumbering_in_both_directions() {
+    let (old, new) = ("+22548123456", "+2250748123456");
+    for (writer, other) in [(old, new), (new, old)] {
+        let mut world = World::new(per_second(1.0)).await;
+        world.receive(&person(Some(writer), None), "STOP", 9).await;
+        world.crash_and_restart().await;
+
+        assert!(world.suppresses(other).await);
+        let (list, address) = (world.engine.opt_outs().list(), other.parse().unwrap());
+        let entries = list.entries(world.account, &address).await.unwrap();
+        assert_eq!(entries[0].recipient.to_string(), writer);
+
+        world.receive(&person(Some(other), None), "START", 0).await;
+        assert!(!world.suppresses(writer).await);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn last_word_counts_in_any_order_and_on_any_number() {
     let mut world = World::new(per_second(1.0)).await;
     let numbers = [world.instance.clone(), world.add_instance("other").await];

@@ -109,7 +109,8 @@ request_body! {
         marketing_cap: Setting<MarketingCap>,
         /// Country (ISO 3166) of phone numbers without a country code.
         country: Option<Option<Country>>,
-        /// Replaces your own stop words: up to 100 replies that opt a person out.
+        /// Replaces your own stop words: up to 100 replies that opt a person out. They also apply to
+        /// the stored replies, and a warning says how many people that opts out.
         stop_words: Option<Option<StopWords>>,
         /// What words such as "cancel" stop: `marketing`, as a possible opt-out that you decide
     /// (default), or `all` messages.

@@ -4,7 +4,9 @@ use zajil_actors::directory::Account;
 use zajil_contract::operations::{AccountChange, CountryChange, StopWords};
 use zajil_contract::validate::values::{Text, Whole};
 use zajil_model::id::AccountId;
+use zajil_model::problem::Problem;
 
+use super::declarations::apply_declarations;
 use crate::error::Answer;
 use crate::state::ApiState;
 
@@ -13,6 +15,18 @@ pub(crate) async fn change(api: &ApiState, id: AccountId, body: &AccountChange) 
     let account = api.directory().change_account(id, change).await?;
     api.opt_outs().on_account_changed(&account);
     Ok(account)
+}
+
+/// Applies the stop words of a stored change to earlier replies, and returns the warning about it.
+pub(crate) async fn apply_stop_words(
+    api: &ApiState,
+    id: AccountId,
+    body: &AccountChange,
+) -> Option<Problem> {
+    match &body.stop_words {
+        Some(StopWords(words)) if !words.is_empty() => apply_declarations(api, id).await,
+        _ => None,
+    }
 }
 
 pub(crate) const fn is_empty(body: &AccountChange) -> bool {

@@ -14,6 +14,7 @@ use zajil_model::opt_out::button::{ButtonRules, DeclaredButton, is_same_label};
 use zajil_model::problem::{self, Problem};
 use zajil_model::suppression::OptOutScope;
 
+use crate::accounts::declarations::apply_declarations;
 use crate::auth::Caller;
 use crate::call::{Call, Reply};
 use crate::error::{Answer, ApiError};
@@ -85,6 +86,7 @@ pub(super) async fn declare_stop_button(
     };
     let button = find_button(&languages, &choice, "label")?;
     let button = declare(call, &button).await?;
+    call.warn(apply_declarations(call, call.account).await);
     Ok(show_declared(button))
 }
 

@@ -16,6 +16,7 @@ use zajil_model::problem;
 
 use super::change::{apply, current};
 use super::stop_buttons;
+use crate::accounts::declarations::apply_declarations;
 use crate::auth::Caller;
 use crate::call::{Call, Reply};
 use crate::error::{Answer, ApiError};
@@ -85,6 +86,9 @@ pub(super) async fn edit_channel_template(
         .await?;
         let edited = edited.ok_or(ApiError::NOT_FOUND)?;
         call.warn(edited.warning());
+        if !buttons.is_empty() {
+            call.warn(apply_declarations(call, call.account).await);
+        }
         Ok(edited)
     }))
     .await

@@ -56,6 +56,7 @@ pub(super) async fn change_account(call: &OpsCall<ChangeAccount>) -> Answer<Acco
         .filter(|(name, value)| before[name] != **value);
     let detail = Vec::from_iter(changed.map(|(name, value)| format!("{name} {value}"))).join(", ");
     caller.changed(account.id, Some(detail));
+    call.warn(record::apply_stop_words(call, account.id, &body).await);
     Ok(show_account(&account))
 }
 

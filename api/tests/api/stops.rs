@@ -265,6 +265,82 @@ async fn only_the_opt_out_of_a_doubtful_word_can_be_lifted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn declared_button_applies_to_earlier_taps() {
+    let server = TestServer::new().await;
+    server
+        .post("/channel-templates", template("sale", "Blue"))
+        .await;
+    let tap = json!({ "kind": "button", "selected": { "id": "1", "title": "Blue" } });
+    for phone in [SARA, OMAR] {
+        receive(&server, phone, 9, tap.clone()).await;
+    }
+    write(&server, OMAR, "START", 5).await;
+
+    let declared = declare(&server, "Blue").await;
+
+    assert_eq!(
+        declared.cause("earlier_replies_applied")["values"]["people"],
+        "1"
+    );
+    assert_eq!(statuses(&server, SARA).await, [403, 403]);
+    assert_eq!(statuses(&server, OMAR).await, [201, 201]);
+    assert!(
+        !declare(&server, "Blue")
+            .await
+            .has_cause("earlier_replies_applied")
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn mistaken_stop_word_can_be_undone_for_earlier_replies() {
+    let server = TestServer::new().await;
+    write(&server, SARA, "Blue, please", 9).await;
+    let words = json!({ "stop_words": ["blue"], "opt_out_confirmation": "Done." });
+
+    assert!(
+        change_account(&server, words)
+            .await
+            .has_cause("earlier_replies_applied")
+    );
+
+    assert_eq!(server.get("/messages").await.data()["total"], 0);
+    assert_eq!(statuses(&server, SARA).await, [403, 403]);
+    assert_eq!(lift(&server, SARA).await, 409);
+    change_account(&server, json!({ "stop_words": null })).await;
+    assert_eq!(doubtful(&server).await, json!([[SARA, "Blue, please"]]));
+    assert_eq!(lift(&server, SARA).await, 200);
+    assert_eq!(statuses(&server, SARA).await, [201, 201]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn doubtful_word_is_clear_if_it_was_offered_for_unsubscribing() {
+    let server = TestServer::new().await;
+    for (phone, purpose) in [
+        (SARA, "não receber mais mensagens"),
+        (OMAR, "voltar ao menu"),
+    ] {
+        let mut message = text(&format!("Responda SAIR para {purpose}."));
+        message["recipient"] = json!(phone);
+        let id = server.post("/messages/send", message).await.data()["message_id"].take();
+        let path = format!("/messages/{id}/status");
+        let sent = async {
+            while server.get(&path).await.data()["sent_at"].is_null() {
+                tokio::time::sleep(Duration::from_millis(10)).await;
+            }
+        };
+        tokio::time::timeout(Duration::from_secs(60), sent)
+            .await
+            .unwrap();
+
+        write(&server, phone, "Sair", 0).await;
+    }
+
+    assert_eq!(statuses(&server, SARA).await, [403, 403]);
+    assert_eq!(lift(&server, SARA).await, 409);
+    assert_eq!(statuses(&server, OMAR).await, [403, 201]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn declaration_outlasts_its_template_until_it_is_removed() {
     let server = TestServer::new().await;
     server

@@ -23,12 +23,22 @@ pub(crate) struct Notice<'a> {
 
 impl<'a> Notice<'a> {
     pub(crate) fn new<T>(visit: &'a Visit, reply: &Reply<T>, done: &'a str, next: &'a str) -> Self {
+        Self::of_warnings(visit, reply.causes.clone(), done, next)
+    }
+
+    /// For a form that makes several calls.
+    pub(crate) fn of_warnings(
+        visit: &'a Visit,
+        warnings: Vec<Cause>,
+        done: &'a str,
+        next: &'a str,
+    ) -> Self {
         Self {
             visit,
             done,
             next,
             lines: Vec::new(),
-            warnings: reply.causes.clone(),
+            warnings,
             secrets: Vec::new(),
         }
     }

@@ -18,7 +18,7 @@ pub(super) fn is_demand(text: &str) -> bool {
     without_polite_words(&reply).any(|words| FORMS.iter().any(|form| has_form(words, form)))
 }
 
-fn has_form(words: &str, form: &str) -> bool {
+pub(super) fn has_form(words: &str, form: &str) -> bool {
     if form.is_empty() {
         return words.is_empty();
     }

@@ -7,7 +7,7 @@ use super::lexicon::{
     self, ASIDE, BREAK, GRIPE, HINT, LIST, LOOSE, MESSAGES, MORE, NOT, OFFERS, OTHER, PUNCTUATION,
     QUIT, RECEIVE, REMOVE, Roles, SEND, STOP, WANT,
 };
-use super::{MAX_REPLY, words_of};
+use super::{MAX_REPLY, hidden, words_of};
 use crate::fold::folded;
 use crate::suppression::OptOutScope;
 
@@ -42,25 +42,54 @@ enum Sign {
     Clear,
 }
 
+/// The folded text between two punctuation marks.
+pub(super) struct Clause {
+    pub(super) text: String,
+    /// Whether its sentence is one. In "Stop, is delivery free?", the first word means "wait".
+    pub(super) is_question: bool,
+}
+
+impl Clause {
+    /// Returns its words, and then the mark for its end.
+    pub(super) fn words(&self) -> impl Iterator<Item = &str> {
+        words_of(&self.text).chain([PUNCTUATION])
+    }
+}
+
 pub(super) fn read(text: &str) -> Option<Verdict> {
     let (is_question, is_short) = (
         text.contains(['?', '؟', '¿']),
         text.chars().nth(MAX_REPLY).is_none(),
     );
     let text = unstretched(text);
-    let clauses = text.split(|mark| ".,;:!?\n،؛؟۔।".contains(mark));
-    let clauses = clauses.map(|clause| lexicon::without_apostrophes(&folded(clause)));
-    let clauses: Vec<_> = clauses.collect();
-    let words = clauses
-        .iter()
-        .flat_map(|clause| words_of(clause).chain([PUNCTUATION]));
-    lexicon::readings(&Vec::from_iter(words))
+    let sentences = text.split_inclusive(['.', '!', '?', '\n', '؟', '۔', '।']);
+    let clauses = Vec::from_iter(sentences.flat_map(|sentence| {
+        let clauses = sentence.split_inclusive([',', ';', ':', '،', '؛']);
+        clauses.map(move |clause| Clause {
+            text: lexicon::without_apostrophes(&folded(clause)),
+            is_question: sentence.contains(['?', '؟', '¿']),
+        })
+    }));
+    lexicon::readings(&Vec::from_iter(clauses.iter().flat_map(Clause::words)))
         .into_iter()
         .filter_map(|roles| verdict(roles, is_question, is_short))
         .max()
+        .or_else(|| hidden::has_request(&clauses).then_some(Verdict::Possible))
 }
 
-fn verdict(mut roles: Vec<Roles>, is_question: bool, is_short: bool) -> Option<Verdict> {
+/// Whether a part of a clause asks to stop by itself. It must be as distinct as a question has to
+/// be, so a bare "stop" counts only among known words.
+pub(super) fn is_request(words: &[&str]) -> bool {
+    let mut readings = readings(words).into_iter();
+    readings.any(|roles| verdict(roles, true, true).is_some())
+}
+
+/// Returns the roles of some words, as if a clause ended after them.
+pub(super) fn readings(words: &[&str]) -> Vec<Vec<Roles>> {
+    lexicon::readings(&[words, &[PUNCTUATION]].concat())
+}
+
+pub(super) fn verdict(mut roles: Vec<Roles>, is_question: bool, is_short: bool) -> Option<Verdict> {
     let (is_known, has_other) = (!roles.contains(&0), has(&roles, OTHER | ASIDE));
     let is_plain =
         is_short && is_known && !is_question && !has_other && !has(&roles, LOOSE | GRIPE);
@@ -167,7 +196,7 @@ fn scope(words: &[Roles]) -> OptOutScope {
     }
 }
 
-fn has(words: &[Roles], roles: Roles) -> bool {
+pub(super) fn has(words: &[Roles], roles: Roles) -> bool {
     words.iter().any(|word| word & roles != 0)
 }
 

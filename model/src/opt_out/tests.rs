@@ -230,6 +230,81 @@ fn account_chooses_what_ambiguous_words_stop() {
 }
 
 #[test]
+fn question_no_or_typing_error_hides_no_request() {
+    let words = StopWords::new(&["Stop2End".to_owned()], OptOutScope::Marketing);
+    let missed = [
+        "Who are you? STOP",
+        "Stop. How do you know my name?",
+        "stop who is this?",
+        "Is this a bot? Don't send",
+        "¿Quién habla? Basta",
+        "No stop messaging me",
+        "no no stop",
+        "Hell no stop sending this",
+        "No remove my number",
+        "No more stop",
+        "no thanks take me off your list",
+        "Stop, who is this?",
+        "Stop no",
+        "no i dont want these stop",
+        "No quiero borren mi número",
+        "Não quero parem de enviar isso",
+        "Non arrêtez de m'écrire",
+        "لا اوقفوا العروض",
+        "Sto",
+        "Dtop",
+        "Stpp please",
+        "Srop sending me this",
+        "Who is it? Stol",
+        "Wuit",
+        "Cancle",
+        "Unsubdcribe",
+        "descadastar",
+        "ايقاق",
+        "Stop2Emd",
+    ]
+    .into_iter()
+    .filter(|reply| words.read_text(reply) != POSSIBLE);
+    assert_eq!(Vec::from_iter(missed), [""; 0]);
+}
+
+#[test]
+fn negated_request_and_similar_word_are_ordinary() {
+    let flagged = [
+        "Never stop texting me",
+        "Please do not stop the messages",
+        "No dejen de mandarme mensajes",
+        "no quiero dejar de recibir mensajes",
+        "Não parem de mandar mensagem",
+        "لا توقفوا الرسائل",
+        "I want a flight with no stop",
+        "There is no stop sign here",
+        "No I want to keep getting messages",
+        "No take the other road",
+        "Which one? Stop 5",
+        "Stop, is it free?",
+        "No please don't stop sending",
+        "No do not unsubscribe me",
+        "No I don't want to unsubscribe",
+        "Where do I get off? Next stop",
+        "Is it open? I will stop by",
+        "Where is my order? Don't send it yet",
+        "How much is it? Send me more",
+        "Shop",
+        "Top",
+        "step",
+        "Quiz",
+        "pagar",
+        "shoppen",
+        "Sto ricevendo i messaggi",
+        "stop spending money on that car",
+    ]
+    .into_iter()
+    .filter(|reply| StopWords::default().read_text(reply).is_some());
+    assert_eq!(Vec::from_iter(flagged), [""; 0]);
+}
+
+#[test]
 fn no_phrase_is_listed_twice() {
     use phrases::{
         AMBIGUOUS, AMBIGUOUS_IF_TYPED, POLITE, START, STOP, STOP_ALL_BUTTON, STOP_MARKETING,

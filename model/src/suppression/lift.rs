@@ -1,4 +1,5 @@
-//! Lifts an opt-out that Zajil has only guessed, such as from the word "Cancel".
+//! Lifts an opt-out that Zajil has only guessed, such as from the word "Cancel", and applies a
+//! declaration to the replies from before it.
 //!
 //! The opt-out is the person's own, and all released versions end such a one only for a START of
 //! the person. So a lift is stored as that START, with a `reason` that tells it from a real one. It
@@ -7,11 +8,14 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::{OptOutRequest, OptOutScope, PersonRequests, REPLY, Wish};
+use super::{Consent, OptOutRequest, OptOutScope, PersonRequests, REPLY, Wish};
 use crate::time::Timestamp;
 
 /// The `reason` of a lift. It is stored, and shown in the export of a person.
 const LIFTED: &str = "Lifted by the account, because the reply was doubtful";
+
+/// The `reason` of a stop whose word or button the account has declared after the reply.
+const DECLARED_LATER: &str = "The stop word or stop button was declared after the reply";
 
 /// How the guessed opt-outs of one person are undone.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,7 +28,40 @@ pub struct Lift {
     pub requests: Vec<OptOutRequest>,
 }
 
+impl OptOutRequest {
+    pub fn is_declared_later(&self) -> bool {
+        self.reason.as_deref() == Some(DECLARED_LATER)
+    }
+}
+
 impl<'a> PersonRequests<'a> {
+    /// Returns the request to store for an earlier reply that a new declaration makes a stop, or a
+    /// possible one. Returns `None` if it is known already, or if a later START overrides it.
+    pub fn declared_later(self, request: OptOutRequest) -> Option<OptOutRequest> {
+        let Wish::Stop(scope) = request.wish else {
+            let known = Consent::of_all(self.0);
+            let is_new = known.undecided_since().is_none()
+                && known.merged(Consent::of(&request)).is_undecided(&request);
+            return is_new.then_some(request);
+        };
+        // A lift is no START of the person, so the stop takes its time and wins.
+        let mut at = request.at;
+        for start in self.starts_after(scope, request.at) {
+            if start.reason.as_deref() != Some(LIFTED) {
+                return None;
+            }
+            at = at.max(start.at);
+        }
+        let is_known = self
+            .standing_stops()
+            .any(|(known, stop)| known == scope && stop.at == at);
+        (!is_known).then(|| OptOutRequest {
+            at,
+            reason: Some(DECLARED_LATER.to_owned()),
+            ..request
+        })
+    }
+
     /// Returns `None` if the person has clearly stopped as much as was guessed. `is_guess` judges
     /// the reply behind a stop. A possible opt-out that the account has confirmed is no guess.
     pub fn lift(self, is_guess: impl Fn(&OptOutRequest) -> bool) -> Option<Lift> {
@@ -87,7 +124,6 @@ impl<'a> PersonRequests<'a> {
 mod tests {
     use super::*;
     use crate::id::MessageId;
-    use crate::suppression::Consent;
     use OptOutScope::{All, Marketing};
 
     /// The second of the reply that is a guess.
@@ -133,5 +169,18 @@ mod tests {
         }
         assert_eq!(left(&[(confirmed, GUESS)]), None);
         assert_eq!(left(&[(Wish::Start(All), 9)]), None);
+    }
+
+    #[test]
+    fn later_start_overrides_a_declaration_but_a_lift_does_not() {
+        let tap = request((Wish::Stop(Marketing), 1));
+        let started = [request((Wish::Start(All), 2))];
+        assert_eq!(PersonRequests(&started).declared_later(tap.clone()), None);
+
+        let mut all = lifted(&[]).unwrap();
+        all.extend(PersonRequests(&all).declared_later(tap.clone()));
+
+        assert_eq!(Consent::of_all(&all).scope(), Some(Marketing));
+        assert_eq!(PersonRequests(&all).declared_later(tap), None);
     }
 }

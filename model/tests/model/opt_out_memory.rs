@@ -60,13 +60,13 @@ proptest! {
         let (mut set, mut plain) = (Suppressions::new(), BTreeMap::<Address, Consent>::new());
         for (address, consent) in &entries {
             set.merge(address, *consent);
-            let known = plain.entry(address.opt_out_key()).or_default();
+            let known = plain.entry(address.consent_key()).or_default();
             *known = known.merged(*consent);
         }
         let stopped = |(address, consent): (&Address, &Consent)| consent.scope().map(|_| address.clone());
         prop_assert_eq!(set.opted_out_below(None, 0, usize::MAX), Vec::from_iter(plain.iter().rev().filter_map(stopped)));
         for address in entries.iter().map(|(address, _)| address).chain(&others) {
-            prop_assert_eq!(set.consent(address), plain.get(&address.opt_out_key()).copied().unwrap_or_default());
+            prop_assert_eq!(set.consent(address), plain.get(&address.consent_key()).copied().unwrap_or_default());
             let below = plain.range(..address.clone()).rev().filter_map(stopped);
             prop_assert_eq!(set.opted_out_below(Some(address), 1, 2), Vec::from_iter(below.skip(1).take(2)));
         }

@@ -91,7 +91,7 @@ pub enum AccountAction {
         #[arg(long, value_enum, required_unless_present_any = OTHER_SETTINGS)]
         on_ambiguous: Option<OnAmbiguous>,
         /// Replies that opt people out, in addition to the built-in ones, separated by commas. They
-        /// replace the previous list; an empty text clears it.
+        /// replace the previous list; an empty text clears it. Stored replies count, too.
         #[arg(long, value_name = "WORDS")]
         stop_words: Option<String>,
         /// What replies such as "cancel" stop, which may be meant for an order. With `marketing`,
@@ -190,12 +190,13 @@ pub async fn run(settings: &Settings, args: OperatorArgs<AccountAction>) -> Resu
             if campaigns.are_given() {
                 campaigns.apply(&client, account.as_deref()).await?;
                 if has_others {
-                    client.call(change).await?;
+                    output::warnings(&client.call(change).await?);
                 }
                 return campaigns::show(&client, account.as_deref(), json).await;
             }
             client.call(change).await?
         }
     };
+    output::warnings(&reply);
     Ok(output::print_record(&reply, COLUMNS, json)?)
 }

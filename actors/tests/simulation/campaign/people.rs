@@ -59,14 +59,15 @@ pub(crate) fn run(seed: u64) -> Result<(), String> {
     run.compare(linked_at)
 }
 
-/// Returns the address in the sender's list, and the one that Meta knows.
+/// Returns the address in the sender's list, and the one that Meta knows. They are not two notations
+/// of one number, so only a link joins them.
 fn addresses(person: u64) -> [Address; 2] {
     let known = if person.is_multiple_of(2) {
         format!("+22507{person:06}")
     } else {
         format!("CI.{person}")
     };
-    [format!("+2250707{person:06}"), known].map(|text| text.parse().expect("an address"))
+    [format!("+2250507{person:06}"), known].map(|text| text.parse().expect("an address"))
 }
 
 impl Run {

@@ -100,7 +100,8 @@ routes! {
     /// Declares that a quick reply of a template opts out.
     ///
     /// Nothing changes at Meta. It holds for all instances of the account, all languages of the
-    /// template that have the label, and later taps in messages that are already sent.
+    /// template that have the label, and messages that are already sent. Earlier taps count, too,
+    /// unless the person has written START since. A warning says how many people that opts out.
     DeclareStopButton {
         declare_stop_button: POST "/channel-templates/stop-buttons",
         access: KeyOrUser(Grant::TEMPLATES.for_all_instances(), Sender),

@@ -113,7 +113,7 @@ words! {
         RestoreCarriedOver = "restore.carried_over", RestoreReleased = "restore.released",
         RestoreConfirmed = "restore.confirmed",
         StopButtonDeclared = "stop_button.declared", StopButtonRemoved = "stop_button.removed",
-        SuppressionConfirmed = "suppression.confirmed",
+        SuppressionApplied = "suppression.applied", SuppressionConfirmed = "suppression.confirmed",
         SuppressionDismissed = "suppression.dismissed", SuppressionLifted = "suppression.lifted",
         SuppressionCreated = "suppression.created", SuppressionDeleted = "suppression.deleted",
         TemplateCreated = "template.created", TemplateDeleted = "template.deleted",

@@ -1,6 +1,7 @@
 //! Which quick replies of an existing template opt out. A change needs no review at Meta.
 
 use askama::Template;
+use zajil_client::Client;
 use zajil_contract::accounts::{AccountSettings, GetAccount};
 use zajil_contract::channel_templates::{
     DeclareStopButton, ListedChannelTemplate, NamedStopButton, NewStopButton, RemoveStopButton,
@@ -9,6 +10,7 @@ use zajil_contract::channel_templates::{
 
 use crate::failure::Outcome;
 use crate::view::field::Field;
+use crate::view::notice::Notice;
 use crate::visit::Visit;
 
 #[derive(Template)]
@@ -29,9 +31,10 @@ pub(crate) async fn form(visit: &Visit) -> Outcome {
     })
 }
 
-/// Makes a call for each button that differs, so the form has no idempotency key.
+/// Makes a call for each button, so the form has no idempotency key.
 pub(crate) async fn change(visit: &Visit) -> Outcome {
     let (api, template) = (visit.api(), super::chosen(visit).await?);
+    let mut warnings = Vec::new();
     for label in quick_replies(&template.components) {
         let before = declared_scope(&template, &label);
         match visit.form.text(&format!("scope.{label}")) {
@@ -39,15 +42,17 @@ pub(crate) async fn change(visit: &Visit) -> Outcome {
                 let button = NamedStopButton::fields().name(&template.name).label(label);
                 api.get(RemoveStopButton::call(button)).await?;
             }
-            scope if !["", "none", before].contains(&scope) => {
+            // An unchanged declaration is repeated, which completes the search for earlier taps.
+            scope if !["", "none"].contains(&scope) => {
                 let button = NewStopButton::fields().instance(template.instance.id);
                 let button = button.name(&template.name).label(label).scope(scope);
-                api.get(DeclareStopButton::call(button)).await?;
+                warnings.extend(api.call(DeclareStopButton::call(button)).await?.causes);
             }
             _ => {}
         }
     }
-    visit.redirect(&format!("{}&done=change", super::list_of_number(visit)))
+    let next = super::list_of_number(visit);
+    Notice::of_warnings(visit, warnings, "change", &next).answer()
 }
 
 /// Empty if the button is not declared.

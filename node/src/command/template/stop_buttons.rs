@@ -21,7 +21,7 @@ const COLUMNS: &[Column<DeclaredStopButton>] = &[
 pub(super) enum StopButtonAction {
     /// List the declared stop buttons, also those of edited and deleted templates.
     List,
-    /// Declare that a quick reply opts out, for all numbers. WhatsApp reviews nothing.
+    /// Declare that a quick reply opts out, for all numbers and earlier taps. WhatsApp reviews nothing.
     Add {
         /// Name of the template.
         name: String,
@@ -80,6 +80,7 @@ pub(super) async fn run(client: &NodeClient, action: StopButtonAction, json: boo
                 .label(label)
                 .given(scope, |body, scope| body.scope(scope));
             let button = client.call(DeclareStopButton::call(body)).await?;
+            output::warnings(&button);
             output::print_record(&button, COLUMNS, json)?;
         }
         StopButtonAction::Remove { name, label } => {

@@ -72,10 +72,11 @@ impl Identity {
         account: AccountId,
         addresses: &[Address],
     ) -> Result<Vec<Address>, StoreError> {
-        let mut people: Vec<_> = addresses.iter().map(Address::duplicate_key).collect();
+        let key = |address: &Address| address.duplicate_key().renumbered();
+        let mut people: Vec<_> = addresses.iter().map(key).collect();
         for (index, linked) in self.with_other_numbers(account, addresses).await? {
             // Phone numbers sort before user ids.
-            if let Some(first) = linked.iter().map(Address::duplicate_key).min() {
+            if let Some(first) = linked.iter().map(key).min() {
                 people[index] = first;
             }
         }

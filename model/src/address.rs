@@ -142,9 +142,15 @@ impl Address {
     /// [changed its numbers](Phone::renumbered). It is never stored.
     #[must_use]
     pub fn consent_key(&self) -> Self {
+        self.opt_out_key().renumbered()
+    }
+
+    /// Returns today's notation of a phone number. See [`Phone::renumbered`].
+    #[must_use]
+    pub fn renumbered(self) -> Self {
         match self {
-            Self::Phone(phone) => Self::Phone(phone.opt_out_key().renumbered()),
-            Self::User(_) => self.clone(),
+            Self::Phone(phone) => Self::Phone(phone.renumbered()),
+            Self::User(_) => self,
         }
     }
 

@@ -93,7 +93,7 @@ impl ConsentCheck {
 
     /// Remembers the person of a row that is left out.
     pub(super) fn deny(&mut self, recipient: &Address) {
-        let person = recipient.opt_out_key();
+        let person = recipient.consent_key();
         if self.late_refusal.is_none() && self.taken.contains(&person) {
             self.late_refusal = Some(recipient.clone());
         }
@@ -107,7 +107,7 @@ impl ConsentCheck {
         if self.columns.is_empty() || matches!(self.wanted, Wanted::OptedOut(_)) {
             return None;
         }
-        let person = recipient.opt_out_key();
+        let person = recipient.consent_key();
         if self.denied.contains(&person) {
             self.left_out += 1;
             let problem = problem::consent_refused_earlier();

@@ -22,7 +22,7 @@ pub(crate) async fn receive(
     let instance = instances.await.unwrap().remove(0);
     message["at"] = json!(server.engine.clock().now() - Duration::from_secs(seconds_ago));
     let digits: u64 = phone.parse().unwrap();
-    message["sender"] = json!({ "phone": digits, "user": format!("SA.{}", &phone[12..]) });
+    message["sender"] = json!({ "phone": digits, "user": format!("SA.{}", digits % 10) });
     message["channel_id"] = json!(format!("{phone} {seconds_ago}"));
     let events = vec![TransportEvent::Inbound(
         serde_json::from_value(message).unwrap(),
@@ -216,6 +216,14 @@ async fn cancel_stops_only_marketing_until_it_is_dismissed() {
     assert_eq!(statuses(&server, SARA).await, [403, 201]);
     assert_eq!(decide(&server, "dismiss").await, 200);
     assert_eq!(statuses(&server, SARA).await, [201, 201]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn stop_from_an_older_notation_refuses_marketing_to_the_new_one() {
+    let server = TestServer::new().await;
+    write(&server, "+22507123457", "STOP", 9).await;
+
+    assert_eq!(statuses(&server, "+2250707123457").await, [403, 403]);
 }
 
 async fn change_account(server: &TestServer, change: Value) -> TestResponse {

@@ -268,6 +268,9 @@ mod tests {
             ("Responde BAJA si no deseas recibir más mensajes", "baja"),
             ("لإلغاء الاشتراك أرسل إلغاء", "الغاء"),
             ("Zum Abmelden antworten Sie mit ENDE", "Ende"),
+            ("Abonelikten çıkmak için RET yazın", "ret"),
+            ("अनसब्सक्राइब करने के लिए END भेजें", "end"),
+            ("ان سبسکرائب کرنے کے لیے END لکھیں", "end"),
         ] {
             assert_eq!(
                 read(offer, reply),
@@ -297,6 +300,7 @@ mod tests {
             ("Reply PAPER to stop receiving bills by post", "paper"),
             ("Reply END to stop the chat", "end"),
             ("Digite SAIR para sair do menu", "sair"),
+            ("Randevuyu iptal etmek için IPTAL yazın", "iptal"),
             ("Digite SAIR para voltar ao início", "sair"),
             ("Reply LEAVE to unsubscribe", "I leave tomorrow"),
         ] {

@@ -30,7 +30,7 @@ impl Phone {
             (BENIN, ..) | (IVORY_COAST, _, 0..=3) => (code * 100 + 1) * OLD + national,
             (IVORY_COAST, _, 4..=6) => (code * 100 + 5) * OLD + national,
             (IVORY_COAST, ..) => (code * 100 + 7) * OLD + national,
-            (CAMEROON, 5..=7 | 9, _) => (code * 10 + 6) * OLD + national,
+            (CAMEROON, 5..=9, _) => (code * 10 + 6) * OLD + national,
             (GABON, 0, 2 | 5 | 6) => self.0 + 60 * SUBSCRIBER,
             (GABON, 0, 4 | 7) => self.0 + 70 * SUBSCRIBER,
             _ => self.0,

@@ -14,7 +14,6 @@ use std::time::Duration;
 use super::config::Timeouts;
 use super::schema::Copies;
 use super::silent_servers::{AvoidSilentServers, SilentServers};
-use RequestKind::{Append, Conditional, Read, Scan, Serial};
 
 /// Maximum number of rows in a page of a scan: some hundred KiB.
 const PAGE_ROWS: i32 = 256;
@@ -144,7 +143,7 @@ impl Statements {
         };
         Ok(Self {
             time: with
-                .one(Read, "SELECT toUnixTimestamp(now()) FROM system.local")
+                .one(RequestKind::Read, "SELECT toUnixTimestamp(now()) FROM system.local")
                 .await?,
             log: LogStatements::prepare(&with).await?,
             shards: ShardStatements::prepare(&with).await?,
@@ -177,219 +176,137 @@ impl StatementPreparer<'_> {
     }
 }
 
-#[derive(Debug)]
-pub(super) struct LogStatements {
-    pub(super) put: Prepared,
-    pub(super) read_record: Prepared,
-    pub(super) read_from: Prepared,
-    pub(super) read_expiring: Prepared,
-    pub(super) drop: Prepared,
+/// Declares a struct for each group of statements, with a method that prepares them all. A
+/// statement is written as `field: RequestKind = "CQL"`.
+macro_rules! statements {
+    ($($group:ident { $($field:ident: $kind:ident = $text:literal,)+ })+) => {$(
+        #[derive(Debug)]
+        pub(super) struct $group {
+            $(pub(super) $field: Prepared,)+
+        }
+
+        impl $group {
+            async fn prepare(with: &StatementPreparer<'_>) -> Result<Self, PrepareError> {
+                Ok(Self {
+                    $($field: with.one(RequestKind::$kind, $text).await?,)+
+                })
+            }
+        }
+    )+};
 }
 
-impl LogStatements {
-    async fn prepare(with: &StatementPreparer<'_>) -> Result<Self, PrepareError> {
-        let put = "INSERT INTO KEYSPACE.log (shard, bucket, lsn, epoch, at, body) VALUES (?, ?, ?, ?, ?, \
-                 ?) USING TIMESTAMP ? AND TTL ?";
-        let read_record =
-            "SELECT body FROM KEYSPACE.log WHERE shard = ? AND bucket = ? AND lsn = ?";
-        let read_from = "SELECT lsn, epoch, at, body FROM KEYSPACE.log WHERE shard = ? AND bucket = ? AND lsn >= \
-                 ?";
-        let read_expiring = "SELECT lsn, TTL(body), body FROM KEYSPACE.log WHERE shard = ? AND bucket = ? AND lsn >= ?";
-        let drop = "DELETE FROM KEYSPACE.log USING TIMESTAMP ? WHERE shard = ? AND bucket = ?";
-        Ok(Self {
-            put: with.one(Append, put).await?,
-            read_record: with.one(Read, read_record).await?,
-            read_expiring: with.one(Scan, read_expiring).await?,
-            read_from: with.one(Scan, read_from).await?,
-            drop: with.one(Append, drop).await?,
-        })
+statements! {
+    LogStatements {
+        put: Append =
+            "INSERT INTO KEYSPACE.log (shard, bucket, lsn, epoch, at, body) \
+             VALUES (?, ?, ?, ?, ?, ?) USING TIMESTAMP ? AND TTL ?",
+        read_record: Read =
+            "SELECT body FROM KEYSPACE.log WHERE shard = ? AND bucket = ? AND lsn = ?",
+        read_from: Scan =
+            "SELECT lsn, epoch, at, body FROM KEYSPACE.log \
+             WHERE shard = ? AND bucket = ? AND lsn >= ?",
+        read_expiring: Scan =
+            "SELECT lsn, TTL(body), body FROM KEYSPACE.log \
+             WHERE shard = ? AND bucket = ? AND lsn >= ?",
+        drop: Append = "DELETE FROM KEYSPACE.log USING TIMESTAMP ? WHERE shard = ? AND bucket = ?",
     }
-}
 
-#[derive(Debug)]
-pub(super) struct ShardStatements {
-    pub(super) row: Prepared,
-    pub(super) row_quorum: Prepared,
-    pub(super) insert: Prepared,
-    pub(super) update: Prepared,
-    pub(super) flush: Prepared,
-    pub(super) put_part: Prepared,
-    pub(super) parts: Prepared,
-}
-
-impl ShardStatements {
-    async fn prepare(with: &StatementPreparer<'_>) -> Result<Self, PrepareError> {
-        let row = "SELECT epoch, seq, head, redo FROM KEYSPACE.shards WHERE shard = ?";
-        let insert = "INSERT INTO KEYSPACE.shards (epoch, seq, head, shard) VALUES (?, ?, ?, ?) IF NOT EXISTS";
-        let update = "UPDATE KEYSPACE.shards SET epoch = ?, seq = ?, head = ? WHERE shard = ? IF epoch = ? \
-                 AND seq = ?";
-        let flush = "UPDATE KEYSPACE.shards SET epoch = ?, seq = ?, head = ?, redo = ? WHERE shard = ? IF \
-                 epoch = ? AND seq = ?";
-        let put_part = "INSERT INTO KEYSPACE.redo (shard, slot, part, seq, body) VALUES (?, ?, ?, ?, ?) USING \
-                 TIMESTAMP ?";
-        let parts = "SELECT part, seq, body FROM KEYSPACE.redo WHERE shard = ? AND slot = ?";
-        Ok(Self {
-            row: with.one(Serial, row).await?,
-            row_quorum: with.one(Read, row).await?,
-            insert: with.one(Conditional, insert).await?,
-            update: with.one(Conditional, update).await?,
-            flush: with.one(Conditional, flush).await?,
-            put_part: with.one(Append, put_part).await?,
-            parts: with.one(Scan, parts).await?,
-        })
+    ShardStatements {
+        row: Serial = "SELECT epoch, seq, head, redo FROM KEYSPACE.shards WHERE shard = ?",
+        row_quorum: Read = "SELECT epoch, seq, head, redo FROM KEYSPACE.shards WHERE shard = ?",
+        insert: Conditional =
+            "INSERT INTO KEYSPACE.shards (epoch, seq, head, shard) VALUES (?, ?, ?, ?) \
+             IF NOT EXISTS",
+        update: Conditional =
+            "UPDATE KEYSPACE.shards SET epoch = ?, seq = ?, head = ? WHERE shard = ? \
+             IF epoch = ? AND seq = ?",
+        flush: Conditional =
+            "UPDATE KEYSPACE.shards SET epoch = ?, seq = ?, head = ?, redo = ? WHERE shard = ? \
+             IF epoch = ? AND seq = ?",
+        put_part: Append =
+            "INSERT INTO KEYSPACE.redo (shard, slot, part, seq, body) VALUES (?, ?, ?, ?, ?) \
+             USING TIMESTAMP ?",
+        parts: Scan = "SELECT part, seq, body FROM KEYSPACE.redo WHERE shard = ? AND slot = ?",
     }
-}
 
-#[derive(Debug)]
-pub(super) struct KvStatements {
-    pub(super) get: Prepared,
-    pub(super) scan_up: Prepared,
-    pub(super) scan_down: Prepared,
-    pub(super) put: Prepared,
-    pub(super) put_expiring: Prepared,
-    pub(super) delete: Prepared,
-    pub(super) delete_range: Prepared,
-    pub(super) drop: Prepared,
-}
-
-impl KvStatements {
-    async fn prepare(with: &StatementPreparer<'_>) -> Result<Self, PrepareError> {
-        let get = "SELECT value FROM KEYSPACE.kv WHERE shard = ? AND space = ? AND key = ?";
-        let scan_up = "SELECT key, value FROM KEYSPACE.kv WHERE shard = ? AND space = ? AND key >= ? AND key < \
-                 ?";
-        let scan_down = "SELECT key, value FROM KEYSPACE.kv WHERE shard = ? AND space = ? AND key >= ? AND key < \
-                 ? ORDER BY key DESC";
-        let put = "INSERT INTO KEYSPACE.kv (shard, space, key, value) VALUES (?, ?, ?, ?) USING TIMESTAMP \
-                 ?";
-        let delete =
-            "DELETE FROM KEYSPACE.kv USING TIMESTAMP ? WHERE shard = ? AND space = ? AND key = ?";
-        let delete_range = "DELETE FROM KEYSPACE.kv USING TIMESTAMP ? WHERE shard = ? AND space = ? AND key >= ? \
-                 AND key < ?";
-        let drop = "DELETE FROM KEYSPACE.kv USING TIMESTAMP ? WHERE shard = ? AND space = ?";
-        Ok(Self {
-            get: with.one(Read, get).await?,
-            scan_up: with.one(Scan, scan_up).await?,
-            scan_down: with.one(Scan, scan_down).await?,
-            put: with.one(Append, put).await?,
-            put_expiring: with.one(Append, &format!("{put} AND TTL ?")).await?,
-            delete_range: with.one(Append, delete_range).await?,
-            delete: with.one(Append, delete).await?,
-            drop: with.one(Append, drop).await?,
-        })
+    KvStatements {
+        get: Read = "SELECT value FROM KEYSPACE.kv WHERE shard = ? AND space = ? AND key = ?",
+        scan_up: Scan =
+            "SELECT key, value FROM KEYSPACE.kv \
+             WHERE shard = ? AND space = ? AND key >= ? AND key < ?",
+        scan_down: Scan =
+            "SELECT key, value FROM KEYSPACE.kv \
+             WHERE shard = ? AND space = ? AND key >= ? AND key < ? ORDER BY key DESC",
+        put: Append =
+            "INSERT INTO KEYSPACE.kv (shard, space, key, value) VALUES (?, ?, ?, ?) \
+             USING TIMESTAMP ?",
+        put_expiring: Append =
+            "INSERT INTO KEYSPACE.kv (shard, space, key, value) VALUES (?, ?, ?, ?) \
+             USING TIMESTAMP ? AND TTL ?",
+        delete: Append =
+            "DELETE FROM KEYSPACE.kv USING TIMESTAMP ? WHERE shard = ? AND space = ? AND key = ?",
+        delete_range: Append =
+            "DELETE FROM KEYSPACE.kv USING TIMESTAMP ? \
+             WHERE shard = ? AND space = ? AND key >= ? AND key < ?",
+        drop: Append = "DELETE FROM KEYSPACE.kv USING TIMESTAMP ? WHERE shard = ? AND space = ?",
     }
-}
 
-#[derive(Debug)]
-pub(super) struct RowReads {
-    pub(super) partitions: Prepared,
-    pub(super) all: Prepared,
-    pub(super) get: Prepared,
-    pub(super) get_many: Prepared,
-    pub(super) range_of_many: Prepared,
-    pub(super) get_serial: Prepared,
-    pub(super) scan_up: Prepared,
-    pub(super) scan_up_after: Prepared,
-    pub(super) scan_down: Prepared,
-    pub(super) scan_down_after: Prepared,
-    pub(super) scan_up_serial: Prepared,
-    pub(super) range_up: Prepared,
-    pub(super) range_down: Prepared,
-}
-
-impl RowReads {
-    async fn prepare(with: &StatementPreparer<'_>) -> Result<Self, PrepareError> {
-        let get = "SELECT value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort = ?";
-        let range_of_many = "SELECT part, sort, value FROM KEYSPACE.rows \
-                             WHERE tab = ? AND part IN ? AND sort >= ? AND sort < ?";
-        let get_many =
-            "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort IN ?";
-        let scan_up = "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ?";
-        let scan_up_after =
-            "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort > ?";
-        let scan_down =
-            "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ? ORDER BY sort DESC";
-        let scan_down_after = "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort < ? ORDER BY \
-                 sort DESC";
-        let range_up = "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort >= ? AND \
-                 sort < ?";
-        let range_down = "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort >= ? AND \
-                 sort < ? ORDER BY sort DESC";
-        let all = "SELECT tab, part, sort, value FROM KEYSPACE.rows";
-        Ok(Self {
-            partitions: with
-                .one(Scan, "SELECT DISTINCT tab, part FROM KEYSPACE.rows")
-                .await?,
-            all: with.one(Scan, all).await?,
-            get: with.one(Read, get).await?,
-            range_of_many: with.one(Scan, range_of_many).await?,
-            get_many: with.one(Read, get_many).await?,
-            get_serial: with.one(Serial, get).await?,
-            scan_up: with.one(Scan, scan_up).await?,
-            scan_up_after: with.one(Scan, scan_up_after).await?,
-            scan_down: with.one(Scan, scan_down).await?,
-            scan_down_after: with.one(Scan, scan_down_after).await?,
-            scan_up_serial: with.one(Serial, scan_up).await?,
-            range_up: with.one(Scan, range_up).await?,
-            range_down: with.one(Scan, range_down).await?,
-        })
+    RowReads {
+        partitions: Scan = "SELECT DISTINCT tab, part FROM KEYSPACE.rows",
+        all: Scan = "SELECT tab, part, sort, value FROM KEYSPACE.rows",
+        get: Read = "SELECT value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort = ?",
+        get_many: Read =
+            "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort IN ?",
+        range_of_many: Scan =
+            "SELECT part, sort, value FROM KEYSPACE.rows \
+             WHERE tab = ? AND part IN ? AND sort >= ? AND sort < ?",
+        get_serial: Serial =
+            "SELECT value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort = ?",
+        scan_up: Scan = "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ?",
+        scan_up_after: Scan =
+            "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort > ?",
+        scan_down: Scan =
+            "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ? ORDER BY sort DESC",
+        scan_down_after: Scan =
+            "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort < ? \
+             ORDER BY sort DESC",
+        scan_up_serial: Serial = "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ?",
+        range_up: Scan =
+            "SELECT sort, value FROM KEYSPACE.rows \
+             WHERE tab = ? AND part = ? AND sort >= ? AND sort < ?",
+        range_down: Scan =
+            "SELECT sort, value FROM KEYSPACE.rows \
+             WHERE tab = ? AND part = ? AND sort >= ? AND sort < ? ORDER BY sort DESC",
     }
-}
 
-#[derive(Debug)]
-pub(super) struct RowWrites {
-    pub(super) put: Prepared,
-    pub(super) set: Prepared,
-    pub(super) swap: Prepared,
-    pub(super) set_if_exists: Prepared,
-    pub(super) delete_partition: Prepared,
-}
-
-impl RowWrites {
-    async fn prepare(with: &StatementPreparer<'_>) -> Result<Self, PrepareError> {
-        let put = "UPDATE KEYSPACE.rows USING TIMESTAMP ? AND TTL ? SET value = ? WHERE tab = ? AND part = ? \
-                 AND sort = ?";
-        let set = "UPDATE KEYSPACE.rows SET value = ? WHERE tab = ? AND part = ? AND sort = ?";
-        let swap = "UPDATE KEYSPACE.rows SET value = ? WHERE tab = ? AND part = ? AND sort = ? IF value = ?";
-        let set_if_exists = "UPDATE KEYSPACE.rows SET value = ? WHERE tab = ? AND part = ? AND sort = ? IF value != \
-                 null";
-        let delete_partition =
-            "DELETE FROM KEYSPACE.rows USING TIMESTAMP ? WHERE tab = ? AND part = ?";
-        Ok(Self {
-            put: with.one(Append, put).await?,
-            set: with.one(Conditional, set).await?,
-            swap: with.one(Conditional, swap).await?,
-            set_if_exists: with.one(Conditional, set_if_exists).await?,
-            delete_partition: with.one(Append, delete_partition).await?,
-        })
+    RowWrites {
+        put: Append =
+            "UPDATE KEYSPACE.rows USING TIMESTAMP ? AND TTL ? SET value = ? \
+             WHERE tab = ? AND part = ? AND sort = ?",
+        set: Conditional =
+            "UPDATE KEYSPACE.rows SET value = ? WHERE tab = ? AND part = ? AND sort = ?",
+        swap: Conditional =
+            "UPDATE KEYSPACE.rows SET value = ? WHERE tab = ? AND part = ? AND sort = ? \
+             IF value = ?",
+        set_if_exists: Conditional =
+            "UPDATE KEYSPACE.rows SET value = ? WHERE tab = ? AND part = ? AND sort = ? \
+             IF value != null",
+        delete_partition: Append =
+            "DELETE FROM KEYSPACE.rows USING TIMESTAMP ? WHERE tab = ? AND part = ?",
     }
-}
 
-#[derive(Debug)]
-pub(super) struct IntentStatements {
-    pub(super) put: Prepared,
-    pub(super) decide: Prepared,
-    pub(super) state: Prepared,
-    pub(super) drop: Prepared,
-    pub(super) range: Prepared,
-}
-
-impl IntentStatements {
-    async fn prepare(with: &StatementPreparer<'_>) -> Result<Self, PrepareError> {
-        let put = "INSERT INTO KEYSPACE.intents (bucket, id, begun, writes) VALUES (?, ?, ?, ?) USING \
-                 TIMESTAMP ?";
+    IntentStatements {
+        put: Append =
+            "INSERT INTO KEYSPACE.intents (bucket, id, begun, writes) VALUES (?, ?, ?, ?) \
+             USING TIMESTAMP ?",
         // `state = null` alone would also hold for a deleted intent, so compare `begun`, too.
-        let decide = "UPDATE KEYSPACE.intents SET state = ? WHERE bucket = ? AND id = ? IF state = null AND \
-                 begun = ?";
-        let state = "SELECT state FROM KEYSPACE.intents WHERE bucket = ? AND id = ?";
-        let drop = "DELETE FROM KEYSPACE.intents WHERE bucket = ? AND id = ?";
-        let range = "SELECT id, begun, writes, state FROM KEYSPACE.intents WHERE bucket = ? AND id >= ? AND \
-                 id <= ?";
-        Ok(Self {
-            put: with.one(Append, put).await?,
-            decide: with.one(Conditional, decide).await?,
-            state: with.one(Serial, state).await?,
-            drop: with.one(Append, drop).await?,
-            range: with.one(Scan, range).await?,
-        })
+        decide: Conditional =
+            "UPDATE KEYSPACE.intents SET state = ? WHERE bucket = ? AND id = ? \
+             IF state = null AND begun = ?",
+        state: Serial = "SELECT state FROM KEYSPACE.intents WHERE bucket = ? AND id = ?",
+        drop: Append = "DELETE FROM KEYSPACE.intents WHERE bucket = ? AND id = ?",
+        range: Scan =
+            "SELECT id, begun, writes, state FROM KEYSPACE.intents \
+             WHERE bucket = ? AND id >= ? AND id <= ?",
     }
 }

@@ -284,16 +284,15 @@ pub(crate) fn read_message(reader: &mut Reader<'_>) -> Result<MessageId, StoreEr
     MessageId::new(number).ok_or_else(|| reader.fault("a message id out of range"))
 }
 
+pub(crate) fn read_table(reader: &mut Reader<'_>) -> Result<Table, StoreError> {
+    let number = reader.byte()?;
+    Table::from_number(number).ok_or_else(|| reader.fault(format!("table {number}")))
+}
+
 fn put_cancel(out: &mut Vec<u8>, cancel: &MassCancel) {
     varint::put(out, cancel.account.get());
     varint::put(out, cancel.instance.get());
-    match cancel.queue {
-        None => out.push(0),
-        Some(queue) => {
-            out.push(1);
-            put_queue(out, queue);
-        }
-    }
+    varint::put_optional(out, cancel.queue, put_queue);
     varint::put(out, cancel.last.get());
     varint::put_signed(out, cancel.at.as_micros());
 }
@@ -301,10 +300,7 @@ fn put_cancel(out: &mut Vec<u8>, cancel: &MassCancel) {
 fn read_cancel(reader: &mut Reader<'_>) -> Result<MassCancel, StoreError> {
     let account = read_account(reader)?;
     let instance = read_instance(reader)?;
-    let queue = match reader.byte()? {
-        0 => None,
-        _ => Some(read_queue(reader)?),
-    };
+    let queue = reader.optional(read_queue)?;
     let last = read_message(reader)?;
     let at = Timestamp::from_micros(reader.signed()?);
     Ok(MassCancel {
@@ -322,13 +318,7 @@ fn put_rows(out: &mut Vec<u8>, rows: &[RowChange]) {
         out.push(key.table as u8);
         varint::put_bytes(out, &key.partition);
         varint::put_bytes(out, &key.sort);
-        match value {
-            None => out.push(0),
-            Some(value) => {
-                out.push(1);
-                varint::put_bytes(out, value);
-            }
-        }
+        varint::put_optional(out, value.as_deref(), varint::put_bytes);
     }
 }
 
@@ -336,14 +326,8 @@ fn read_rows(reader: &mut Reader<'_>) -> Result<Vec<RowChange>, StoreError> {
     let count = reader.small()? as usize;
     let mut rows = Vec::with_capacity(count.min(1 << 16));
     for _ in 0..count {
-        let number = reader.byte()?;
-        let table =
-            Table::from_number(number).ok_or_else(|| reader.fault(format!("table {number}")))?;
-        let key = RowKey::new(table, reader.bytes()?, reader.bytes()?);
-        let value = match reader.byte()? {
-            0 => None,
-            _ => Some(reader.bytes()?.to_vec()),
-        };
+        let key = RowKey::new(read_table(reader)?, reader.bytes()?, reader.bytes()?);
+        let value = reader.optional(Reader::bytes)?.map(Vec::from);
         rows.push((key, value));
     }
     Ok(rows)

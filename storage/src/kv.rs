@@ -31,34 +31,32 @@ pub(crate) struct KvWrite {
     pub(crate) value: Option<Vec<u8>>,
 }
 
+pub(crate) fn put_space(out: &mut Vec<u8>, space: KvSpace) {
+    match space {
+        KvSpace::Main => varint::put(out, 0),
+        KvSpace::Period(period) => varint::put(out, u64::from(period) + 1),
+    }
+}
+
+pub(crate) fn read_space(reader: &mut Reader<'_>) -> Result<KvSpace, StoreError> {
+    Ok(match reader.small()? {
+        0 => KvSpace::Main,
+        number => KvSpace::Period(number - 1),
+    })
+}
+
 /// Encodes a write for a redo log, from which an interrupted flush is completed.
 pub(crate) fn put_write(out: &mut Vec<u8>, space: KvSpace, key: &[u8], value: Option<&[u8]>) {
-    let number = match space {
-        KvSpace::Main => 0,
-        KvSpace::Period(period) => u64::from(period) + 1,
-    };
-    varint::put(out, number);
+    put_space(out, space);
     varint::put_bytes(out, key);
-    match value {
-        None => out.push(0),
-        Some(value) => {
-            out.push(1);
-            varint::put_bytes(out, value);
-        }
-    }
+    varint::put_optional(out, value, varint::put_bytes);
 }
 
 /// Decodes a write that [`put_write`] has encoded.
 pub(crate) fn read_write(reader: &mut Reader<'_>) -> Result<KvWrite, StoreError> {
-    let space = match reader.small()? {
-        0 => KvSpace::Main,
-        number => KvSpace::Period(number - 1),
-    };
+    let space = read_space(reader)?;
     let key = reader.bytes()?.to_vec();
-    let value = match reader.byte()? {
-        0 => None,
-        _ => Some(reader.bytes()?.to_vec()),
-    };
+    let value = reader.optional(Reader::bytes)?.map(Vec::from);
     Ok(KvWrite { space, key, value })
 }
 

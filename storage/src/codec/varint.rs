@@ -22,6 +22,18 @@ pub(crate) fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
     out.extend_from_slice(bytes);
 }
 
+/// Appends the byte 0 for `None`. Otherwise, appends the byte 1, and then the value with `put`.
+pub(crate) fn put_optional<T>(
+    out: &mut Vec<u8>,
+    value: Option<T>,
+    put: impl FnOnce(&mut Vec<u8>, T),
+) {
+    out.push(u8::from(value.is_some()));
+    if let Some(value) = value {
+        put(out, value);
+    }
+}
+
 /// Reads encoded values from the front of a byte slice.
 #[derive(Debug)]
 pub(crate) struct Reader<'a> {
@@ -121,6 +133,17 @@ impl<'a> Reader<'a> {
         Ok(bytes)
     }
 
+    /// Reads a value written by [`put_optional`].
+    pub(crate) fn optional<T>(
+        &mut self,
+        read: impl FnOnce(&mut Self) -> Result<T, StoreError>,
+    ) -> Result<Option<T>, StoreError> {
+        match self.byte()? {
+            0 => Ok(None),
+            _ => read(self).map(Some),
+        }
+    }
+
     pub(crate) fn rest(&mut self) -> &'a [u8] {
         std::mem::take(&mut self.rest)
     }
@@ -146,6 +169,19 @@ mod tests {
             assert_eq!(reader.signed().unwrap(), number);
         }
         assert!(reader.is_empty());
+    }
+
+    #[test]
+    fn optional_value_begins_with_zero_or_one() {
+        let mut out = Vec::new();
+        put_optional(&mut out, None, put);
+        put_optional(&mut out, Some(7), put);
+        assert_eq!(out, [0, 1, 7]);
+
+        let mut reader = Reader::new("test", &out);
+
+        assert_eq!(reader.optional(Reader::number).unwrap(), None);
+        assert_eq!(reader.optional(Reader::number).unwrap(), Some(7));
     }
 
     #[test]

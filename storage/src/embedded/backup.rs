@@ -14,11 +14,12 @@ use std::path::Path;
 
 use super::disk_space::SpaceMonitor;
 use super::fjall_kv::FjallKv;
+use super::log::segment_name;
 use super::projector;
 use super::shared::{StoreInner, failed};
 use crate::StoreError;
 use crate::codec::varint;
-use crate::kv::KvSpace;
+use crate::kv::{KvSpace, put_space};
 use crate::projection::key;
 use crate::staged::{StageError, StagedFile};
 use crate::transfer::backup_time_row_key;
@@ -49,10 +50,6 @@ const FRAME_BYTES: usize = 1 << 20;
 
 /// Maximum size of a frame. A larger length means that the file is damaged.
 pub(super) const FRAME_LIMIT: usize = 64 << 20;
-
-pub(super) fn segment_name(number: u64) -> String {
-    format!("{number:012}.seg")
-}
 
 struct Frames<'a> {
     out: BufWriter<File>,
@@ -149,10 +146,7 @@ fn copy(shared: &StoreInner, file: File) -> Result<File, StoreError> {
 
 fn head_of(space: KvSpace) -> Vec<u8> {
     let mut out = Vec::new();
-    match space {
-        KvSpace::Main => varint::put(&mut out, 0),
-        KvSpace::Period(period) => varint::put(&mut out, u64::from(period) + 1),
-    }
+    put_space(&mut out, space);
     out
 }
 

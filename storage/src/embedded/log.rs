@@ -34,6 +34,7 @@ pub use committer::{
 };
 pub use config::{Failpoints, GroupWritten, LogConfig, OnFatal, OnGroup};
 pub use error::LogError;
+pub(super) use segment::segment_name;
 pub use record::RECORD_OVERHEAD;
 pub use recovery::ReplayError;
 pub use segment::{Disk, LogIo};
@@ -232,7 +233,7 @@ impl FileLog {
         let first = *oldest;
         let mut files = Vec::new();
         while *oldest < end {
-            let path = self.config.dir.join(segment::segment_name(*oldest));
+            let path = self.config.dir.join(segment_name(*oldest));
             let retired = self.config.dir.join(segment::retired_name(*oldest));
             std::fs::rename(&path, &retired).map_err(LogError::io("retire", &path))?;
             files.push(retired);
@@ -355,7 +356,7 @@ impl LogOpener {
     }
 
     fn segment(&self, header: SegmentHeader) -> Result<Segment, LogError> {
-        let path = self.config.dir.join(segment::segment_name(header.number));
+        let path = self.config.dir.join(segment_name(header.number));
         let file = self
             .write_mode
             .open(&path)

@@ -8,15 +8,15 @@ use std::sync::Arc;
 
 use zajil_model::time::{Clock, Timestamp};
 
-use super::backup::{BYTES, END, FrameReader, PAIRS, SEGMENT, SEGMENT_SIZE, VERSION, segment_name};
+use super::backup::{BYTES, END, FrameReader, PAIRS, SEGMENT, SEGMENT_SIZE, VERSION};
 use super::call::ReplyTo;
 use super::fjall_kv::FjallKv;
-use super::log::Failpoints;
+use super::log::{Failpoints, segment_name};
 use super::open::{LOG, OpenError, PROJECTION};
 use super::redo_file::STEP_WRITES;
 use super::{EmbeddedConfig, EmbeddedStore, projector};
 use crate::codec::{self, varint::Reader};
-use crate::kv::{Kv, KvSpace, KvWrite};
+use crate::kv::{Kv, KvWrite, read_space};
 use crate::staged::{StageError, StagedFolder};
 use crate::transfer::{backup_time_row_key, restore_marks, time_of_mark};
 use crate::{Entry, RowStore, StoreError};
@@ -147,10 +147,7 @@ fn number(bytes: &[u8]) -> Option<u64> {
 
 fn pairs(bytes: &[u8]) -> Result<Vec<KvWrite>, StoreError> {
     let mut reader = Reader::new("backup", bytes);
-    let space = match reader.small()? {
-        0 => KvSpace::Main,
-        period => KvSpace::Period(period - 1),
-    };
+    let space = read_space(&mut reader)?;
     let mut writes = Vec::new();
     while !reader.is_empty() {
         let (key, value) = (reader.bytes()?.to_vec(), reader.bytes()?.to_vec());

@@ -41,13 +41,7 @@ impl PendingCancel {
 
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut out = vec![VERSION];
-        match self.queue {
-            None => out.push(0),
-            Some(queue) => {
-                out.push(1);
-                put_queue(&mut out, queue);
-            }
-        }
+        varint::put_optional(&mut out, self.queue, put_queue);
         varint::put(&mut out, self.last.get());
         varint::put_signed(&mut out, self.at.as_micros());
         varint::put(&mut out, self.todo.len() as u64);
@@ -61,10 +55,7 @@ impl PendingCancel {
 
     pub(crate) fn decode(lsn: u64, bytes: &[u8]) -> Result<Self, StoreError> {
         let mut reader = Reader::versioned("mass cancel", VERSION, bytes)?;
-        let queue = match reader.byte()? {
-            0 => None,
-            _ => Some(read_queue(&mut reader)?),
-        };
+        let queue = reader.optional(read_queue)?;
         let last = read_message(&mut reader)?;
         let at = Timestamp::from_micros(reader.signed()?);
         let mut todo = Vec::new();

@@ -1,7 +1,8 @@
 //! Binary format of write intents: the old and the new value of each row.
 
+use crate::codec::read_table;
 use crate::codec::varint::{self, Reader};
-use crate::{Condition, RowKey, RowWrite, StoreError, Table};
+use crate::{Condition, RowKey, RowWrite, StoreError};
 
 const VERSION: u8 = 1;
 
@@ -38,19 +39,12 @@ fn swapped(key: &RowKey, from: Option<Vec<u8>>, to: Option<Vec<u8>>) -> RowWrite
 pub(super) fn encode(changes: &[RowIntent]) -> Vec<u8> {
     let mut out = vec![VERSION];
     varint::put(&mut out, changes.len() as u64);
-    let put_value = |out: &mut Vec<u8>, value: &Option<Vec<u8>>| match value {
-        None => out.push(0),
-        Some(value) => {
-            out.push(1);
-            varint::put_bytes(out, value);
-        }
-    };
     for change in changes {
         out.extend([change.key.table as u8, u8::from(change.decides)]);
         varint::put_bytes(&mut out, &change.key.partition);
         varint::put_bytes(&mut out, &change.key.sort);
-        put_value(&mut out, &change.before);
-        put_value(&mut out, &change.after);
+        varint::put_optional(&mut out, change.before.as_deref(), varint::put_bytes);
+        varint::put_optional(&mut out, change.after.as_deref(), varint::put_bytes);
     }
     out
 }
@@ -60,12 +54,11 @@ pub(super) fn decode(bytes: &[u8]) -> Result<Vec<RowIntent>, StoreError> {
     let count = reader.small()?;
     let mut changes = Vec::new();
     for _ in 0..count {
-        let number = reader.byte()?;
-        let table =
-            Table::from_number(number).ok_or_else(|| reader.fault(format!("table {number}")))?;
+        let table = read_table(&mut reader)?;
         let decides = reader.byte()? != 0;
         let key = RowKey::new(table, reader.bytes()?, reader.bytes()?);
-        let (before, after) = (value(&mut reader)?, value(&mut reader)?);
+        let before = reader.optional(Reader::bytes)?.map(Vec::from);
+        let after = reader.optional(Reader::bytes)?.map(Vec::from);
         changes.push(RowIntent {
             key,
             before,
@@ -76,16 +69,10 @@ pub(super) fn decode(bytes: &[u8]) -> Result<Vec<RowIntent>, StoreError> {
     Ok(changes)
 }
 
-fn value(reader: &mut Reader<'_>) -> Result<Option<Vec<u8>>, StoreError> {
-    Ok(match reader.byte()? {
-        0 => None,
-        _ => Some(reader.bytes()?.to_vec()),
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Table;
 
     #[test]
     fn intent_survives_a_round_trip() {

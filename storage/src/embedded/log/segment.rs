@@ -211,7 +211,7 @@ pub(super) struct Segment {
     pub(super) file: File,
 }
 
-pub(super) fn segment_name(number: u64) -> String {
+pub(crate) fn segment_name(number: u64) -> String {
     format!("{number:012}.seg")
 }
 

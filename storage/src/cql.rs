@@ -17,6 +17,7 @@ use zajil_model::id::{Epoch, SHARDS, Shard};
 mod config;
 mod dated;
 mod db;
+mod either_values;
 pub mod feed;
 mod intents;
 mod kv_table;

@@ -216,10 +216,7 @@ fn check_deadline(db: &CqlDatabase, begun: Mono) -> Result<(), StoreError> {
 }
 
 fn too_slow_error() -> StoreError {
-    StoreError::Io {
-        operation: "write rows of several partitions".into(),
-        reason: "the write took too long; another node completes it".to_owned(),
-    }
+    StoreError::io("write rows of several partitions", "the write took too long; another node completes it")
 }
 
 /// Writes a row without a condition. Repeats the write if the row is changed concurrently.
@@ -300,10 +297,7 @@ async fn decide(db: &CqlDatabase, id: IntentId, decision: i8) -> Result<Option<i
     match state {
         None => Ok(None),
         Some((Some(stored),)) => Ok(Some(stored)),
-        Some((None,)) => Err(StoreError::Io {
-            operation: "decide an intent".into(),
-            reason: "the database did not store the decision".to_owned(),
-        }),
+        Some((None,)) => Err(StoreError::io("decide an intent", "the database did not store the decision")),
     }
 }
 

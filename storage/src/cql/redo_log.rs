@@ -10,6 +10,7 @@ use std::ops::ControlFlow;
 use zajil_model::id::Shard;
 
 use super::db::CqlDatabase;
+use super::either_values::EitherValues;
 use super::lifetime::ShardLifetime;
 use super::retry::retry_until_success;
 use super::row_table::{MAX_SHARED_BYTES, ROW_OVERHEAD};
@@ -198,11 +199,11 @@ async fn write_keys(
         let writes = keys.iter().map(|(space, key, value)| match value {
             Some(value) => {
                 let values = (shard, number(*space), *key, *value, at);
-                (&db.statements.kv.put, BatchValues::Put(values))
+                (&db.statements.kv.put, EitherValues::Left(values))
             }
             None => {
                 let values = (at, shard, number(*space), *key);
-                (&db.statements.kv.delete, BatchValues::Delete(values))
+                (&db.statements.kv.delete, EitherValues::Right(values))
             }
         });
         db.batch(RequestKind::Append, writes.collect())
@@ -210,28 +211,6 @@ async fn write_keys(
             .map(drop)
     })
     .await
-}
-
-enum BatchValues<'a> {
-    Put((i16, i32, &'a [u8], &'a [u8], i64)),
-    Delete((i64, i16, i32, &'a [u8])),
-}
-
-impl scylla::serialize::row::SerializeRow for BatchValues<'_> {
-    fn serialize(
-        &self,
-        ctx: &scylla::serialize::row::RowSerializationContext<'_>,
-        writer: &mut scylla::serialize::writers::RowWriter<'_>,
-    ) -> Result<(), scylla::errors::SerializationError> {
-        match self {
-            Self::Put(values) => values.serialize(ctx, writer),
-            Self::Delete(values) => values.serialize(ctx, writer),
-        }
-    }
-
-    fn is_empty(&self) -> bool {
-        false
-    }
 }
 
 #[cfg(test)]

@@ -4,7 +4,8 @@ use crate::row::is_violated;
 use crate::{Condition, RowKey, RowWrite, StoreError, Table, WriteResult, idempotency};
 
 use super::db::{CqlDatabase, INITIAL_BACKOFF, next_backoff};
-use super::statements::RequestKind;
+use super::either_values::EitherValues::{Left, Right};
+use super::statements::{Prepared, RequestKind};
 
 mod listing;
 mod packing;
@@ -74,11 +75,7 @@ pub(super) async fn row(db: &CqlDatabase, key: &RowKey) -> Result<Option<Vec<u8>
     } else {
         &db.statements.row_reads.get
     };
-    let row = db
-        .read_first::<(Option<Vec<u8>>,)>(statement, row_columns(key))
-        .await
-        .map_err(|failed| failed.of("read a row"))?;
-    Ok(row.and_then(|(value,)| value))
+    read_with(db, statement, key).await
 }
 
 /// Reads a row with serial consistency, so that no acknowledged conditional write is missed.
@@ -86,15 +83,20 @@ pub(super) async fn read_serial(
     db: &CqlDatabase,
     key: &RowKey,
 ) -> Result<Option<Vec<u8>>, StoreError> {
+    read_with(db, &db.statements.row_reads.get_serial, key).await
+}
+
+async fn read_with(
+    db: &CqlDatabase,
+    statement: &Prepared,
+    key: &RowKey,
+) -> Result<Option<Vec<u8>>, StoreError> {
+    let columns = (key.table as i8, &key.partition[..], &key.sort[..]);
     let row = db
-        .read_first::<(Option<Vec<u8>>,)>(&db.statements.row_reads.get_serial, row_columns(key))
+        .read_first::<(Option<Vec<u8>>,)>(statement, columns)
         .await
         .map_err(|failed| failed.of("read a row"))?;
     Ok(row.and_then(|(value,)| value))
-}
-
-fn row_columns(key: &RowKey) -> (i8, &[u8], &[u8]) {
-    (key.table as i8, &key.partition, &key.sort)
 }
 
 /// New value of a row, with timestamp and time to live.
@@ -167,10 +169,8 @@ pub(super) async fn write(db: &CqlDatabase, rows: &[RowWrite]) -> Result<WriteRe
         tokio::time::sleep(pause).await;
         pause = next_backoff(pause);
     }
-    Err(StoreError::Io {
-        operation: "write rows".into(),
-        reason: last.unwrap_or_else(|| "too many concurrent writes".to_owned()),
-    })
+    let reason = last.as_deref().unwrap_or("too many concurrent writes");
+    Err(StoreError::io("write rows", reason))
 }
 
 enum WriteAttempt {
@@ -260,49 +260,21 @@ pub(super) async fn swap(
         let (value, table, partition, sort) = set(row);
         (value, table, partition, sort, before)
     };
-    let all = &db.statements;
-    if let [row] = rows {
-        return match &row.condition {
-            Condition::None => db.write(&all.row_writes.set, set(row)).await.map(|()| true),
-            Condition::Present => db.write_if(&all.row_writes.set_if_exists, set(row)).await,
-            Condition::Absent => db.write_if(&all.row_writes.swap, swap(row, None)).await,
-            Condition::Is(value) => {
-                db.write_if(&all.row_writes.swap, swap(row, Some(value.clone())))
-                    .await
-            }
-        };
-    }
-    let writes = rows.iter().map(|row| match &row.condition {
-        Condition::None => (&all.row_writes.set, RowStatement::Set(set(row))),
-        Condition::Present => (&all.row_writes.set_if_exists, RowStatement::Set(set(row))),
-        Condition::Absent => (&all.row_writes.swap, RowStatement::Swap(swap(row, None))),
-        Condition::Is(value) => (
-            &all.row_writes.swap,
-            RowStatement::Swap(swap(row, Some(value.clone()))),
-        ),
-    });
-    db.batch(RequestKind::Conditional, writes.collect()).await
-}
-
-enum RowStatement {
-    Set(Set),
-    Swap(Swap),
-}
-
-impl scylla::serialize::row::SerializeRow for RowStatement {
-    fn serialize(
-        &self,
-        ctx: &scylla::serialize::row::RowSerializationContext<'_>,
-        writer: &mut scylla::serialize::writers::RowWriter<'_>,
-    ) -> Result<(), scylla::errors::SerializationError> {
-        match self {
-            Self::Set(values) => values.serialize(ctx, writer),
-            Self::Swap(values) => values.serialize(ctx, writer),
-        }
-    }
-
-    fn is_empty(&self) -> bool {
-        false
+    let statements = &db.statements.row_writes;
+    let write = |row: &RowWrite| match &row.condition {
+        Condition::None => (&statements.set, Left(set(row))),
+        Condition::Present => (&statements.set_if_exists, Left(set(row))),
+        Condition::Absent => (&statements.swap, Right(swap(row, None))),
+        Condition::Is(value) => (&statements.swap, Right(swap(row, Some(value.clone())))),
+    };
+    let [row] = rows else {
+        let writes = rows.iter().map(write).collect();
+        return db.batch(RequestKind::Conditional, writes).await;
+    };
+    let (statement, values) = write(row);
+    match row.condition {
+        Condition::None => db.write(statement, values).await.map(|()| true),
+        _ => db.write_if(statement, values).await,
     }
 }
 

@@ -108,7 +108,6 @@ pub struct Node {
     listeners: RunningListeners,
     addresses: ListenAddresses,
     first_run_report: Option<FirstRunReport>,
-    token: String,
     config: Config,
     /// `None` for a single node.
     cluster: Option<ClusterNode>,
@@ -204,7 +203,6 @@ impl Node {
             listeners,
             addresses,
             first_run_report,
-            token,
             config,
             cluster,
             tasks,
@@ -220,10 +218,6 @@ impl Node {
     /// Returns the address of health checks, metrics and operator commands.
     pub const fn operations(&self) -> SocketAddr {
         self.addresses.operations
-    }
-
-    pub fn operator_token(&self) -> &str {
-        &self.token
     }
 
     /// Returns the report of the first start, if there was one. Later calls return `None`.

@@ -211,10 +211,6 @@ impl EmbeddedStore {
         })
     }
 
-    pub fn dir(&self) -> &std::path::Path {
-        &self.dir
-    }
-
     /// Returns the contents of the store for an export. Nothing may write to the store meanwhile.
     /// Waits until pending mass cancels are applied, so that the change feed contains them.
     ///

@@ -305,7 +305,3 @@ impl<T> ChangePage<T> {
         self.upto > Cursor::default()
     }
 }
-
-pub fn account_of(record: &MessageRecord) -> AccountId {
-    record.chunk.account
-}

@@ -123,7 +123,6 @@ pub struct FileLog {
     /// Number of the oldest segment. Locked while segments are retired.
     oldest: Mutex<u64>,
     groups: AtomicU64,
-    written: AtomicU64,
     pool_thread: Option<JoinHandle<()>>,
 }
 
@@ -312,11 +311,6 @@ impl FileLog {
         self.groups.load(Ordering::Relaxed)
     }
 
-    /// Bytes written since the log was opened, including padding.
-    pub fn written(&self) -> u64 {
-        self.written.load(Ordering::Relaxed)
-    }
-
     pub fn dir(&self) -> &Path {
         &self.config.dir
     }
@@ -405,7 +399,6 @@ impl LogOpener {
             end: AtomicU64::new(end.0),
             oldest: Mutex::new(oldest),
             groups: AtomicU64::new(0),
-            written: AtomicU64::new(0),
             pool_thread: Some(pool_thread),
             config: self.config,
         })

@@ -186,7 +186,6 @@ impl<'a> Group<'a> {
         self.log.end.store(end.0, Ordering::Release);
         self.log.pool.appended(bytes);
         self.log.groups.fetch_add(1, Ordering::Relaxed);
-        self.log.written.fetch_add(bytes, Ordering::Relaxed);
         (self.log.config.on_group)(GroupWritten {
             records: self.records,
             bytes,

@@ -11,8 +11,10 @@ use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use parking_lot::Mutex;
 use zajil_model::lease::Incarnation;
+
+#[cfg(feature = "test-util")]
+pub(crate) mod fake;
 
 pub trait IncarnationStore: Send + Sync + fmt::Debug {
     /// Returns the last incarnation that ran from this data folder, if it has certainly ended.
@@ -24,36 +26,6 @@ pub trait IncarnationStore: Send + Sync + fmt::Debug {
     /// The incarnation was not stored. The next start then waits until the lease of this
     /// incarnation has expired.
     fn remember(&self, incarnation: Incarnation) -> io::Result<()>;
-}
-
-/// Stores nothing. Every start waits until the lease of the previous incarnation has expired.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct NoIncarnationStore;
-
-impl IncarnationStore for NoIncarnationStore {
-    fn previous(&self) -> Option<Incarnation> {
-        None
-    }
-
-    fn remember(&self, _incarnation: Incarnation) -> io::Result<()> {
-        Ok(())
-    }
-}
-
-/// Stores the incarnation in memory, for simulated nodes. The value survives their simulated
-/// crashes.
-#[derive(Debug, Default)]
-pub struct MemoryIncarnationStore(Mutex<Option<Incarnation>>);
-
-impl IncarnationStore for MemoryIncarnationStore {
-    fn previous(&self) -> Option<Incarnation> {
-        *self.0.lock()
-    }
-
-    fn remember(&self, incarnation: Incarnation) -> io::Result<()> {
-        *self.0.lock() = Some(incarnation);
-        Ok(())
-    }
 }
 
 /// Stores the incarnation in a file of the data folder. The process must hold the lock on the

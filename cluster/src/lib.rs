@@ -43,9 +43,9 @@ mod testing;
 
 pub use cluster::{Cluster, ClusterPorts, Config, RenewalMode};
 pub use drain::DrainReport;
-pub use incarnation_store::{
-    FileIncarnationStore, IncarnationStore, MemoryIncarnationStore, NoIncarnationStore,
-};
+#[cfg(feature = "test-util")]
+pub use incarnation_store::fake::{MemoryIncarnationStore, NoIncarnationStore};
+pub use incarnation_store::{FileIncarnationStore, IncarnationStore};
 pub use lease::ClusterError;
 pub use ownership::{ChangeListener, Ownership, ShardLocation};
 pub use ownership_store::{CasResult, Member, OwnershipStore, OwnershipStoreError};

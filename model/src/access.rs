@@ -46,14 +46,6 @@ crate::listed_enum! {
     }
 }
 
-impl Permission {
-    pub fn parse(word: &str) -> Option<Self> {
-        Self::ALL
-            .into_iter()
-            .find(|permission| permission.label() == word)
-    }
-}
-
 /// Default limit of requests per hour for a key.
 pub const DEFAULT_RATE_LIMIT: u64 = 1_000;
 

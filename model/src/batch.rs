@@ -80,10 +80,6 @@ crate::listed_enum! {
 }
 
 impl BatchState {
-    pub fn parse(word: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|state| state.label() == word)
-    }
-
     pub const fn is_ended(self) -> bool {
         matches!(self, Self::Finished | Self::Cancelled)
     }

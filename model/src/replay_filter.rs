@@ -92,10 +92,6 @@ impl ReplayFilter {
         Ok(())
     }
 
-    pub fn senders(&self) -> usize {
-        self.senders.len()
-    }
-
     /// Removes the sender that was silent longest. Does nothing if a datagram of this sender is
     /// still recent enough to be accepted. Without the history of the sender, that datagram could
     /// be accepted twice.
@@ -232,7 +228,7 @@ mod tests {
 
         assert_eq!(admit(30), Err(ReplayError::TooManySenders));
         assert_eq!(admit(31), Ok(()));
-        assert_eq!(filter.senders(), MAX_SENDERS);
+        assert_eq!(filter.senders.len(), MAX_SENDERS);
     }
 
     /// Datagrams of a few senders in any order, repeated and delayed at random, while the
@@ -274,7 +270,7 @@ mod tests {
                 if filter.admit(&stamp, at(now)).is_ok() {
                     admitted.push(stamp);
                 }
-                prop_assert!(filter.senders() <= MAX_SENDERS);
+                prop_assert!(filter.senders.len() <= MAX_SENDERS);
             }
             for captured in admitted {
                 prop_assert!(filter.admit(&captured, at(now)).is_err());

@@ -132,14 +132,6 @@ impl Directory {
         Ok(KEYS.scan(account).all(self.store()).await?)
     }
 
-    pub async fn key(
-        &self,
-        account: AccountId,
-        id: KeyId,
-    ) -> Result<Option<ApiKey>, DirectoryError> {
-        Ok(KEYS.row(account, id).get(self.store()).await?)
-    }
-
     /// Revokes a key: at once on this node, and within 5 s on all others. Revoking it again changes
     /// nothing.
     ///

@@ -163,12 +163,8 @@ async fn last_use_of_a_key_is_stored_once_a_minute() {
             .await
             .unwrap();
         node.settle().await;
-        let stored = node
-            .directory
-            .key(account.id, key.id)
-            .await
-            .unwrap()
-            .unwrap();
+        let keys = node.directory.keys(account.id).await.unwrap();
+        let stored = keys.iter().find(|stored| stored.id == key.id).unwrap();
         written.insert(stored.last_used_at.unwrap());
         node.clock.pass(seconds(1));
     }

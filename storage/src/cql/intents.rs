@@ -216,7 +216,10 @@ fn check_deadline(db: &CqlDatabase, begun: Mono) -> Result<(), StoreError> {
 }
 
 fn too_slow_error() -> StoreError {
-    StoreError::io("write rows of several partitions", "the write took too long; another node completes it")
+    StoreError::io(
+        "write rows of several partitions",
+        "the write took too long; another node completes it",
+    )
 }
 
 /// Writes a row without a condition. Repeats the write if the row is changed concurrently.
@@ -297,7 +300,10 @@ async fn decide(db: &CqlDatabase, id: IntentId, decision: i8) -> Result<Option<i
     match state {
         None => Ok(None),
         Some((Some(stored),)) => Ok(Some(stored)),
-        Some((None,)) => Err(StoreError::io("decide an intent", "the database did not store the decision")),
+        Some((None,)) => Err(StoreError::io(
+            "decide an intent",
+            "the database did not store the decision",
+        )),
     }
 }
 

@@ -113,7 +113,10 @@ async fn build_view(shared: &Arc<CqlInner>, shard: Shard) -> Result<ShardProject
     let lifetime = Arc::clone(&context.lifetime);
     shared.open_context.handle.spawn(async move {
         tokio::time::sleep(VIEW_TIMEOUT).await;
-        lifetime.end(StoreError::io("read a shard of another node", "the database does not respond"));
+        lifetime.end(StoreError::io(
+            "read a shard of another node",
+            "the database does not respond",
+        ));
     });
     let stored = shard_head::read(&shared.db, shard)
         .await?

@@ -143,7 +143,10 @@ impl Statements {
         };
         Ok(Self {
             time: with
-                .one(RequestKind::Read, "SELECT toUnixTimestamp(now()) FROM system.local")
+                .one(
+                    RequestKind::Read,
+                    "SELECT toUnixTimestamp(now()) FROM system.local",
+                )
                 .await?,
             log: LogStatements::prepare(&with).await?,
             shards: ShardStatements::prepare(&with).await?,

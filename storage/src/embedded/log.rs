@@ -34,9 +34,9 @@ pub use committer::{
 };
 pub use config::{Failpoints, GroupWritten, LogConfig, OnFatal, OnGroup};
 pub use error::LogError;
-pub(super) use segment::segment_name;
 pub use record::RECORD_OVERHEAD;
 pub use recovery::ReplayError;
+pub(super) use segment::segment_name;
 pub use segment::{Disk, LogIo};
 pub use writer::Group;
 

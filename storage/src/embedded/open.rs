@@ -205,7 +205,12 @@ fn number(shared: &StoreInner, name: &'static str) -> Result<Option<u64>, StoreE
     let Some(row) = shared.projection.row(&meta(name))? else {
         return Ok(None);
     };
-    let bytes = row.value.try_into().map_err(|_| StoreError::corrupt("row of the store", format!("{name} is not eight bytes long")))?;
+    let bytes = row.value.try_into().map_err(|_| {
+        StoreError::corrupt(
+            "row of the store",
+            format!("{name} is not eight bytes long"),
+        )
+    })?;
     Ok(Some(u64::from_be_bytes(bytes)))
 }
 

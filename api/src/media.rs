@@ -4,10 +4,11 @@ use zajil_actors::media::{MAX_FILE_BYTES, MediaError, StoredMedia};
 use zajil_contract::media::{DeleteMedia, GetMedia, Media};
 use zajil_contract::route::Nothing;
 use zajil_contract::time::ApiTime;
+use zajil_model::access::Permission;
 use zajil_model::id::MediaId;
 use zajil_model::problem;
 
-use crate::auth::Caller;
+use crate::auth::{Caller, Identity};
 use crate::call::Call;
 use crate::error::{Answer, ApiError};
 use crate::router::Router;
@@ -56,16 +57,19 @@ async fn delete_media(call: &Call<DeleteMedia>) -> Answer<Nothing> {
 }
 
 /// Finds a file. Also returns `NotFound` if an instance received the file and the caller may not
-/// use this instance.
+/// use this instance. A received file is part of an inbound message, so an API key that may not read
+/// messages can neither send it on nor delete it.
 pub(crate) async fn find(caller: &Caller, id: MediaId) -> Answer<StoredMedia> {
     let stored = match caller.media().find(caller.account, id).await {
-        Err(MediaError::NotFound) => return Box::pin(inbound_id::find(caller, id)).await,
+        Err(MediaError::NotFound) => Box::pin(inbound_id::find(caller, id)).await?,
         found => found?,
     };
-    if stored.instance.is_none_or(|to| caller.may_use(to)) {
-        Ok(stored)
-    } else {
-        Err(ApiError::NOT_FOUND)
+    match (stored.instance, &caller.identity) {
+        (Some(to), _) if !caller.may_use(to) => Err(ApiError::NOT_FOUND),
+        (Some(_), Identity::Key(key, _)) if !key.may(Permission::ReadMessages) => {
+            Err(problem::missing_permission(Permission::ReadMessages.label()).into())
+        }
+        _ => Ok(stored),
     }
 }
 

@@ -252,6 +252,51 @@ async fn ids_of_other_accounts_and_instances_give_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn key_that_cannot_read_cannot_use_a_received_file() {
+    let (server, message) = server_with_inbound_file().await;
+    tokio::time::sleep(Duration::from_secs(61)).await;
+    let received =
+        server.get("/messages/inbound").await.data()["data"][0]["media"]["id"].to_string();
+    let sender = server
+        .new_key(server.account, &[Permission::SendMessage])
+        .await;
+
+    for id in [&message, &received] {
+        let path = format!("/graph/{id}");
+        for refused in [
+            send_file(&server, &sender, "my-instance", id).await,
+            ask(&server, &sender, "GET", &path).await,
+            ask(&server, &sender, "DELETE", &path).await,
+        ] {
+            assert_eq!(refusal(&refused), (403, 10), "{}", refused.text);
+        }
+        let body =
+            json!({ "instance": "my-instance", "recipient": "+966500000001", "media_id": id });
+        let file = format!("/media/{id}");
+        for (method, path) in [("POST", "/messages/send-media"), ("DELETE", file.as_str())] {
+            let refused = server.call_with(method, path, &sender, body.clone()).await;
+            assert_eq!(refused.code(), "missing_permission", "{path}");
+        }
+        assert_eq!(get(&server, &format!("{path}/content")).await.text, CONTENT);
+    }
+
+    // An upload with the same content is a file of the account itself.
+    let own = upload(&server).await;
+    assert_eq!(
+        send_file(&server, &sender, "my-instance", &own)
+            .await
+            .status,
+        200
+    );
+    assert_eq!(
+        ask(&server, &sender, "DELETE", &format!("/graph/{own}"))
+            .await
+            .status,
+        200
+    );
+}
+
+#[tokio::test(start_paused = true)]
 async fn refusals_have_the_codes_of_meta() {
     let server = TestServer::new().await;
     let sender = server

@@ -70,9 +70,7 @@ pub(super) async fn edit_channel_template(
         let category = body.category.unwrap_or(old.category);
         let mut draft = TemplateDraft::new(&old.name, &old.language, category, &body.components.0);
         if let Some(seconds) = body.message_send_ttl_seconds {
-            draft
-                .options
-                .insert("message_send_ttl_seconds".to_owned(), seconds.into());
+            draft.edit_time_to_live(&old, seconds);
         }
         let files = prepare(call, &instance, &mut draft, body.examples).await?;
         let buttons = stop_buttons::of_draft(&draft, body.stop_buttons.0)?;

@@ -26,6 +26,8 @@ pub struct TemplateDraft {
     pub components: TemplateComponents,
     /// Further fields of the request, by Meta's names.
     pub options: Map<String, Value>,
+    /// Whether the draft is an edit that changes only the options.
+    pub keeps_content: bool,
 }
 
 /// A stored file that is the example of a header.
@@ -46,7 +48,21 @@ impl TemplateDraft {
             category,
             components: TemplateComponents::parse(components),
             options: Map::new(),
+            keeps_content: false,
         }
+    }
+
+    /// Makes the draft an edit of `old` that sets the time to live.
+    ///
+    /// Meta lists an authentication template with the texts that it has written itself, and refuses
+    /// them in an edit. So if the draft repeats them, Meta gets only the time to live.
+    pub fn edit_time_to_live(&mut self, old: &ChannelTemplate, seconds: i64) {
+        self.options.insert(rules::TTL.to_owned(), seconds.into());
+        let [new, old] = [self.components.clone(), old.components()].map(|mut parts| {
+            parts.take_examples(&[]);
+            parts
+        });
+        self.keeps_content = self.category == TemplateCategory::Authentication && new == old;
     }
 
     /// Adds examples to the parts that have none. `examples` has the names of a message's parameters.

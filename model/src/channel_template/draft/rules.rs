@@ -26,7 +26,7 @@ const MAX_CARD_BUTTONS: usize = 2;
 /// Meta's longest codes, such as `prs_AF`, have six characters.
 const MAX_LANGUAGE: usize = 8;
 
-const TTL: &str = "message_send_ttl_seconds";
+pub(super) const TTL: &str = "message_send_ttl_seconds";
 
 /// Collects the faults of a draft.
 pub(super) struct Checker {
@@ -57,6 +57,9 @@ pub(super) fn check(draft: &TemplateDraft) -> Vec<Problem> {
     }
     if let Some(seconds) = draft.options.get(TTL).and_then(Value::as_i64) {
         checker.time_to_live(seconds);
+    }
+    if draft.keeps_content {
+        return checker.faults;
     }
     let parts = &draft.components;
     if draft.is_from_library() {

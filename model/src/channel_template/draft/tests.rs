@@ -222,6 +222,23 @@ fn time_to_live_depends_on_the_category() {
 }
 
 #[test]
+fn listed_login_text_passes_only_unchanged_with_a_time_to_live() {
+    let parts = |text| [body(text), buttons(&[link("https://shop.example/code")])];
+    let old = draft(Authentication, &parts("*{{1}}* is your code.")).submitted();
+    let edit = |category, components: &str, seconds| {
+        let mut draft = TemplateDraft::new("offer", "en_US", category, components);
+        draft.edit_time_to_live(&old, seconds);
+        (draft.keeps_content, paths(&draft).len())
+    };
+
+    assert_eq!(edit(Authentication, &old.components, 300), (true, 0));
+    assert_eq!(edit(Authentication, &old.components, 901), (true, 1));
+    assert!(!edit(Utility, &old.components, 300).0);
+    let changed = json!(parts("Use this code")).to_string();
+    assert_eq!(edit(Authentication, &changed, 300), (false, 2));
+}
+
+#[test]
 fn library_template_has_no_components() {
     let mut draft = draft(Utility, &[body("Hello")]);
     draft.options.insert(

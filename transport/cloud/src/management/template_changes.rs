@@ -51,7 +51,7 @@ fn body(draft: &TemplateDraft, edited: Option<&ChannelTemplate>) -> Value {
         "POSITIONAL"
     };
     let mut body = Value::Object(draft.options.clone());
-    if !draft.is_from_library() {
+    if !draft.is_from_library() && !draft.keeps_content {
         body["components"] = draft.components.json().clone();
         body["parameter_format"] = format.into();
     }

@@ -57,7 +57,10 @@ impl Templates {
                 edited.0[field] = value.clone();
             }
         }
-        check(&mut edited)?;
+        // A template from the start has no examples, and a new time to live needs none.
+        if !request["components"].is_null() || !request["category"].is_null() {
+            check(&mut edited)?;
+        }
         match edited.text("status") {
             "APPROVED" => {
                 require(

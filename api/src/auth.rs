@@ -27,6 +27,7 @@ use account::find_account;
 mod access;
 pub(crate) mod account;
 mod room;
+mod token_in_body;
 pub(crate) mod trail;
 
 pub(crate) use access::{Admitted, Visitor};
@@ -197,9 +198,16 @@ async fn call_as(caller: Caller, mut request: Request, router: Router) -> Respon
 async fn authenticate_key(
     state: &ApiState,
     access: RouteAccess,
-    request: Request,
+    mut request: Request,
     router: Router,
 ) -> Response {
+    if token_in_body::is_possible(access, &request) {
+        // Boxed, so that other requests do not carry the size of the form parser.
+        request = match Box::pin(token_in_body::copy_to_header(state, request)).await {
+            Ok(request) => request,
+            Err(error) => return error.into_response(),
+        };
+    }
     let address = state.address(request.extensions(), request.headers());
     let text = key_text(access.scheme, &request);
     let key = match find_key(state, text, address).await {

@@ -1,7 +1,7 @@
 //! Meta's own format, for programs that were written for the Cloud API.
 //!
-//! Handlers translate, and call the code of the other routes. They return the usual errors, which the
-//! middleware passes through [`error`].
+//! Handlers call the code of the other routes. They return the usual errors, which the middleware
+//! passes through [`error`].
 
 use http::StatusCode;
 use serde::Serialize;
@@ -14,6 +14,7 @@ use crate::response;
 use crate::router::Router;
 
 pub(crate) mod error;
+mod extra_fields;
 mod files;
 mod ids;
 mod lookups;
@@ -21,6 +22,7 @@ mod numbers;
 pub(crate) mod path;
 mod query;
 mod read_mark;
+mod recipient;
 mod send;
 mod templates;
 pub(crate) mod webhook;

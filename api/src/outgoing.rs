@@ -12,7 +12,7 @@ use zajil_model::hold::HeldContent;
 use zajil_model::id::{AccountId, ContactId, RequestId, TemplateId};
 use zajil_model::instance::Instance;
 use zajil_model::message::{
-    DEFAULT_TTL_SECONDS, Lane, Message, OnAmbiguous, Payload, Purpose, limits,
+    DEFAULT_TTL_SECONDS, ExtraFields, Lane, Message, OnAmbiguous, Payload, Purpose, limits,
 };
 use zajil_model::phone::Country;
 use zajil_model::problem;
@@ -51,6 +51,7 @@ pub(crate) struct DeliveryOptions {
     /// Id of the message to quote.
     pub(crate) reply_to: Option<Box<str>>,
     pub(crate) link_preview: bool,
+    pub(crate) extra_fields: Option<Box<ExtraFields>>,
 }
 
 impl DeliveryOptions {
@@ -217,6 +218,7 @@ pub(crate) fn message(
         reply_to: delivery.reply_to,
         list_position: None,
         origin_at: None,
+        extra_fields: delivery.extra_fields,
     }
 }
 

@@ -74,8 +74,8 @@ pub(crate) struct SendDraft {
     pub(crate) lane: Lane,
     pub(crate) delivery: DeliveryOptions,
     pub(crate) client_ref: Option<Box<str>>,
-    /// A request in Meta's format may name a message that still waits.
-    pub(crate) is_graph: bool,
+    /// See [`ChannelRules::is_relayed`].
+    pub(crate) is_relayed: bool,
 }
 
 #[derive(Debug)]
@@ -131,7 +131,7 @@ pub(crate) async fn send<T>(
     let (delivery, client_ref) = (draft.delivery, draft.client_ref);
     let mut message = outgoing::message(recipient.clone(), payload, delivery, client_ref);
     let mut rules = ChannelRules::of(call, &instance)?;
-    rules.defers_ids = draft.is_graph;
+    rules.is_relayed = draft.is_relayed;
     // Check the reply window before the file. Otherwise, Zajil might download and store a file for
     // a message that it then refuses.
     let has_open_window = rules.has_open_window(&message).await?;
@@ -152,7 +152,7 @@ pub(crate) async fn send<T>(
     }
     call.warn(rules.warning(&message));
     // Meta's format has no place for warnings.
-    if !draft.is_graph {
+    if !draft.is_relayed {
         outgoing::warn_of_hold(call, &instance, &message).await;
     }
     let sender = Arc::clone(&instance);

@@ -100,6 +100,7 @@ impl MessageGenerator {
             reply_to: None,
             list_position: None,
             origin_at: None,
+            extra_fields: None,
         }
     }
 

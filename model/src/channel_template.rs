@@ -34,8 +34,8 @@ const MAX_HEADER: usize = 60;
 const MAX_BODY: usize = 1_024;
 const MAX_URL: usize = 2_000;
 
-/// Meta's time to live for an authentication template that has none of its own, in seconds.
-const DEFAULT_CODE_TTL: u32 = 600;
+/// Meta's time to live for a login code that has none of its own, in seconds.
+pub const DEFAULT_CODE_TTL: u32 = 600;
 
 crate::listed_enum! {
     /// Category that the channel assigned to a template.

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::message::{Message, Payload, Purpose};
+use crate::message::{ExtraFields, Message, Payload, Purpose};
 use crate::refusal::{Failure, Reason};
 use crate::time::Timestamp;
 
@@ -55,19 +55,27 @@ pub struct HeldContent<'a> {
     /// Name and language.
     pub template: Option<(&'a str, &'a str)>,
     pub purpose: Purpose,
+    /// Whether Meta delivers the message to people who have not written first: it is a template, or
+    /// Meta [makes one of it](ExtraFields::is_direct_send).
+    pub needs_no_window: bool,
 }
 
 impl<'a> HeldContent<'a> {
     pub fn of(message: &'a Message, purpose: Purpose) -> Self {
-        Self::of_payload(&message.payload, purpose)
+        Self::of_parts(&message.payload, message.extra_fields.as_deref(), purpose)
     }
 
-    pub fn of_payload(payload: &'a Payload, purpose: Purpose) -> Self {
+    /// For a message that is not complete yet.
+    pub fn of_parts(payload: &'a Payload, extra: Option<&ExtraFields>, purpose: Purpose) -> Self {
         let template = match payload {
             Payload::Template(template) => Some((&*template.name, &*template.language)),
             _ => None,
         };
-        Self { template, purpose }
+        Self {
+            template,
+            purpose,
+            needs_no_window: template.is_some() || extra.is_some_and(|extra| extra.is_direct_send),
+        }
     }
 }
 
@@ -149,8 +157,7 @@ impl Hold {
             HoldScope::Account | HoldScope::Instance => true,
             HoldScope::Recipient => false,
             HoldScope::Marketing => content.purpose == Purpose::Marketing,
-            // People who have not written first can only get templates.
-            HoldScope::FirstContacts => content.template.is_some() && !self.is_own_limit(),
+            HoldScope::FirstContacts => content.needs_no_window && !self.is_own_limit(),
             HoldScope::Template => {
                 let held = self.template.as_ref();
                 held.is_some_and(|(name, language)| content.template == Some((name, language)))
@@ -282,6 +289,7 @@ mod tests {
             reply_to: None,
             list_position: None,
             origin_at: None,
+            extra_fields: None,
         }
     }
 
@@ -313,6 +321,24 @@ mod tests {
         assert_eq!([held(&offer), held(&invoice)], [true, false]);
         assert!(!held(&message(Payload::Text("offer".into()))));
         assert_eq!(holds.of_all(NOW), None);
+    }
+
+    #[test]
+    fn hold_of_first_contacts_keeps_direct_send_back() {
+        let with_fields = |is_direct_send| Message {
+            extra_fields: Some(Box::new(ExtraFields {
+                json: "{}".into(),
+                is_direct_send,
+            })),
+            ..message(Payload::Text("hello".into()))
+        };
+        let (offer, mut holds) = (template("offer"), Holds::default());
+        holds.add(hold(HoldScope::FirstContacts, &offer, 60).unwrap(), NOW);
+
+        let held = [offer, with_fields(true), with_fields(false)]
+            .map(|message| holds.of(&message, Purpose::Service, NOW).is_some());
+
+        assert_eq!(held, [true, true, false]);
     }
 
     #[test]

@@ -23,7 +23,7 @@ pub use payload::{
     Button, Buttons, ContactCard, Edit, LinkButton, List, ListRow, Location, MessageKey, Payload,
     Poll, Reaction, Section, TemplateMessage,
 };
-pub use raw::{RawContent, RawFile, RawMessage};
+pub use raw::{ExtraFields, RawContent, RawFile, RawMessage};
 pub use text::{MessageText, share_texts};
 
 crate::listed_enum! {
@@ -184,6 +184,9 @@ pub struct Message {
     /// the erasure, which may be dated ahead of the clock.
     #[serde(rename = "o", default, skip_serializing_if = "Option::is_none")]
     pub origin_at: Option<Timestamp>,
+    /// Version 0.4 ignores these fields, so a node accepts none while its cluster has such a node.
+    #[serde(rename = "x", default, skip_serializing_if = "Option::is_none")]
+    pub extra_fields: Option<Box<ExtraFields>>,
 }
 
 /// Where a message is in the list of its batch: the number of its row from 0, and its line from 1.
@@ -205,7 +208,12 @@ impl Message {
     pub fn size_bytes(&self) -> usize {
         /// Fields beside the payload, and bookkeeping.
         const OVERHEAD: usize = 128;
-        OVERHEAD + self.payload.size_bytes() + self.reply_to.as_ref().map_or(0, |id| id.len())
+        let quote = self.reply_to.as_ref().map_or(0, |id| id.len());
+        let extra = self
+            .extra_fields
+            .as_ref()
+            .map_or(0, |extra| extra.json.len());
+        OVERHEAD + self.payload.size_bytes() + quote + extra
     }
 
     /// Returns the time by which an erasure judges a message that was accepted at `created_at`. A

@@ -28,6 +28,7 @@ use crate::tcp_proxy::{LoadBalancer, ProxyTarget, TcpProxy};
 mod cluster;
 pub mod many;
 mod people;
+mod relayed;
 mod scenario;
 
 pub use cluster::CloudCluster;

@@ -94,6 +94,7 @@ impl PartContent {
         HeldContent {
             template: template.map(|(name, language)| (&**name, &**language)),
             purpose: self.purpose,
+            needs_no_window: template.is_some(),
         }
     }
 }

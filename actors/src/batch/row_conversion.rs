@@ -258,6 +258,7 @@ impl RowConverter<'_> {
                 origin_at: source
                     .origin_at
                     .or_else(|| self.suppressed.after_erasure(&row.recipient)),
+                extra_fields: None,
             }),
             _ => Err(errors),
         }

@@ -92,6 +92,7 @@ pub(crate) fn text(recipient: &str, content: &str) -> Message {
         reply_to: None,
         list_position: None,
         origin_at: None,
+        extra_fields: None,
     }
 }
 

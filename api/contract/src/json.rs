@@ -67,6 +67,15 @@ impl JsonValue<'_> {
         }
     }
 
+    /// Replaces a text that contains a JSON object or array by that value.
+    pub(crate) fn decode(&mut self) {
+        if let Self::Text(text) = self
+            && let Ok(value @ (Self::Object(_) | Self::List(_))) = read_owned(text)
+        {
+            *self = value;
+        }
+    }
+
     pub fn to_json(&self) -> String {
         // Serialization fails only for maps whose keys are not strings. A `JsonValue` contains no
         // such map.
@@ -87,6 +96,15 @@ impl JsonValue<'_> {
     }
 }
 
+/// [Decodes](JsonValue::decode) the members that have one of these names.
+pub(crate) fn decode_members(members: &mut [Member<'_>], names: &[&str]) {
+    for (name, value) in members {
+        if names.contains(&&**name) {
+            value.decode();
+        }
+    }
+}
+
 /// Parses a body. The error completes the sentence "The body is not valid JSON: …".
 pub(crate) fn parse(body: &[u8]) -> Result<JsonValue<'_>, String> {
     read(body).map_err(|error| error.to_string())
@@ -101,6 +119,13 @@ fn read<'b, T: Deserialize<'b>>(body: &'b [u8]) -> serde_json::Result<T> {
         // This error names the line and the column.
         Err(_) => serde_json::from_slice(body),
     }
+}
+
+/// Parses a text as a stream, so that the value borrows nothing from it.
+fn read_owned<'a>(text: &str) -> serde_json::Result<JsonValue<'a>> {
+    let mut reader = serde_json::Deserializer::from_reader(text.as_bytes());
+    let value = JsonValue::deserialize(&mut reader)?;
+    reader.end().map(|()| value)
 }
 
 impl<'de> Deserialize<'de> for JsonValue<'de> {
@@ -269,6 +294,21 @@ mod tests {
 
         assert!(parse(many.as_bytes()).unwrap_err().contains("more than"));
         assert!(parse(deep.as_bytes()).unwrap_err().contains("recursion"));
+    }
+
+    #[test]
+    fn only_one_unambiguous_object_or_array_is_decoded() {
+        let decoded = |text: &'static str| {
+            let mut value = JsonValue::Text(text.into());
+            value.decode();
+            value
+        };
+
+        assert_eq!(decoded(r#" {"a": ["é"]}"#).to_json(), r#"{"a":["é"]}"#);
+        assert_eq!(decoded("[]"), JsonValue::List(vec![]));
+        for text in ["7", "\"a\"", "{} {}", "{", r#"{"a":1,"\u0061":2}"#] {
+            assert_eq!(decoded(text), JsonValue::Text(text.into()));
+        }
     }
 
     #[test]

@@ -91,6 +91,17 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
         self.take_member(name).filter(|value| !value.is_blank())
     }
 
+    /// Removes and returns the remaining fields that are not blank.
+    pub(crate) fn take_rest(&mut self) -> Vec<Member<'a>> {
+        self.members.retain(|(_, value)| !value.is_blank());
+        std::mem::take(&mut self.members)
+    }
+
+    /// Lets these fields be written as a text that contains their JSON.
+    pub(crate) fn decode(&mut self, names: &[&str]) {
+        json::decode_members(&mut self.members, names);
+    }
+
     /// Whether a field is present and not blank.
     pub fn has(&self, name: &str) -> bool {
         self.members

@@ -4,7 +4,7 @@ use axum::body::Body;
 use axum::extract::Request;
 use http::request::Parts;
 use parking_lot::Mutex;
-use zajil_contract::route::{BodyKind, INTEGRATION};
+use zajil_contract::route::{BodyKind, GRAPH, INTEGRATION};
 
 use super::idempotency::idempotency_key;
 use super::{Answer, Context};
@@ -51,7 +51,10 @@ impl ReceivedBody {
         };
         let bytes = if matches!(kind, BodyKind::OptionalJson | BodyKind::Unread) {
             body::read_all(headers, body, limit, budget).await?
-        } else if head.uri.path().starts_with(INTEGRATION) {
+        } else if [INTEGRATION, GRAPH]
+            .iter()
+            .any(|api| head.uri.path().starts_with(api))
+        {
             body::json_or_form(headers, body, limit, budget).await?
         } else {
             body::json(headers, body, limit, budget).await?

@@ -253,6 +253,7 @@ fn message() -> Message {
         reply_to: None,
         list_position: None,
         origin_at: None,
+        extra_fields: None,
     }
 }
 

@@ -158,7 +158,6 @@ const fn status_and_code(error: &ErrorCode, status: StatusCode) -> (StatusCode, 
         }
         ErrorCode::OutcomeUnknown | ErrorCode::Internal => (status, UNKNOWN_ERROR),
         ErrorCode::RecipientSuppressed => (refused, OPTED_OUT),
-        ErrorCode::NoOpenWindow => (refused, NO_OPEN_WINDOW),
         ErrorCode::UnsupportedByChannel => (refused, UNSUPPORTED_TYPE),
         ErrorCode::InstanceUnavailable => (refused, NOT_REGISTERED),
         _ => (refused, INVALID_PARAMETER),
@@ -172,7 +171,6 @@ fn details(failure: &envelope::Failure) -> String {
     let sentence = match failure.error_code {
         ErrorCode::InvalidKey => "The access token must be a valid API key of Zajil.",
         ErrorCode::NotFound => "The id in the path does not exist, or this API key may not use it.",
-        ErrorCode::NoOpenWindow => Reason::NoOpenWindow.message(),
         _ => &failure.message,
     };
     sentence.to_owned()

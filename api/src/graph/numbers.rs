@@ -7,7 +7,7 @@ use zajil_model::instance::{Instance, TransportKind};
 use crate::auth::Caller;
 use crate::error::{Answer, ApiError};
 
-const CLOUD: TransportKind = TransportKind::new("cloud");
+pub(super) const CLOUD: TransportKind = TransportKind::new("cloud");
 
 /// Finds an instance by Meta's id of its number, or by its own id or name.
 pub(super) async fn find(caller: &Caller, id: &str) -> Answer<Arc<Instance>> {

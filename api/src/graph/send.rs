@@ -1,4 +1,7 @@
 //! Route that sends a message in Meta's format: the fields around its content, and the response.
+//!
+//! A number of the Cloud API relays the message. Zajil checks the recipient, the opt-outs, the
+//! purpose and the size, and Meta judges the rest. Other channels get a translation of the message.
 
 use std::sync::Arc;
 
@@ -15,7 +18,7 @@ use zajil_model::problem;
 
 use super::ids::{NamedMessage, message_id};
 use super::read_mark::send_read_mark;
-use super::{error, numbers};
+use super::{error, extra_fields, numbers, recipient};
 use crate::call::{Call, Context, Json, Reply};
 use crate::error::{Answer, ApiError};
 use crate::messages::view::jid;
@@ -72,48 +75,63 @@ async fn send_message(
         on_ambiguous: SendContext::of(call).await?.on_ambiguous,
         ..DeliveryOptions::default()
     };
-    let mut file = None;
+    let is_relayed = instance.transport == numbers::CLOUD;
+    let (input, client_ref) = (message.input.clone(), message.callback_data.clone());
+    let (mut target, mut file) = (None, None);
+    // An error is kept in the draft, because a repeated request must get its first response.
     let payload = async {
+        let address = recipient::read(call, instance, &message).await?;
         if let Some(quoted) = &message.quoted {
             let named = NamedMessage::find(call, instance, "context.message_id", quoted).await?;
             delivery.reply_to = Some(named.into_key_id(call));
         }
-        match message.body {
+        let payload = match message.body {
             MessageBody::Reaction { target, emoji } => {
-                reaction(call, instance, &message.recipient, &target, emoji).await
+                reaction(call, instance, &address, &target, emoji).await?
             }
             MessageBody::Content { kind, value } => {
-                let content = Content::read(call, instance, &kind, value).await;
+                let content = Content::read(call, instance, &kind, value, is_relayed).await;
                 let content = content.map_err(error::of_content)?;
-                if content.code_ttl.is_some() {
-                    refuse_held_code(call, instance, &content).await?;
-                }
                 delivery.ttl = content.code_ttl;
                 (file, delivery.purpose) = (content.file, content.purpose);
-                Ok(content.payload)
+                content.payload
             }
+        };
+        let has_code_template = delivery.ttl.is_some();
+        let is_direct_code =
+            extra_fields::add(call, instance, message.extra_fields, &mut delivery)?;
+        if has_code_template || is_direct_code {
+            refuse_held_code(call, instance, &payload, &delivery).await?;
         }
+        target = Some(RecipientRef::Address(address));
+        Ok(payload)
     }
     .await;
     let is_template = matches!(payload, Ok(Payload::Template(_)));
     let draft = SendDraft {
         instance: instance.id.to_string(),
-        target: Some(RecipientRef::Address(message.recipient)),
+        target,
         body: payload.map_or_else(DraftBody::Refused, DraftBody::Other),
         file,
         lane: Lane::Normal,
         delivery,
-        client_ref: message.callback_data.map(Box::from),
-        is_graph: true,
+        client_ref: client_ref.map(Box::from),
+        is_relayed,
     };
-    let answer = |sent: PendingSend<'_>| show_accepted(&sent, &message.input, is_template);
+    let answer = |sent: PendingSend<'_>| show_accepted(&sent, &input, is_template);
     let report = ValidationReport::default();
     sends::send(call, draft, report, answer).await
 }
 
 /// Refuses a login code that would expire in the queue, so that the program can send it another way.
-async fn refuse_held_code(api: &ApiState, instance: &Arc<Instance>, code: &Content) -> Answer<()> {
-    let held = HeldContent::of_payload(&code.payload, code.purpose.unwrap_or(Purpose::Service));
+async fn refuse_held_code(
+    api: &ApiState,
+    instance: &Arc<Instance>,
+    payload: &Payload,
+    delivery: &DeliveryOptions,
+) -> Answer<()> {
+    let purpose = delivery.purpose.unwrap_or(Purpose::Service);
+    let held = HeldContent::of_parts(payload, delivery.extra_fields.as_deref(), purpose);
     let Some(hold) = api.instances().lasting_hold(instance, held).await else {
         return Ok(());
     };

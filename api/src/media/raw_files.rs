@@ -3,7 +3,8 @@
 use std::slice::from_ref;
 use std::sync::Arc;
 
-use serde_json::Value;
+use serde_json::{Value, json};
+use zajil_contract::graph::decode_content;
 use zajil_contract::validate::ValidationReport;
 use zajil_model::id::MediaId;
 use zajil_model::instance::Instance;
@@ -37,7 +38,8 @@ pub(crate) async fn attach_raw_files(
     let Some(content) = content else {
         return Ok(());
     };
-    let json: Value = serde_json::from_str(&content.json).map_err(|_| ApiError::INTERNAL)?;
+    let written = serde_json::from_str(&content.json).map_err(|_| ApiError::INTERNAL)?;
+    let json = json!(decode_content(&content.kind, written));
     let mut all = Vec::new();
     collect(
         &json,
@@ -50,6 +52,10 @@ pub(crate) async fn attach_raw_files(
             &content.kind,
             problem::too_many_files(MAX_FILES),
         ));
+    }
+    if !all.is_empty() {
+        // The pointers to the ids cannot lead into a text that contains JSON.
+        content.json = json.to_string().into();
     }
     for named in all {
         let chosen = named.find(caller, &content.kind).await?;

@@ -1,7 +1,16 @@
 //! The content of a message as JSON, with the field names of its request.
 
 use serde_json::{Value, json};
-use zajil_model::message::{List, MediaMessage, Payload};
+use zajil_model::message::{List, MediaMessage, Message, Payload};
+
+/// Returns the payload with the fields that Meta gets beside it.
+pub(super) fn content_json(message: &Message) -> Value {
+    let mut json = payload_json(&message.payload);
+    if let Some(extra) = &message.extra_fields {
+        json["extra_fields"] = parse(&extra.json).into();
+    }
+    json
+}
 
 pub(crate) fn payload_json(payload: &Payload) -> Value {
     let mut json = own_fields(payload);

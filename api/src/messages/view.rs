@@ -18,7 +18,7 @@ use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
 use zajil_model::wait::WaitStatus;
 
-use super::payload::payload_json;
+use super::payload::content_json;
 use crate::auth::Caller;
 use crate::error::{Answer, ApiError};
 use crate::instances::lookup::InstanceNames;
@@ -132,7 +132,7 @@ pub(crate) fn show_message_detail(
         batch_id: record.chunk.batch().map(|batch| batch.get()),
         client_ref: message.client_ref.clone(),
         priority: record.chunk.queue.lane().into(),
-        payload: payload_json(&message.payload),
+        payload: content_json(message),
         ttl: message.ttl_seconds,
         send_at: optional_time(message.send_at),
         on_ambiguous: message.on_ambiguous.into(),

@@ -17,8 +17,9 @@ pub(crate) struct ChannelRules<'a> {
     instance: &'a Instance,
     channel: &'a dyn TransportFactory,
     capabilities: Capabilities,
-    /// Whether the transport looks up an id that the channel has not reported yet.
-    pub(crate) defers_ids: bool,
+    /// Whether the request has Meta's format and goes to a number of the Cloud API. Meta then
+    /// judges the content and the reply window, and the request may name a message that still waits.
+    pub(crate) is_relayed: bool,
 }
 
 impl<'a> ChannelRules<'a> {
@@ -30,7 +31,7 @@ impl<'a> ChannelRules<'a> {
             instance,
             channel,
             capabilities: channel.capabilities(&instance.settings),
-            defers_ids: false,
+            is_relayed: false,
         })
     }
 
@@ -57,6 +58,9 @@ impl<'a> ChannelRules<'a> {
                 *quoted = self.channel_id("reply_to", quoted).await?;
             }
         }
+        if self.is_relayed {
+            return Ok(());
+        }
         let accepted = self.channel.accepts(message);
         accepted.map_err(|unfit| refusal(self.instance.transport, message.payload.kind(), unfit))
     }
@@ -81,7 +85,7 @@ impl<'a> ChannelRules<'a> {
             .channel_management()
             .channel_id(self.instance, named)
             .await?;
-        if channel_id.is_none() && self.defers_ids {
+        if channel_id.is_none() && self.is_relayed {
             return Ok(named.into());
         }
         channel_id.ok_or_else(|| ApiError::field(field, problem::message_not_reported()))
@@ -91,7 +95,7 @@ impl<'a> ChannelRules<'a> {
     /// for a limited time after the recipient last wrote. Returns `true` for scheduled messages,
     /// because the channel checks them when they are due.
     pub(crate) async fn has_open_window(&self, message: &Message) -> Answer<bool> {
-        let Some(window) = self.capabilities.reply_window else {
+        let Some(window) = self.capabilities.reply_window.filter(|_| !self.is_relayed) else {
             return Ok(true);
         };
         let now = self.api.now();

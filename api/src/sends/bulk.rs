@@ -200,6 +200,7 @@ async fn validate_item(
         purpose,
         reply_to: own_delivery.reply_to.take(),
         link_preview: delivery.link_preview,
+        extra_fields: None,
     };
     let purpose = delivery.purpose.unwrap_or(Purpose::Service);
     if optouts.has_opted_out(&recipient, purpose) {

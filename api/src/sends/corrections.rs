@@ -84,7 +84,7 @@ fn draft(record: &MessageRecord, body: DraftBody, purpose: Purpose) -> SendDraft
             ..DeliveryOptions::default()
         },
         client_ref: None,
-        is_graph: false,
+        is_relayed: false,
     }
 }
 

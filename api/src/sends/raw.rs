@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use zajil_contract::graph::decode_content;
 use zajil_contract::json::JsonValue;
 use zajil_contract::sends::{SendRaw, SentShort};
 use zajil_contract::validate::ValidationReport;
@@ -31,19 +32,24 @@ use known::Reading;
 /// Maximum size of the JSON in bytes: four times the longest text, and room for the data of a Flow.
 const MAX_JSON: usize = 64 << 10;
 
-/// Several times the longest name of Meta's types.
-const MAX_KIND: usize = 64;
+/// Several times the longest name of Meta's types and fields.
+const MAX_NAME: usize = 64;
 
 /// The content goes into a field that is named after its type. As one of these, it could replace
-/// the recipient whose opt-outs were checked, or the id by which statuses are found.
-const ENVELOPE: [&str; 10] = [
+/// the recipient whose opt-outs were checked, the id by which statuses are found, or the whole
+/// request.
+const ENVELOPE: [&str; 14] = [
     "access_token",
+    "batch",
     "biz_opaque_callback_data",
     "context",
+    "group_id",
     "message_id",
     "messaging_product",
+    "method",
     "recipient",
     "recipient_type",
+    "recipients",
     "status",
     "to",
     "type",
@@ -67,7 +73,7 @@ pub(super) async fn send_raw(call: &Call<SendRaw>) -> Answer<Reply<SentShort>> {
     let content = match instance.filter(|_| message.report.is_clean()) {
         Some(instance) => {
             let value = serde_json::from_str(&body.content.0).unwrap_or(JsonValue::Null);
-            Content::read(call, &instance, &body.r#type, value).await
+            Content::read(call, &instance, &body.r#type, value, false).await
         }
         None => Err(ApiError::Invalid(message.report.problems())),
     };
@@ -85,15 +91,19 @@ pub(super) async fn send_raw(call: &Call<SendRaw>) -> Answer<Reply<SentShort>> {
 
 impl Content {
     /// `value` is Meta's field that is named after the type. The paths in errors begin with it.
+    /// If the message `is_relayed`, Meta judges its content.
     pub(crate) async fn read(
         api: &ApiState,
         instance: &Arc<Instance>,
         kind: &str,
         value: JsonValue<'_>,
+        is_relayed: bool,
     ) -> Answer<Self> {
         let content = raw_content(kind, &value)?;
         let has_one_field = matches!(&value, JsonValue::Object(fields) if fields.len() == 1);
-        let (reading, unread) = known::read(kind, value)?;
+        let decoded = decode_content(kind, value.clone());
+        let is_encoded = decoded != value;
+        let (reading, unread) = known::read(kind, decoded, is_relayed)?;
         let is_device = channel_of(api, instance)?
             .capabilities(&instance.settings)
             .is_device;
@@ -107,7 +117,8 @@ impl Content {
                 (purpose, code_ttl) = (Some(found.category.purpose()), found.code_ttl());
                 template.language = found.language;
                 let may_name_files = content.json.contains(r#""id":"#);
-                template.raw = (may_name_files || !unread.is_empty()).then(|| Box::new(content));
+                let differs = may_name_files || is_encoded || !unread.is_empty();
+                template.raw = differs.then(|| Box::new(content));
                 Payload::Template(Box::new(template))
             }
             // The commonest message is not stored twice.
@@ -149,24 +160,34 @@ impl Content {
     }
 }
 
-fn raw_content(kind: &str, value: &JsonValue<'_>) -> Answer<RawContent> {
+/// Whether a client may choose this name for a field of the request that Meta gets.
+pub(crate) fn is_free_name(name: &str) -> bool {
     // In another spelling, a template would escape the check of its purpose.
-    let is_word = kind
+    let is_word = name
         .bytes()
-        .all(|byte| byte.is_ascii_lowercase() || byte == b'_');
-    if !is_word || !(1..=MAX_KIND).contains(&kind.len()) || ENVELOPE.contains(&kind) {
+        .all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_'));
+    is_word && (1..=MAX_NAME).contains(&name.len()) && !ENVELOPE.contains(&name)
+}
+
+/// Returns the JSON of a value that Meta gets, unless it is too large. `field` is for that error.
+pub(crate) fn limited_json(field: &str, value: &JsonValue<'_>) -> Answer<Box<str>> {
+    let json = value.to_json();
+    if json.len() > MAX_JSON {
+        return Err(ApiError::field(field, problem::too_many_bytes(MAX_JSON)));
+    }
+    Ok(json.into())
+}
+
+fn raw_content(kind: &str, value: &JsonValue<'_>) -> Answer<RawContent> {
+    if !is_free_name(kind) {
         return Err(ApiError::field("type", problem::not_a_raw_type()));
     }
     if kind == "reaction" {
         return Err(ApiError::field("type", problem::reaction_has_own_route()));
     }
-    let json = value.to_json();
-    if json.len() > MAX_JSON {
-        return Err(ApiError::field(kind, problem::too_many_bytes(MAX_JSON)));
-    }
     Ok(RawContent {
         kind: kind.into(),
-        json: json.into(),
+        json: limited_json(kind, value)?,
         files: Vec::new(),
     })
 }
@@ -200,7 +221,7 @@ mod tests {
 
     fn on_linked_phone(kind: &str, content: &Value) -> Answer<Content> {
         let json = content.to_string();
-        let (reading, unread) = known::read(kind, serde_json::from_str(&json).unwrap())?;
+        let (reading, unread) = known::read(kind, serde_json::from_str(&json).unwrap(), false)?;
         Content::for_linked_phone(reading, unread)
     }
 

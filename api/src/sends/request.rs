@@ -56,6 +56,7 @@ pub(super) fn take_delivery(
         on_ambiguous: options.on_ambiguous.unwrap_or(context.on_ambiguous),
         purpose: options.purpose,
         link_preview: false,
+        extra_fields: None,
         reply_to: options.reply_to.take().map(|id| id.0),
     };
     delivery.check_due(context, report);

@@ -89,7 +89,7 @@ impl<'a> TypedSend<'a> {
             lane: options.priority.unwrap_or(Lane::Normal),
             delivery,
             client_ref: options.client_ref.map(|text| text.0),
-            is_graph: false,
+            is_relayed: false,
         };
         let call = self.call;
         send(call, draft, report, |sent| {

@@ -273,6 +273,25 @@ async fn old_ivorian_number_can_be_answered_and_opted_out() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn content_in_a_string_is_translated_too() {
+    let server = TestServer::new().await;
+
+    let sent = post(&server, &with(text(), "text", json!(r#"{"body":"Hi"}"#))).await;
+
+    assert_eq!(stored(&server, &sent).await["payload"]["content"], "Hi");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn read_mark_may_name_the_account_to_bill() {
+    let server = TestServer::new().await;
+    let mark = read_mark(&inbound_id(&server).await);
+
+    let marked = post(&server, &with(mark, "messaging_account_id", json!("7"))).await;
+
+    assert_eq!(marked.json(), json!({ "success": true }));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn preview_url_beside_the_text_is_accepted() {
     let server = TestServer::new().await;
 

@@ -16,6 +16,7 @@ mod errors;
 mod graph;
 mod graph_lookups;
 mod graph_webhooks;
+mod graph_window;
 mod isolation;
 mod json;
 mod list_cells;

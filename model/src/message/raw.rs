@@ -35,6 +35,15 @@ pub struct RawFile {
     pub file: Arc<MediaFile>,
 }
 
+/// The fields of a request in Meta's format that Meta gets beside the content, such as `category`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ExtraFields {
+    /// A JSON object without any of the fields that Zajil writes itself.
+    pub json: Box<str>,
+    /// Whether Meta makes a template of the message, so that it can begin a conversation.
+    pub is_direct_send: bool,
+}
+
 impl RawMessage {
     pub(super) fn kind(&self) -> &'static str {
         match (&self.known, &*self.content.kind) {

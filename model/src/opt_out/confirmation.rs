@@ -32,5 +32,6 @@ pub fn message(recipient: Address, text: &str) -> Message {
         reply_to: None,
         list_position: None,
         origin_at: None,
+        extra_fields: None,
     }
 }

@@ -33,6 +33,20 @@ impl Phone {
         let digits = Written::scan(text).ok()?.digits;
         with_calling_code(&digits, Some(self)).filter(|other| is_mobile(*other))
     }
+
+    /// Returns the mobile number that these digits are behind the calling code of `business`. That
+    /// is how Meta documents a recipient without a plus.
+    ///
+    /// Landlines do not count: in Germany, for example, nearly any digits are one. Neither do old
+    /// notations, by which every number of the United States would also be a Mexican one.
+    pub fn national_reading(self, business: Self) -> Option<Self> {
+        let code = Parts::of(business)?.code();
+        let national = Self::from_digits(&format!("{code}{}", self.0)).ok()?;
+        // The length is checked first, because that is much faster than the type.
+        let is_possible = calling_code::check(national).is_ok();
+        (is_possible && national.duplicate_key() == national && is_mobile(national))
+            .then_some(national)
+    }
 }
 
 /// Parses any notation, including E.164.

@@ -27,6 +27,7 @@ fn text() -> Message {
         reply_to: None,
         list_position: None,
         origin_at: None,
+        extra_fields: None,
     }
 }
 

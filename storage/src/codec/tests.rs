@@ -29,6 +29,7 @@ fn chunk(texts: &[&str]) -> Arc<Chunk> {
         reply_to: None,
         list_position: None,
         origin_at: None,
+        extra_fields: None,
     };
     Arc::new(Chunk {
         account: AccountId::new(1).unwrap(),

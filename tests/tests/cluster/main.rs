@@ -10,6 +10,7 @@ mod dashboards;
 mod database;
 mod database_tls;
 mod export_import;
+mod graph_upgrade;
 mod journey;
 mod lost_answers;
 mod many_numbers;

@@ -4,6 +4,7 @@
 use anyhow::Result;
 use http::Method;
 use serde_json::{Value, json};
+use zajil_graph_simulator::credentials::WABA_ID;
 use zajil_model::problem;
 use zajil_tests::cloud_api::CloudScenario;
 use zajil_tests::customer::ids;
@@ -22,6 +23,12 @@ fn graph_code() -> Value {
             ],
         },
     })
+}
+
+/// A login code without a template, for Meta's Direct Send.
+fn direct_code() -> Value {
+    json!({ "messaging_product": "whatsapp", "to": phone_number(1),
+        "text": { "body": "4711 is your code" }, "category": "authentication" })
 }
 
 fn code() -> Value {
@@ -59,6 +66,58 @@ async fn login_code_lives_ten_minutes_unless_the_request_differs() -> Result<()>
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn direct_send_lives_as_long_as_at_meta() -> Result<()> {
+    let scenario = CloudScenario::start_default().await?;
+    let (customer, number, to) = (&scenario.customer, scenario.instance, phone_number(1));
+
+    for (category, asked, expected) in [
+        ("authentication", Value::Null, 600),
+        ("AUTHENTICATION", json!("30"), 30),
+        ("utility", json!(3_600), 3_600),
+        ("utility", Value::Null, 86_400),
+    ] {
+        let mut body = direct_code();
+        (body["category"], body["ttl_seconds"]) = (json!(category), asked);
+        let id = customer.must_send_graph(number, &to, body).await;
+
+        assert_eq!(ttl_of(&scenario, id).await, expected);
+        // The person has never written, so only Direct Send reaches them.
+        customer.await_read(id, seconds(30)).await;
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn edit_changes_only_the_time_to_live_of_codes() -> Result<()> {
+    let scenario = CloudScenario::start_default().await?;
+    let edit = "template channel edit login_code --instance cloud-0 --delivery-ttl";
+
+    let too_long = scenario.run_command(edit, &["901"]).await.unwrap_err();
+    scenario.run_command(edit, &["300"]).await?;
+
+    let range = problem::ttl_out_of_range(30, 900).to_string();
+    assert!(too_long.to_string().contains(&range), "{too_long}");
+    let path = format!("{WABA_ID}/message_templates");
+    let listed = scenario
+        .cloud_api
+        .call(Method::GET, &path, &json!({}))
+        .await;
+    let mut all = listed["data"].as_array().unwrap().iter();
+    let edited = all
+        .find(|template| template["name"] == "login_code")
+        .unwrap();
+    assert_eq!(edited["message_send_ttl_seconds"], 300);
+    let sync = "template channel --instance cloud-0 --sync";
+    scenario.run_command(sync, &[]).await?;
+    let sent = scenario.send_template(&phone_number(1), &code()).await;
+    assert_eq!(
+        ttl_of(&scenario, ids(&sent.expect_status(201))[0]).await,
+        300
+    );
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn expired_token_refuses_codes_warns_senders_and_shows() -> Result<()> {
     let scenario = CloudScenario::start_default().await?;
     let (customer, number, to) = (&scenario.customer, scenario.instance, phone_number(1));
@@ -69,12 +128,14 @@ async fn expired_token_refuses_codes_warns_senders_and_shows() -> Result<()> {
     until("the number is held", seconds(30), is_held).await;
 
     let path = format!("{number}/messages");
-    let refused = customer
-        .call_graph(Method::POST, &path, &graph_code())
-        .await;
-    assert_eq!(refused.expect_status(401).json()["error"]["code"], 190);
+    for code in [graph_code(), direct_code()] {
+        let refused = customer.call_graph(Method::POST, &path, &code).await;
+        assert_eq!(refused.expect_status(401).json()["error"]["code"], 190);
+    }
 
-    let text = json!({ "text": { "body": "Your order is ready" } });
+    let mut text = json!({ "text": { "body": "Your order is ready" } });
+    customer.must_send_graph(number, &to, text.clone()).await;
+    text["category"] = json!("utility");
     customer.must_send_graph(number, &to, text).await;
     let queued = scenario.send_template(&to, &code()).await;
     let queued = queued.expect_status(201).json();

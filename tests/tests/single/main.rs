@@ -31,6 +31,8 @@ mod console;
 mod disk_trouble;
 mod graph_chatwoot;
 mod graph_ids;
+mod graph_recipients;
+mod graph_relay;
 mod graph_webhooks;
 mod idempotency;
 mod isolation;

@@ -41,6 +41,8 @@ struct Request<'a> {
     kind: &'a str,
     #[serde(flatten)]
     content: Content<'a>,
+    #[serde(flatten)]
+    extra_fields: BTreeMap<&'a str, &'a RawValue>,
 }
 
 #[derive(Serialize)]
@@ -114,6 +116,10 @@ pub(crate) fn body(message: &Message, wa_id: WaId, files: &[Box<str>]) -> Option
         Address::User(id) => (None, Some(id)),
     };
     let quoted = message.reply_to.as_deref();
+    let extra_fields = match &message.extra_fields {
+        Some(extra) => serde_json::from_str(&extra.json).ok()?,
+        None => BTreeMap::new(),
+    };
     let request = Request {
         messaging_product: "whatsapp",
         recipient_type: "individual",
@@ -126,6 +132,7 @@ pub(crate) fn body(message: &Message, wa_id: WaId, files: &[Box<str>]) -> Option
         biz_opaque_callback_data: wa_id,
         kind: content.kind(),
         content,
+        extra_fields,
     };
     let mut body = Vec::with_capacity(ENVELOPE + message.size_bytes());
     serde_json::to_writer(&mut body, &request).ok()?;

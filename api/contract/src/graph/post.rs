@@ -1,11 +1,28 @@
 //! The body of `POST /graph/{id}/messages` in Meta's format: a message, or a read mark.
 
-use zajil_model::address::Address;
 use zajil_model::message::limits::{MAX_CALLBACK_DATA, MAX_KEY_ID};
-use zajil_model::problem::Problem;
 
-use crate::json::JsonValue;
+use crate::json::{JsonValue, Member, decode_members};
 use crate::validate::{ObjectReader, field};
+
+/// Parameters of the request itself, which some clients put into the body. They concern Zajil, and
+/// the first two contain the API key or a hash of it. So they are neither stored nor passed on.
+const OF_REQUEST: [&str; 4] = [
+    "access_token",
+    "appsecret_proof",
+    "appsecret_time",
+    "format",
+];
+
+/// The objects and arrays in an interactive message or a template.
+const PARTS: [&str; 6] = [
+    "action",
+    "body",
+    "components",
+    "footer",
+    "header",
+    "language",
+];
 
 #[derive(Debug)]
 pub enum GraphPost<'a> {
@@ -19,11 +36,15 @@ pub enum GraphPost<'a> {
 pub struct NewMessage<'a> {
     /// The recipient as the caller wrote it.
     pub input: String,
-    pub recipient: Address,
+    /// The name of the field that has `input`.
+    pub input_field: &'static str,
+    pub is_for_group: bool,
     /// The id of the message that this one quotes.
     pub quoted: Option<String>,
     pub callback_data: Option<String>,
     pub body: MessageBody<'a>,
+    /// All other fields, such as the `category` of Direct Send.
+    pub extra_fields: Vec<Member<'a>>,
 }
 
 #[derive(Debug)]
@@ -48,6 +69,10 @@ pub struct ReadMark {
 impl<'a> GraphPost<'a> {
     pub(super) fn read(form: &mut ObjectReader<'_, 'a>) -> Self {
         form.required("messaging_product", field::choice(&[("whatsapp", ())]));
+        for name in OF_REQUEST {
+            form.take(name);
+        }
+        form.decode(&["context", "reaction", "typing_indicator"]);
         if form.has("status") {
             ReadMark::read(form).map_or(Self::Invalid, Self::ReadMark)
         } else {
@@ -58,13 +83,14 @@ impl<'a> GraphPost<'a> {
 
 impl<'a> NewMessage<'a> {
     fn read(form: &mut ObjectReader<'_, 'a>) -> Option<Self> {
-        form.optional(
+        let is_for_group = form.optional(
             "recipient_type",
-            field::choice(&[("individual", ()), ("group", ())]),
+            field::choice(&[("individual", false), ("group", true)]),
         );
-        // If both are present, Meta uses the number.
+        // If both are present, Meta uses the number. It gets only the one that Zajil has checked.
         let is_user = form.has("recipient") && !form.has("to");
-        let recipient = form.required(if is_user { "recipient" } else { "to" }, read_recipient);
+        let input_field = if is_user { "recipient" } else { "to" };
+        let input = form.required(input_field, field::scalar);
         form.take("recipient");
         // Meta's own samples have it here, although it belongs into `text`.
         form.take("preview_url");
@@ -75,14 +101,15 @@ impl<'a> NewMessage<'a> {
             "biz_opaque_callback_data",
             field::text(0, MAX_CALLBACK_DATA),
         );
-        let body = MessageBody::read(form)?;
-        let (input, recipient) = recipient?;
+        let body = MessageBody::read(form);
         Some(Self {
-            input,
-            recipient,
+            extra_fields: form.take_rest(),
+            input: input?,
+            input_field,
+            is_for_group: is_for_group == Some(true),
             quoted: quoted.flatten(),
             callback_data,
-            body,
+            body: body?,
         })
     }
 }
@@ -109,6 +136,8 @@ impl<'a> MessageBody<'a> {
 impl ReadMark {
     fn read(form: &mut ObjectReader<'_, '_>) -> Option<Self> {
         form.required("status", field::choice(&[("read", ())]));
+        // It names the account to bill, and a read mark costs nothing.
+        form.take("messaging_account_id");
         let typing = form.nested("typing_indicator", |indicator| {
             indicator.required("type", field::choice(&[("text", ())]))
         });
@@ -119,14 +148,12 @@ impl ReadMark {
     }
 }
 
-/// A number without a plus has its country code, because programs answer to a `wa_id`.
-fn read_recipient(value: JsonValue<'_>) -> Result<(String, Address), Problem> {
-    let input = field::scalar(value)?;
-    let lacks_plus = matches!(input.as_bytes(), [b'0'..=b'9', ..]) && !input.contains('@');
-    let address = if lacks_plus {
-        field::read_chat(&["+", input.as_str()].concat(), None)?
-    } else {
-        field::read_chat(&input, None)?
-    };
-    Ok((input, address))
+/// Returns the content of a message as Meta reads it. Meta takes the content, and each of its parts,
+/// also as a text that contains the JSON. Forms have no other way to write them.
+pub fn decode_content<'a>(kind: &str, mut content: JsonValue<'a>) -> JsonValue<'a> {
+    content.decode();
+    if let ("interactive" | "template", JsonValue::Object(members)) = (kind, &mut content) {
+        decode_members(members, &PARTS);
+    }
+    content
 }

@@ -32,25 +32,28 @@ pub(super) enum Reading {
 }
 
 /// Also returns the paths of the fields that it did not read.
-pub(super) fn read(kind: &str, value: JsonValue<'_>) -> Result<(Reading, Vec<String>), ApiError> {
-    // Chatwoot writes `action` as a text that contains JSON.
-    let written: String;
-    let mut content: JsonValue<'_> = value;
-    if let JsonValue::Object(fields) = &mut content
-        && let Some((_, action)) = fields.iter_mut().find(|(name, _)| name == "action")
-        && let JsonValue::Text(json) = &*action
-    {
-        written = String::from(&**json);
-        *action = serde_json::from_str(&written).unwrap_or(JsonValue::Null);
-    }
+///
+/// Meta judges the content of a relayed message, so Zajil reads it only to show it, and refuses
+/// only what is neither an object nor an array. The exceptions are a template, whose name decides
+/// the purpose, and a text, whose length is its size.
+pub(super) fn read(
+    kind: &str,
+    content: JsonValue<'_>,
+    is_relayed: bool,
+) -> Result<(Reading, Vec<String>), ApiError> {
+    let is_only_shown = is_relayed
+        && !matches!(kind, "template" | "text")
+        && matches!(content, JsonValue::Object(_) | JsonValue::List(_));
     let report = RefCell::new(ValidationReport::default());
     let body = JsonValue::Object(vec![(kind.into(), content)]);
     let reading = any_type(&mut ObjectReader::new(body, FieldPath::Root, &report), kind);
     let mut report = report.into_inner();
-    match reading.filter(|_| report.is_clean()) {
-        Some(reading) => Ok((reading, report.take_ignored())),
-        None => Err(ApiError::Invalid(report.problems())),
-    }
+    let reading = match reading {
+        Some(reading) if is_only_shown || report.is_clean() => reading,
+        None if is_only_shown => Reading::Unknown(Payload::Text(kind.into())),
+        _ => return Err(ApiError::Invalid(report.problems())),
+    };
+    Ok((reading, report.take_ignored()))
 }
 
 fn any_type(body: &mut ObjectReader<'_, '_>, kind: &str) -> Option<Reading> {
@@ -126,8 +129,9 @@ fn interactive(form: &mut ObjectReader<'_, '_>) -> Option<Reading> {
             part.optional("text", field::text(0, MAX_CONTENT))
         })?
     });
+    let unknown = Reading::Unknown(Payload::Text(body.as_deref().unwrap_or(&kind).into()));
     if !["button", "list", "cta_url"].contains(&kind.as_str()) {
-        return Some(Reading::Unknown(Payload::Text(body.unwrap_or(kind).into())));
+        return Some(unknown);
     }
     let body = body.unwrap_or_default();
     if body.is_empty() {
@@ -165,7 +169,7 @@ fn interactive(form: &mut ObjectReader<'_, '_>) -> Option<Reading> {
             })))
         }
     });
-    payload.map(Reading::Known)
+    Some(payload.map_or(unknown, Reading::Known))
 }
 
 fn button(form: &mut ObjectReader<'_, '_>) -> Option<Button> {

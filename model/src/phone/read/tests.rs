@@ -271,3 +271,33 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn digits_have_a_national_reading_only_as_a_mobile_number() {
+    let (us, india, germany, mexico) = (
+        "15550100000",
+        "919876500000",
+        "493012345678",
+        "525512345678",
+    );
+    for (business, digits, expected) in [
+        (us, "6315551234", Some("+16315551234")),
+        (us, "6592345678", Some("+16592345678")),
+        (us, "16315551234", None),
+        (us, "966501234567", None),
+        (india, "9876543210", Some("+919876543210")),
+        (india, "919876543210", None),
+        // Behind +49, these are landlines.
+        (germany, "4915112345678", None),
+        (germany, "436641234567", None),
+        // Behind +52, this is the old notation of a number in Monterrey.
+        (mexico, "18181234567", None),
+        ("9990000000001", "6315551234", None),
+    ] {
+        let [business, phone] = [business, digits].map(|text| Phone::from_digits(text).unwrap());
+        let reading = phone
+            .national_reading(business)
+            .map(|phone| phone.to_string());
+        assert_eq!(reading.as_deref(), expected, "{digits} from {business}");
+    }
+}

@@ -46,8 +46,14 @@ pub(crate) async fn post(
     body: Bytes,
 ) -> Result<Response, ApiError> {
     let authorized = authorize(&headers);
-    let request: Value = serde_json::from_slice(&body)
+    let written: Value = serde_json::from_slice(&body)
         .map_err(|error| ApiError::with_details(100, format!("not JSON: {error}")))?;
+    let recorded = simulator
+        .script
+        .read()
+        .record_bodies
+        .then(|| written.clone());
+    let request = content::decoded(written);
     if request.get("status").is_some() {
         authorized?;
         return mark_read(&simulator, &target.id, &request);
@@ -55,7 +61,8 @@ pub(crate) async fn post(
     let is_marketing_api = uri.path().ends_with("/marketing_messages");
     let accepted = authorized
         .and_then(|()| accept::accept(&simulator, &target.id, &request, is_marketing_api));
-    simulator.record(&ledger_line(&simulator, &target.id, &request, &accepted))?;
+    let line = ledger_line(&simulator, &target.id, &request, recorded, &accepted);
+    simulator.record(&line)?;
     let accepted = accepted?;
     accepted.schedule(&simulator);
     answer(&simulator, &disconnect, &accepted).await;
@@ -94,17 +101,18 @@ fn mark_read(simulator: &Simulator, id: &str, request: &Value) -> Result<Respons
     Ok(respond(StatusCode::OK, &json!({"success": true})))
 }
 
+/// `recorded` is the body as it was written, if the script asks for bodies.
 fn ledger_line(
     simulator: &Simulator,
     phone_number_id: &str,
     request: &Value,
+    recorded: Option<Value>,
     accepted: &Result<Accepted, ApiError>,
 ) -> LedgerLine {
     let text = |value: &Value| value.as_str().map(str::to_owned);
     let accepted = accepted.as_ref();
     let named = || text(&request["to"]).or_else(|| text(&request["recipient"]));
     let kind = request["type"].as_str().unwrap_or("text");
-    let records_body = simulator.script.read().record_bodies;
     LedgerLine {
         id: text(&request["biz_opaque_callback_data"]),
         wamid: accepted
@@ -126,6 +134,6 @@ fn ledger_line(
             .ok()
             .filter(|accepted| accepted.faults.reaches())
             .map(|accepted| accepted.message.category.to_owned()),
-        body: records_body.then(|| request.clone()).into(),
+        body: recorded.into(),
     }
 }

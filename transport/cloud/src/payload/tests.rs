@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 use zajil_model::message::{
-    Button, Buttons, ContactCard, LinkButton, List, ListRow, Location, MediaFile, MediaMessage,
-    MessageKey, Poll, Reaction, Section, TemplateMessage,
+    Button, Buttons, ContactCard, ExtraFields, LinkButton, List, ListRow, Location, MediaFile,
+    MediaMessage, MessageKey, Poll, Reaction, Section, TemplateMessage,
 };
 
 use super::*;
@@ -24,6 +24,7 @@ fn message(to: &str, payload: Payload) -> Message {
         reply_to: None,
         list_position: None,
         origin_at: None,
+        extra_fields: None,
     }
 }
 
@@ -53,6 +54,20 @@ fn text_has_the_common_fields() {
         "type": "text",
         "text": {"body": "مرحبا \"x\""},
     });
+    assert_eq!(serialized(&text), expected);
+}
+
+#[test]
+fn extra_fields_stand_beside_the_content() {
+    let mut text = message("+966501234567", Payload::Text("a".into()));
+    let mut expected = serialized(&text);
+    (expected["category"], expected["config"]) = (json!("utility"), json!({ "a": [1, null] }));
+
+    text.extra_fields = Some(Box::new(ExtraFields {
+        json: r#"{"category":"utility","config":{"a":[1,null]}}"#.into(),
+        is_direct_send: true,
+    }));
+
     assert_eq!(serialized(&text), expected);
 }
 

@@ -125,18 +125,38 @@ fn check_content(
     {
         check_file(simulator, number, kind, id)?;
     }
-    if kind != "template" {
-        return Ok("service");
-    }
-    let template = template::check(&simulator.templates.read(), &request["template"]);
-    let template = template.map_err(|error| match error.code {
-        132_000 if simulator.deviates(Deviation::OtherParameterCode) => ApiError::new(100),
-        _ => error,
-    })?;
-    if template.category() == "authentication" && person.phone.is_none() {
+    let category = if kind == "template" {
+        let template = template::check(&simulator.templates.read(), &request["template"]);
+        let template = template.map_err(|error| match error.code {
+            132_000 if simulator.deviates(Deviation::OtherParameterCode) => ApiError::new(100),
+            _ => error,
+        })?;
+        template.category()
+    } else {
+        free_form_category(request)?
+    };
+    if category == "authentication" && person.phone.is_none() {
         return Err(ApiError::new(131_062));
     }
-    Ok(template.category())
+    Ok(category)
+}
+
+/// Returns the price category of a message without a template. With Direct Send, the request names
+/// it, and the message needs no open window.
+fn free_form_category(request: &Value) -> Result<&'static str, ApiError> {
+    let named = request["category"].as_str().unwrap_or("service");
+    let mut all = ["authentication", "service", "utility"].into_iter();
+    match all.find(|category| category.eq_ignore_ascii_case(named)) {
+        None => Err(ApiError::with_details(
+            100,
+            "Parameter 'category' is unknown",
+        )),
+        Some("service") if !request["ttl_seconds"].is_null() => Err(ApiError::with_details(
+            100,
+            "Parameter 'ttl_seconds' needs Direct Send",
+        )),
+        Some(category) => Ok(category),
+    }
 }
 
 /// Returns the kind and the id of the uploaded file in a message, or in its header.

@@ -4,6 +4,27 @@ use serde_json::Value;
 
 use crate::graph::ApiError;
 
+/// Returns a request without the texts that contain JSON. Meta takes these in place of an object or
+/// an array: whatsapp-api-js writes the content so, and Chatwoot the `action` in it.
+pub(super) fn decoded(mut request: Value) -> Value {
+    let kind = request["type"].as_str().unwrap_or("text");
+    let content = format!("/{kind}");
+    for pointer in [
+        &*content,
+        "/context",
+        "/interactive/action",
+        "/template/components",
+        "/template/language",
+    ] {
+        if let Some(value) = request.pointer_mut(pointer)
+            && let Some(Ok(inner)) = value.as_str().map(serde_json::from_str::<Value>)
+        {
+            *value = inner;
+        }
+    }
+    request
+}
+
 /// Checks the object that is named after the message type.
 pub(super) fn check(kind: &str, body: &Value) -> Result<(), ApiError> {
     let content = Content(&body[kind]);
@@ -25,7 +46,7 @@ pub(super) fn check(kind: &str, body: &Value) -> Result<(), ApiError> {
         "reaction" => content
             .needs("/message_id", 256)
             .and(content.present("/emoji")),
-        "interactive" => interactive(Content(&with_parsed_action(content.0))),
+        "interactive" => interactive(content),
         _ => Ok(()),
     }
 }
@@ -51,15 +72,6 @@ fn contacts(contacts: &Value) -> Result<(), ApiError> {
         .try_for_each(|contact| Content(contact).needs("/name/formatted_name", 1_024))
 }
 
-/// Chatwoot writes `action` as a text that contains JSON.
-fn with_parsed_action(content: &Value) -> Value {
-    let mut parsed = content.clone();
-    if let Some(json) = content["action"].as_str() {
-        parsed["action"] = serde_json::from_str(json).unwrap_or_default();
-    }
-    parsed
-}
-
 fn interactive(content: Content<'_>) -> Result<(), ApiError> {
     let kind = content.0["type"].as_str().unwrap_or_default();
     let body = if kind == "list" { 4_096 } else { 1_024 };
@@ -75,6 +87,7 @@ fn interactive(content: Content<'_>) -> Result<(), ApiError> {
             .needs("/action/parameters/display_text", 20)
             .and(content.needs("/action/parameters/url", 2_000)),
         "location_request_message" | "catalog_message" => content.needs("/action/name", 20),
+        "call_permission_request" | "request_contact_info" => content.present("/action/name"),
         "flow" => content.needs("/action/parameters/flow_cta", 30),
         "product" => content
             .present("/action/catalog_id")

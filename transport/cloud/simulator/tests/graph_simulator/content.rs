@@ -176,3 +176,37 @@ async fn read_mark_is_not_a_message() {
     assert!(graph.ledger().is_empty());
     graph.stop().await;
 }
+
+#[tokio::test]
+async fn content_in_a_string_is_checked_like_an_object() {
+    let graph = Graph::start().await;
+
+    for (count, expected) in [(3, 0), (4, 131_009)] {
+        let content = json!(buttons(count, "Yes").to_string());
+        assert_eq!(code(&graph, "interactive", content).await, expected);
+    }
+    graph.stop().await;
+}
+
+#[tokio::test]
+async fn direct_send_is_billed_by_its_category() {
+    let graph = Graph::start().await;
+
+    for category in ["utility", "AUTHENTICATION", "marketing", "service"] {
+        let message = json!({ "messaging_product": "whatsapp", "to": "+966501234567",
+            "text": { "body": "Hello" }, "category": category, "ttl_seconds": 60 });
+        graph.send(message).await;
+    }
+
+    let lines = graph.ledger().into_iter();
+    assert_eq!(
+        json!(Vec::from_iter(lines.map(|line| (line.billed, line.code)))),
+        json!([
+            ["utility", 0],
+            ["authentication", 0],
+            [null, 100],
+            [null, 100]
+        ])
+    );
+    graph.stop().await;
+}

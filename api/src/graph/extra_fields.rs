@@ -1,0 +1,68 @@
+//! The fields beside the content of a message that Zajil does not write itself, such as `category`
+//! and `messaging_account_id`. A number of the Cloud API passes them on to Meta.
+//!
+//! Zajil reads only the two fields of Meta's Direct Send, with which a free-form message needs no
+//! open window: `category` decides the purpose, and `ttl_seconds` the time to live.
+
+use zajil_contract::json::{JsonValue, Member};
+use zajil_contract::validate::field;
+use zajil_model::channel_template::DEFAULT_CODE_TTL;
+use zajil_model::instance::Instance;
+use zajil_model::message::{DEFAULT_TTL_SECONDS, ExtraFields, Purpose};
+use zajil_model::problem;
+
+use super::numbers::CLOUD;
+use crate::error::Answer;
+use crate::outgoing::DeliveryOptions;
+use crate::sends::raw::{is_free_name, limited_json};
+use crate::state::ApiState;
+
+/// Adds the fields to options that already have the purpose and the time to live of the content.
+/// Returns whether the fields make the message a login code.
+pub(super) fn add(
+    api: &ApiState,
+    instance: &Instance,
+    fields: Vec<Member<'_>>,
+    delivery: &mut DeliveryOptions,
+) -> Answer<bool> {
+    let Some((first, _)) = fields.first() else {
+        return Ok(false);
+    };
+    for (name, _) in &fields {
+        // Beside another type, a template would escape the check of its purpose.
+        if instance.transport != CLOUD || !is_free_name(name) || name == "template" {
+            return Err(problem::field_not_passed_on(name).into());
+        }
+    }
+    // Any node may come to send the message. No program depends on these fields yet, because
+    // version 0.4 refuses them.
+    if api
+        .cluster()
+        .is_some_and(|cluster| cluster.has_node_of_version("0.4."))
+    {
+        return Err(problem::field_needs_upgrade(first).into());
+    }
+    let value_of = |wanted: &str| {
+        let found = fields.iter().find(|(name, _)| name == wanted);
+        found.map(|(_, value)| value.clone())
+    };
+    let category = value_of("category").map_or(Ok("service".to_owned()), field::any_text);
+    let category = category.unwrap_or_default().to_ascii_lowercase();
+    match category.as_str() {
+        "service" | "utility" => {}
+        "authentication" => delivery.ttl = Some(DEFAULT_CODE_TTL),
+        // Meta has no further category today. If it adds one, opt-outs of marketing must hold.
+        _ => delivery.purpose = Some(Purpose::Marketing),
+    }
+    // Meta refuses the message if the value is wrong.
+    if let Some(Ok(seconds)) =
+        value_of("ttl_seconds").map(field::whole(1, DEFAULT_TTL_SECONDS.into()))
+    {
+        delivery.ttl = u32::try_from(seconds).ok();
+    }
+    delivery.extra_fields = Some(Box::new(ExtraFields {
+        json: limited_json("body", &JsonValue::Object(fields))?,
+        is_direct_send: category != "service",
+    }));
+    Ok(category == "authentication")
+}

@@ -1,8 +1,8 @@
 //! Unchanged client libraries of Meta's Cloud API work through Zajil. `./test interop` installs them.
 //!
-//! Each bot answers a text with an offer of five messages: a text, a marketing template, a picture,
-//! buttons and a product. It reacts to a tap. For a picture, it shows typing and sends the file back
-//! in a quote.
+//! Each bot of a shop answers a text with an offer of five messages: a text, a marketing template, a
+//! picture, buttons and a product. It reacts to a tap. For a picture, it shows typing and sends the
+//! file back in a quote.
 
 use anyhow::Result;
 use http::Method;
@@ -16,6 +16,8 @@ use bot::{Bot, Library};
 use transcript::Transcript;
 
 mod bot;
+mod every_type;
+mod login_codes;
 mod transcript;
 
 /// Not the picture that the bots upload.

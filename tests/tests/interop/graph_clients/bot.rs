@@ -22,6 +22,10 @@ const OWN_PICTURE: &str = "iVBORw0KGgoA";
 pub(super) enum Library {
     Pywa,
     Kapso,
+    /// The bot for login codes.
+    PywaLogin,
+    /// The name of the package in `package.json`. This program only sends.
+    WhatsappApiJs(&'static str),
 }
 
 pub(super) struct Bot(RunningProcess);
@@ -38,11 +42,7 @@ impl Bot {
     }
 
     pub(super) async fn behind_zajil(library: Library, scenario: &CloudScenario) -> Result<Self> {
-        // This address stays when the node restarts.
-        let base_url = format!(
-            "http://{}/graph",
-            scenario.cloud_api.webhook_proxy.address()
-        );
+        let base_url = base_url_of(scenario);
         // The bot needs the secret before it has a URL.
         let webhook = json!({ "url": base_url, "format": "meta" });
         let created = scenario.customer.post("/webhooks", &webhook).await;
@@ -56,6 +56,12 @@ impl Bot {
         let changed = scenario.customer.call(Method::PATCH, &path, change).await?;
         changed.expect_status(200);
         Ok(bot)
+    }
+
+    /// Starts a program that needs no webhook.
+    pub(super) fn sender(library: Library, scenario: &CloudScenario) -> Result<Self> {
+        let (folder, key) = (scenario.folder.path(), &scenario.account.key);
+        Self::start(library, folder, &base_url_of(scenario), key, "")
     }
 
     /// Waits for `count` events of a kind, and returns all of that kind.
@@ -82,12 +88,16 @@ impl Bot {
         secret: &str,
     ) -> Result<Self> {
         let python = std::env::var_os("ZAJIL_TEST_PYWA").unwrap_or_else(|| "python3".into());
-        let (mut command, file) = match library {
-            Library::Pywa => (Command::new(python), "bots/pywa_bot.py"),
-            Library::Kapso => (Command::new("node"), "bots/kapso_bot.js"),
+        let (mut command, arguments) = match library {
+            Library::Pywa => (Command::new(python), vec!["bots/pywa_bot.py"]),
+            Library::PywaLogin => (Command::new(python), vec!["bots/pywa_login_bot.py"]),
+            Library::Kapso => (Command::new("node"), vec!["bots/kapso_bot.js"]),
+            Library::WhatsappApiJs(package) => {
+                (Command::new("node"), vec!["bots/every_type.mjs", package])
+            }
         };
         command
-            .arg(file)
+            .args(arguments)
             .env("BASE_URL", base_url)
             .env("TOKEN", token)
             .env("APP_SECRET", secret)
@@ -98,4 +108,10 @@ impl Bot {
             .kill_on_drop(true);
         RunningProcess::start(command, &folder.join("bot.log")).map(Self)
     }
+}
+
+/// This address stays when the node restarts.
+fn base_url_of(scenario: &CloudScenario) -> String {
+    let address = scenario.cloud_api.webhook_proxy.address();
+    format!("http://{address}/graph")
 }

@@ -156,9 +156,10 @@ groups:
           description: Their messages wait. `zajil instance show NAME` has the reason and the end of the restriction.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilsendingrestricted"
 
+      # Between two holds for a missing permission, other messages are tried for half a minute.
       - alert: ZajilSendingBlocked
-        expr: sum by (reason) (zajil_instances_blocked) > 0
-        for: 2m
+        expr: sum by (reason) (max_over_time(zajil_instances_blocked[1m])) > 0
+        for: 3m
         labels: { severity: page }
         annotations:
           summary: "{{ $value }} instances cannot send ({{ $labels.reason }})."

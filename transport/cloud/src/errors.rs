@@ -56,16 +56,27 @@ pub(crate) fn refusal(code: u32, subcode: u32) -> Refusal {
 /// Like [`refusal`], for the response to a message. Meta adds codes with each new feature. If such
 /// a code comes as a client error, Meta has refused this one message, and would refuse it again.
 pub(crate) fn refusal_in_response(code: u32, subcode: u32, status: StatusCode) -> Refusal {
-    // These statuses are about the credentials or the moment, and not about the message.
-    let may_pass = matches!(
-        status,
-        StatusCode::UNAUTHORIZED | StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_MANY_REQUESTS
-    );
-    known_refusal(code, subcode).unwrap_or(if status.is_client_error() && !may_pass {
+    known_refusal(code, subcode).unwrap_or(if blames_request(status) {
         Refusal::Permanent(Reason::InvalidContent)
     } else {
         Refusal::Temporary
     })
+}
+
+/// Whether an HTTP status says that the same request would be refused again.
+pub(crate) fn blames_request(status: StatusCode) -> bool {
+    // These statuses are about the credentials or the moment, and not about the request.
+    let may_pass = matches!(
+        status,
+        StatusCode::UNAUTHORIZED | StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_MANY_REQUESTS
+    );
+    status.is_client_error() && !may_pass
+}
+
+/// Whether a code that holds the instance can also be about one message: a missing permission, or
+/// 0 for the refusal of a proxy. See [`suspects`](crate::suspects).
+pub(crate) const fn may_be_about_message(code: u32) -> bool {
+    matches!(code, 0 | 3 | 10 | 200..=299 | 131_005)
 }
 
 pub(crate) fn is_known(code: u32) -> bool {

@@ -31,6 +31,7 @@ use crate::payload;
 use crate::service_errors::{Attempt, ServiceErrors};
 use crate::shared::Shared;
 use crate::slots::Slots;
+use crate::suspects::{Exchange, Suspects};
 
 mod media;
 mod reference;
@@ -59,6 +60,7 @@ pub(crate) struct Instance {
     event_queue: Arc<EventQueue>,
     slots: Slots,
     service_errors: ServiceErrors,
+    suspects: Suspects,
     syncs: syncing::TemplateSyncs,
     is_stopped: AtomicBool,
     is_offline: AtomicBool,
@@ -96,6 +98,7 @@ impl CloudTransport {
             event_queue: Arc::new(event_queue),
             slots: Slots::new(MAX_IN_FLIGHT),
             service_errors: ServiceErrors::default(),
+            suspects: Suspects::default(),
             syncs: syncing::TemplateSyncs::default(),
             is_stopped: AtomicBool::new(false),
             is_offline: AtomicBool::new(false),
@@ -192,7 +195,7 @@ impl Instance {
     }
 
     async fn send(self: Arc<Self>, frame: Outbound) {
-        let mut particulars = Particulars::default();
+        let (mut particulars, began_at) = (Particulars::default(), self.shared.clock.mono());
         let payload = &frame.message.get().message().payload;
         let outcome = if payload.files().next().is_some() {
             // Boxed, so that the tasks of other messages stay small.
@@ -206,7 +209,13 @@ impl Instance {
             is_template: matches!(payload, Payload::Template(_)),
         };
         let now = self.shared.clock.mono();
-        let mut outcome = self.service_errors.note(outcome, attempt, now);
+        let exchange = Exchange {
+            message: frame.wa_id,
+            began_at,
+            ended_at: now,
+        };
+        let outcome = self.service_errors.note(outcome, attempt, now);
+        let mut outcome = self.suspects.note(outcome, exchange);
         if let Payload::Template(template) = &frame.message.get().message().payload
             && self.marketing_messages.as_ref() == Some(self.uri_for(frame.message.get()))
         {

@@ -31,6 +31,7 @@ mod proof;
 mod service_errors;
 mod shared;
 mod slots;
+mod suspects;
 mod token;
 mod versions;
 

@@ -16,6 +16,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 use zajil_transport::{ManagementError, MediaBytes};
 
 use super::{CALL_TIMEOUT, Graph, MAX_ANSWER, NoReply, answer, exchange};
+use crate::errors;
 
 /// Time limit of a transfer. Enough for 100 MB, the largest file that Meta accepts, at 1.4 Mbit/s.
 pub(crate) const TRANSFER_TIMEOUT: Duration = Duration::from_secs(600);
@@ -50,7 +51,8 @@ impl Graph {
         self.uri("").is_some_and(|own| origin(&own) == origin(uri))
     }
 
-    /// Uploads a file and returns the body of a successful response.
+    /// Uploads a file and returns the body of a successful response. An error with an unknown code
+    /// is a refusal only if its status blames the request. Otherwise another upload may succeed.
     pub(crate) async fn upload(
         &self,
         request: Request<StreamedBody>,
@@ -58,7 +60,14 @@ impl Graph {
         let request = request.map(|body| Either::Right(body.boxed_unsync()));
         let upload = exchange(&self.transfers, &self.recorder, request, MAX_ANSWER);
         let in_time = timeout(TRANSFER_TIMEOUT, upload).await;
-        answer(in_time.unwrap_or(Err(NoReply::Lost)))
+        let reply = in_time.unwrap_or(Err(NoReply::Lost))?;
+        let may_pass = !errors::blames_request(reply.status);
+        answer(Ok(reply)).map_err(|error| match error {
+            ManagementError::Refused { code, message } if may_pass && !errors::is_known(code) => {
+                ManagementError::Unreachable(format!("error {code}: {message}"))
+            }
+            error => error,
+        })
     }
 
     /// Starts a download. Returns the parts of its body as they arrive.

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, poll_immediate, try_join_all};
+use http::StatusCode;
 use zajil_model::hold::HoldScope;
 use zajil_model::message::{Lane, Payload};
 use zajil_model::refusal::{ChannelError, Reason, Refusal};
@@ -86,7 +87,9 @@ impl Instance {
             }
             MediaIdError::Refused { code, message } => {
                 particulars.error = Some(Box::new(ChannelError::new(code, &message, None)));
-                Err(refused(errors::refusal(code, 0), code))
+                // An upload reports an unknown code as a refusal only after a client error.
+                let refusal = errors::refusal_in_response(code, 0, StatusCode::BAD_REQUEST);
+                Err(refused(refusal, code))
             }
             // During an outage, retries would soon use up all attempts of the message. So the instance
             // goes offline, as after a message that could not be sent.

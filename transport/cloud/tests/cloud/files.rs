@@ -213,12 +213,21 @@ async fn deleted_or_refused_file_fails_the_message() {
         code: 131_053,
         message: "wrong type".to_owned(),
     };
-    let ids = [MediaIdError::Missing, wrong_type, MediaIdError::Unusable];
+    let unknown_code = MediaIdError::Refused {
+        code: 138_017,
+        message: "not this file".to_owned(),
+    };
+    let ids = [
+        MediaIdError::Missing,
+        wrong_type,
+        MediaIdError::Unusable,
+        unknown_code,
+    ];
     let ids = Ids::new(ids.map(Err));
     let (transport, mut events) = online(&client(&server, &ids)).await;
     let invalid = Refusal::Permanent(Reason::InvalidContent);
 
-    for code in [0, 131_053, 0] {
+    for code in [0, 131_053, 0, 138_017] {
         transport.submit(vec![message(1)]);
         assert_eq!(refused(&events.next().await), (invalid, code));
     }
@@ -268,6 +277,25 @@ async fn file_is_uploaded_as_a_form() {
     let boundary = "ab".repeat(32);
     let end = format!("Content-Type: image/png\r\n\r\nhello\r\n--{boundary}--\r\n");
     assert!(form.ends_with(&end), "{form}");
+}
+
+#[tokio::test]
+async fn unknown_code_refuses_an_upload_only_as_client_error() {
+    let server = Server::start().await;
+    let client = TestClient::new(&server.url);
+    let (settings, secrets, file) = (settings(NUMBER), secrets(), picture());
+    let management = client.factory.management().unwrap();
+
+    for (status, expected) in [(400, true), (429, false), (500, false)] {
+        let bytes = MediaBytes::from(Bytes::from_static(b"hello"));
+        let upload = management.upload_media(&settings, &secrets, &file, bytes);
+        let error = r#"{"error": {"code": 138017, "message": "no"}}"#;
+        let answer = async { server.sent().await.answer(status, error) };
+        let (uploaded, ()) = tokio::join!(upload, answer);
+
+        let is_refused = matches!(uploaded, Err(ManagementError::Refused { .. }));
+        assert_eq!(is_refused, expected, "{status}");
+    }
 }
 
 #[tokio::test]

@@ -239,6 +239,28 @@ async fn outage_of_the_service_holds_the_instance() {
 }
 
 #[tokio::test]
+async fn message_that_a_proxy_refuses_waits_and_fails_alone() {
+    let server = Server::start().await;
+    let client = TestClient::new(&server.url);
+    let (transport, mut events) = online(&client).await;
+
+    transport.submit(vec![frame(1, "forbidden")]);
+    server.sent().await.answer(403, "<html>");
+    let postponed = Refusal::Postponed { seconds: 30 };
+    assert_eq!(refused(&events.next().await), (postponed, 0));
+
+    client.clock.advance(Duration::from_secs(1));
+    transport.submit(vec![frame(2, "hello")]);
+    server.sent().await.accept();
+    events.next().await;
+    transport.submit(vec![frame(1, "forbidden")]);
+    server.sent().await.answer(403, "<html>");
+
+    let failed = Refusal::Permanent(Reason::InvalidContent);
+    assert_eq!(refused(&events.next().await), (failed, 0));
+}
+
+#[tokio::test]
 async fn errors_of_repeated_attempts_hold_no_other_message() {
     let server = Server::start().await;
     let client = TestClient::new(&server.url);

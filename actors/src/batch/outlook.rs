@@ -7,7 +7,8 @@ use zajil_model::batch::BatchState;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::Status;
-use zajil_model::wait::{WaitDetail, WaitReason, WaitStatus};
+use zajil_model::verdict::{MessageFacts, NumberFacts, Position, explain};
+use zajil_model::wait::WaitStatus;
 use zajil_storage::{StatusCounts, Totals};
 
 use super::port::{PartContent, PartOutlook};
@@ -71,19 +72,21 @@ impl Outlooks {
         }
         let part = |(instance, counts): &(InstanceId, StatusCounts)| {
             let outlook = self.of(*instance).map(|(_, outlook)| outlook);
-            let wait = wait_of(record, outlook, counts);
+            let wait = wait_of(record, outlook, counts)?;
             let error = outlook.and_then(|outlook| outlook.error.clone());
             let closed = zones.parts.get(instance).and_then(|part| part.closed);
             let closed = closed
                 .filter(|_| record.life.state == BatchState::Running)
-                .map(|(rows, until)| PartWait {
-                    instance: *instance,
-                    rows,
-                    wait: WaitStatus::new(WaitReason::SendingHours, Some(until)),
-                    daily_limit: None,
-                    pause_cause: None,
-                    error: None,
-                    faults: Vec::new(),
+                .and_then(|(rows, until)| {
+                    Some(PartWait {
+                        instance: *instance,
+                        rows,
+                        wait: wait_at(record, Position::OutsideHours(until))?,
+                        daily_limit: None,
+                        pause_cause: None,
+                        error: None,
+                        faults: Vec::new(),
+                    })
                 });
             // A linked phone's limit for a minute is the same hold, with another end.
             let until = wait
@@ -106,9 +109,9 @@ impl Outlooks {
                 error: error.filter(|_| wait.hold().is_some()),
                 wait,
             };
-            std::iter::once(others).chain(closed)
+            Some(std::iter::once(others).chain(closed))
         };
-        let parts = totals.by_instance.iter().flat_map(part);
+        let parts = totals.by_instance.iter().filter_map(part).flatten();
         parts.filter(|part| part.rows > 0).collect()
     }
 
@@ -117,26 +120,38 @@ impl Outlooks {
     }
 }
 
-/// What an instance says comes first, because the rows would wait for it after a start or a resume.
+/// The verdict of the instance comes first, because the rows would wait for it after a start or a
+/// resume.
 fn wait_of(
     record: &BatchRecord,
     outlook: Option<&PartOutlook>,
     counts: &StatusCounts,
-) -> WaitStatus {
+) -> Option<WaitStatus> {
     let Some(outlook) = outlook else {
-        return WaitStatus::for_node();
+        let unreachable = NumberFacts {
+            is_moving: true,
+            ..NumberFacts::default()
+        };
+        return explain(&unreachable, &MessageFacts::default());
     };
     let are_all_submitted = rate::unsettled(counts) == counts[Status::Processing as usize];
-    let awaited = outlook.reports_until.filter(|_| are_all_submitted);
-    let stated = awaited
-        .map(WaitStatus::answer_lost)
-        .or(outlook.wait.clone());
-    stated.unwrap_or(match (record.life.state, record.start_at) {
-        (BatchState::Running, _) if record.rules.rate.is_some() => {
-            WaitStatus::new(WaitReason::Pace, None).with(WaitDetail::BatchRate)
-        }
-        (BatchState::Running, _) => WaitStatus::new(WaitReason::Pace, None),
-        (BatchState::Draft, Some(at)) => WaitStatus::new(WaitReason::Schedule, Some(at)),
-        _ => WaitStatus::new(WaitReason::Paused, None),
-    })
+    if let Some(until) = outlook.reports_until.filter(|_| are_all_submitted) {
+        return wait_at(record, Position::AwaitsReport(until));
+    }
+    let position = match (record.life.state, record.start_at) {
+        (BatchState::Running, _) => Position::Queued,
+        (BatchState::Draft, Some(at)) => Position::NotDue(Some(at)),
+        _ => Position::BatchPaused,
+    };
+    outlook.wait.clone().or_else(|| wait_at(record, position))
+}
+
+/// Returns the verdict on rows that nothing but their own batch keeps back.
+fn wait_at(record: &BatchRecord, position: Position) -> Option<WaitStatus> {
+    let rows = MessageFacts {
+        position,
+        has_batch_rate: record.rules.rate.is_some(),
+        ..MessageFacts::default()
+    };
+    explain(&NumberFacts::default(), &rows)
 }

@@ -8,6 +8,7 @@ use rand::TryRngCore;
 use rand::rngs::OsRng;
 use rustc_hash::FxHashMap;
 use zajil_model::advice::Advice;
+use zajil_model::fault::CallbackNeed;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::{Instance, SealedSecrets, TransportKind};
 use zajil_model::refusal::Failure;
@@ -40,6 +41,12 @@ impl Channels {
     /// Returns `None` if this node does not have the channel.
     pub fn get(&self, kind: TransportKind) -> Option<&Arc<dyn TransportFactory>> {
         self.0.factories.get(&kind)
+    }
+
+    /// Whether missing callbacks have this meaning on any channel.
+    pub(crate) fn have_need(&self, need: CallbackNeed) -> bool {
+        let mut channels = self.0.factories.values();
+        channels.any(|channel| channel.callback_need() == need)
     }
 
     /// Returns the channels, sorted by name.

@@ -106,6 +106,7 @@ impl Engine {
                 Self::read_shared_settings,
             );
         }
+        engine.instances().record_uptime();
         Ok(engine)
     }
 

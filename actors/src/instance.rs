@@ -43,6 +43,7 @@ mod shard_moves;
 mod templates;
 pub mod timeline;
 pub mod totals;
+pub(crate) mod uptime;
 mod views;
 mod wake;
 

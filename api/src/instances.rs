@@ -46,6 +46,7 @@ pub(crate) fn serve(router: &mut Router) {
         .serve(get_instance_status)
         .serve(commands::pause_instance)
         .serve(commands::resume_instance)
+        .serve(commands::skip_wait)
         .serve(commands::purge_instance);
 }
 
@@ -72,7 +73,9 @@ async fn list_instances(call: &Call<ListInstances>) -> Answer<Vec<InstanceSummar
     let warned = |id| warned.get(&id).map_or(&[][..], Vec::as_slice);
     let listed = instances.iter().zip(&statuses);
     Ok(listed
-        .map(|(instance, status)| show_instance_summary(instance, status, warned(instance.id)))
+        .map(|(instance, status)| {
+            show_instance_summary(call, instance, status, warned(instance.id))
+        })
         .collect())
 }
 

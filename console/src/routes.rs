@@ -105,6 +105,7 @@ const ROUTES: &[Route] = routes! {
     ADMIN  POST "/numbers/{id}/register" numbers::register;
     ADMIN  POST "/numbers/{id}/pause" numbers::pause;
     ADMIN  POST "/numbers/{id}/resume" numbers::resume;
+    ADMIN  POST "/numbers/{id}/skip-wait" numbers::skip_wait;
     ADMIN  POST "/numbers/{id}/connect" numbers::connect;
     ADMIN  POST "/numbers/{id}/reconnect" numbers::reconnect;
     ADMIN  POST "/numbers/{id}/logout" numbers::logout;

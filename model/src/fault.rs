@@ -9,12 +9,15 @@ use serde::{Deserialize, Serialize};
 
 use crate::refusal::Failure;
 use crate::time::Timestamp;
+use crate::wa_id::WaId;
 
 mod failure_run;
+mod repeats;
 mod silence;
 
 pub use failure_run::FailureRun;
-pub use silence::{CallbackNeed, SavedSilence, Silence};
+pub use repeats::{Gap, MAX_REPEAT_WAIT, RepeatWait, UPTIME_INTERVAL, Uptime};
+pub use silence::{CallbackNeed, Receipt, SavedSilence, Silence};
 
 /// Time for which messages wait before that is a fault. Reconnects and takeovers take seconds.
 const STOPPED_AFTER: Duration = Duration::from_secs(60);
@@ -35,6 +38,7 @@ crate::listed_enum! {
         Outage => "outage",
         /// Messages are due, and the channel does not send their template.
         TemplateHeld => "template_held",
+        /// Most messages get no receipt.
         CallbacksStopped => "callbacks_stopped",
         /// Messages were sent, and the instance has never had a callback.
         NoCallbacks => "no_callbacks",
@@ -57,6 +61,7 @@ pub struct FaultWatch {
     pub outage: Stop<OUTAGE_GAP>,
     pub template: Stop<TEMPLATE_GAP>,
     pub silence: Silence,
+    pub repeats: RepeatWait,
     pub failures: FailureRun,
     /// Of single service messages, by a hash of their template. Others would outnumber login codes.
     by_template: Vec<(u64, FailureRun)>,
@@ -71,6 +76,32 @@ impl FaultWatch {
         runs.truncate(MAX_TEMPLATES - 1);
         runs.insert(0, (template, run));
         &mut runs[0].1
+    }
+
+    /// Counts a receipt. If it ends a fault of the callbacks, the wait for their repeats begins.
+    pub fn on_receipt(&mut self, receipt: Receipt, id: WaId, now: Timestamp) {
+        if let Some(since) = self.silence.on_receipt(receipt, id, now) {
+            self.repeats.on_gap(since, now);
+        }
+    }
+
+    /// Returns until when marketing waits for repeated callbacks. `downtime` is the gap of all
+    /// numbers. A number that was idle before it skips it for good, so that the receipts of its next
+    /// messages do not begin the wait after all.
+    pub fn repeats_until(&mut self, downtime: Option<Gap>, now: Timestamp) -> Option<Timestamp> {
+        if self.silence.need != CallbackNeed::Required {
+            return None;
+        }
+        if let Some(gap) = downtime.filter(|gap| self.silence.was_idle_at(gap.since)) {
+            self.repeats.skip(gap.since);
+        }
+        self.repeats.until(downtime, now)
+    }
+
+    /// Lets marketing go on at an operator's word. Missing receipts are counted anew.
+    pub const fn skip_wait(&mut self, now: Timestamp) {
+        self.silence.end_round();
+        self.repeats.skip(now);
     }
 
     pub fn faults(&self, now: Timestamp) -> impl Iterator<Item = Fault> + use<> {
@@ -162,42 +193,6 @@ mod tests {
 
     const fn at(seconds: i64) -> Timestamp {
         Timestamp::from_seconds(1_800_000_000 + seconds)
-    }
-
-    fn after_acks(count: usize) -> Silence {
-        let mut silence = Silence::default();
-        silence.need = CallbackNeed::Required;
-        (0..count).for_each(|_| silence.on_ack(at(0)));
-        silence
-    }
-
-    #[test]
-    fn few_messages_get_longer_for_their_callback() {
-        let begins = [4, 5, 19, 20, 9_000].map(|count| after_acks(count).begins_at());
-        assert_eq!(
-            begins,
-            [
-                None,
-                Some(at(240)),
-                Some(at(240)),
-                Some(at(90)),
-                Some(at(90))
-            ]
-        );
-        assert_eq!(after_acks(20).fault(at(86_400)), None);
-    }
-
-    #[test]
-    fn stored_silence_needs_its_deadline_and_no_later_callback() {
-        let waits = |saved_at, callback_at| {
-            let mut next = after_acks(0);
-            next.resume(after_acks(20).saved(at(saved_at)), Some(at(callback_at)));
-            next.trial_at(at(900)).is_some()
-        };
-        assert_eq!(
-            [waits(90, -1), waits(89, -1), waits(90, 500)],
-            [true, false, false]
-        );
     }
 
     #[test]

@@ -174,6 +174,12 @@ impl Hold {
 #[serde(transparent)]
 pub struct Holds(Vec<Hold>);
 
+impl From<Vec<Hold>> for Holds {
+    fn from(holds: Vec<Hold>) -> Self {
+        Self(holds)
+    }
+}
+
 impl Holds {
     /// Adds a hold, or replaces the one with the same scope.
     pub fn add(&mut self, hold: Hold, now: Timestamp) {

@@ -56,7 +56,10 @@ pub enum Cause {
     CapReservation,
     /// A hold that affects this message.
     Hold,
+    /// Most receipts are missing, so STOPs probably are, too.
     Callbacks,
+    /// The channel has yet to repeat the callbacks that were missed.
+    Repeats,
     DailyLimit,
     /// The message has yet to learn whether a count has a place for it.
     Asking(Count),
@@ -183,6 +186,9 @@ fn hold_or_limit(message: &MessageFacts<'_>) -> Option<Wait> {
     }
     if message.awaits_callbacks {
         return Some(Cause::Callbacks.into());
+    }
+    if message.repeats_until.is_some() {
+        return Some(Cause::Repeats.until(message.repeats_until));
     }
     let is_next = message.position == Position::Next;
     let full_until = message.full_limit.as_ref().map(|hold| hold.until);

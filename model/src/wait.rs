@@ -60,6 +60,8 @@ pub enum NewerDetail {
     Node,
     /// The channel refused the last attempt, and the next one is not due.
     Retry,
+    /// Marketing waits for the callbacks that the channel has to repeat.
+    Repeats,
 }
 
 /// Tells waits with the same reason apart.
@@ -100,12 +102,15 @@ impl WaitStatus {
         Self::new(WaitReason::Offline, None).with_newer(NewerDetail::Node)
     }
 
-    pub fn held(hold: &Hold) -> Self {
-        Self::new(WaitReason::Restricted, Some(hold.until)).with(WaitDetail::Hold(hold.clone()))
+    /// A node of version 0.4 shows this as a wait for callbacks, which is the closest that it knows.
+    pub fn for_repeats(until: Timestamp) -> Self {
+        Self::new(WaitReason::Offline, Some(until))
+            .with(WaitDetail::CallbacksStopped)
+            .with_newer(NewerDetail::Repeats)
     }
 
-    pub fn answer_lost(until: Timestamp) -> Self {
-        Self::new(WaitReason::Offline, Some(until)).with(WaitDetail::AnswerLost)
+    pub fn held(hold: &Hold) -> Self {
+        Self::new(WaitReason::Restricted, Some(hold.until)).with(WaitDetail::Hold(hold.clone()))
     }
 
     #[must_use]

@@ -24,6 +24,8 @@ const BUSY_DAY = {
 scenario("a shop gets through its week without a terminal", async (user, site) => {
   const nextDay = async (/** @type {object} */ script) => {
     await site.nextDay(script);
+    // The node was down for a day, so marketing would wait for the callbacks that Meta repeats.
+    await site.api("POST", "/instances/shop/skip-wait");
     await user.comeBack();
   };
   await site.graph("PUT", "/script", QUIET_DAY);

@@ -46,7 +46,9 @@ owner_request!(
         if matches!(known.await, Ok(None)) {
             return Err(EngineError::Unavailable(problem::instance_gone()));
         }
+        let storing = callbacks.instances.watch_callback(self.instance.id);
         let stored = callbacks.store(&self.instance, self.events).await;
+        storing.end(stored.is_ok());
         stored.or_else(|error| {
             callbacks
                 .node

@@ -98,6 +98,7 @@ requests! {
     225 => batch::restore::RestoreBatch,
     230 => batch::incomplete::MarkCopy,
     247 => runtime::ids::generator::IssueId,
+    263 => instance::commands::skip_wait::SkipWait,
 }
 
 async fn execute_as<Q: OwnerRequest>(engine: &Engine, body: &Bytes) -> Reply

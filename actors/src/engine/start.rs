@@ -85,6 +85,7 @@ impl Features {
         );
         let daily_limits = context.daily_limits.clone();
         let instances = Instances::new(context, channel_management.clone());
+        instances.read_uptime().await?;
         let audit_log = AuditLog::new(node.clone());
         let batches =
             start_batches(&node, &directory, (&feed, &audit_log), &list, &instances).await;

@@ -116,6 +116,7 @@ const OF_FEATURES: &[Declaration] = &[
     instance::actor::purge::PURGED.declaration,
     instance::actor::status_reports::REPORTED.declaration,
     instance::restore_hold::CARRIED_OVER.declaration,
+    instance::uptime::UPTIME.declaration,
     key_quota::actor::RESERVATIONS.declaration,
     marketing_cap::pages::PAGES.declaration,
     marketing_cap::setting::SETTINGS.declaration,

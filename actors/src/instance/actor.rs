@@ -212,7 +212,7 @@ impl Actor for InstanceActor {
         let daily_limit = DailyLimit::read(&context, instance.id, saved.people_a_day).await?;
         let device = LinkedDevice::read(&context, &instance, saved.ban.clone()).await?;
         let moved = context.directory.moved_to_marketing(&instance).await?;
-        let faults = Faults::read(&context, &instance, saved.silence).await?;
+        let faults = Faults::read(&context, &instance, &saved).await?;
         let mut inbox = Inbox::new(&parts);
         inbox.awaits_release = context.node.is_sending_held();
         inbox.count_unseen(store, instance.id).await?;

@@ -15,6 +15,7 @@ use super::actor::status_reports::StatusReports;
 use super::fault_watches::FaultWatches;
 use super::timeline::Timelines;
 use super::totals::TotalsByInstance;
+use super::uptime::KnownUptime;
 use crate::channel::Channels;
 use crate::daily_limit::DailyLimits;
 use crate::devices::Devices;
@@ -67,6 +68,7 @@ pub struct InstanceContext {
     pub callback_brake: Mutex<CallbackBrake>,
     pub(crate) status_reports: StatusReports,
     pub(crate) faults: FaultWatches,
+    pub(crate) uptime: KnownUptime,
     pub totals: TotalsByInstance,
     pub(crate) timelines: Timelines,
     pub counted_reports: Mutex<CountedReports>,
@@ -105,6 +107,7 @@ impl InstanceContext {
             callback_brake: Mutex::default(),
             status_reports: StatusReports::default(),
             faults: FaultWatches::default(),
+            uptime: KnownUptime::default(),
             totals: TotalsByInstance::default(),
             timelines: Timelines::default(),
             counted_reports: Mutex::default(),

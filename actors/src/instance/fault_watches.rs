@@ -5,16 +5,16 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
-use zajil_model::fault::{Fault, FaultWatch};
+use zajil_model::fault::{Fault, FaultWatch, Gap};
 use zajil_model::id::{InstanceId, Shard};
 use zajil_model::time::Timestamp;
 
 use super::Instances;
-use super::actor::InstanceMsg;
+use super::context::InstanceContext;
 
 pub(crate) type SharedWatch = Arc<Mutex<FaultWatch>>;
 
-/// About 250 bytes for each instance that has run since this node got its shard.
+/// About 400 bytes for each instance that has run since this node got its shard.
 #[derive(Debug, Default)]
 pub(crate) struct FaultWatches(Mutex<FxHashMap<Shard, FxHashMap<InstanceId, SharedWatch>>>);
 
@@ -45,6 +45,15 @@ impl FaultWatches {
         all
     }
 
+    /// Counts the instances whose marketing waits for repeated callbacks.
+    pub(crate) fn awaiting_repeats(&self, downtime: Option<Gap>, now: Timestamp) -> usize {
+        let shards = self.0.lock();
+        let watches = shards.values().flat_map(FxHashMap::values);
+        watches
+            .filter_map(|watch| watch.lock().repeats_until(downtime, now))
+            .count()
+    }
+
     pub(crate) fn forget(&self, instance: InstanceId) {
         if let Some(watches) = self.0.lock().get_mut(&instance.shard()) {
             watches.remove(&instance);
@@ -64,20 +73,58 @@ impl FaultWatches {
     }
 }
 
+/// A callback that the owner is storing. It counts as refused if it is dropped before
+/// [`Self::end`], because its request has then run out of time.
+pub(crate) struct StoringCallback<'a> {
+    context: &'a InstanceContext,
+    instance: InstanceId,
+    is_stored: bool,
+}
+
+impl StoringCallback<'_> {
+    pub(crate) fn end(mut self, is_stored: bool) {
+        self.is_stored = is_stored;
+    }
+}
+
+impl Drop for StoringCallback<'_> {
+    fn drop(&mut self) {
+        let InstanceContext { faults, node, .. } = self.context;
+        if self.is_stored {
+            if let Some(watch) = faults.get(self.instance) {
+                watch.lock().repeats.on_stored();
+            }
+        } else if node.ownership.owns(self.instance.shard()) {
+            let watch = faults.open(self.instance);
+            watch.lock().repeats.on_refused(node.clock.now());
+        }
+    }
+}
+
+impl InstanceContext {
+    /// Returns until when the marketing of an instance of this node waits for repeated callbacks.
+    pub(crate) fn repeats_until(&self, instance: InstanceId) -> Option<Timestamp> {
+        let (watch, now) = (self.faults.get(instance)?, self.node.clock.now());
+        let downtime = self.uptime.gap(now);
+        watch.lock().repeats_until(downtime, now)
+    }
+}
+
 impl Instances {
+    /// Begins to note whether a callback is stored. If several in a row are not, marketing waits for
+    /// their repeats.
+    pub(crate) fn watch_callback(&self, instance: InstanceId) -> StoringCallback<'_> {
+        StoringCallback {
+            context: &self.context,
+            instance,
+            is_stored: false,
+        }
+    }
+
     /// Notes that callbacks arrive. Replies do not pass through the actor of their instance.
     pub(crate) fn on_reply(&self, instance: InstanceId) {
-        let Some(watch) = self.context.faults.get(instance) else {
-            return;
-        };
-        let waited = watch
-            .lock()
-            .silence
-            .trial_at(self.node.clock.now())
-            .is_some();
-        watch.lock().silence.on_callback();
-        if waited && let Some(handle) = self.registry.running(instance) {
-            handle.send(InstanceMsg::Due);
+        if let Some(watch) = self.context.faults.get(instance) {
+            watch.lock().silence.on_callback(self.node.clock.now());
         }
     }
 }

@@ -85,6 +85,9 @@ impl Instances {
             restricted,
             blocked,
             stalled,
+            awaiting_repeats: context
+                .faults
+                .awaiting_repeats(context.uptime.gap(now), now),
             faulty: FaultCause::ALL.map(|cause| {
                 faults
                     .iter()

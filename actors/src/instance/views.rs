@@ -26,6 +26,9 @@ pub struct InstanceView {
     pub holds: Vec<Hold>,
     #[serde(default)]
     pub faults: Vec<Fault>,
+    /// The end of marketing's wait for repeated callbacks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repeats_until: Option<Timestamp>,
     #[serde(default)]
     pub quality: Quality,
     /// `None` until the channel reports it.

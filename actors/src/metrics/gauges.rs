@@ -21,6 +21,8 @@ zajil_model::metric_names! {
         "running instances that cannot send until their token, permission or payment is repaired";
     gauge STALLED = "zajil_instances_stalled",
         "instances that have due messages, know no reason to wait, and sent none for a minute";
+    gauge AWAITING_REPEATS = "zajil_instances_awaiting_repeats",
+        "instances whose marketing waits for the callbacks that the channel has to repeat";
     gauge FAULTY = "zajil_instances_faulty",
         "instances on which nothing leaves, nothing comes back or nearly all fails, by cause";
     gauge LATE = "zajil_queue_late_messages",
@@ -53,6 +55,7 @@ pub struct Gauges {
     restricted: [Gauge; HoldScope::ALL.len()],
     blocked: [Gauge; Reason::NEED_REPAIR.len()],
     stalled: Gauge,
+    awaiting_repeats: Gauge,
     faulty: [Gauge; FaultCause::ALL.len()],
     late: Gauge,
     devices: Vec<(SessionState, Gauge)>,
@@ -80,6 +83,8 @@ pub struct LocalGauges {
     /// Running instances with a hold for each of [`Reason::NEED_REPAIR`].
     pub blocked: [usize; Reason::NEED_REPAIR.len()],
     pub stalled: usize,
+    /// Instances whose marketing waits for repeated callbacks, whether they run or not.
+    pub awaiting_repeats: usize,
     /// Instances with each of [`FaultCause::ALL`], whether they run or not.
     pub faulty: [usize; FaultCause::ALL.len()],
     /// Size of all send windows.
@@ -122,6 +127,7 @@ impl Gauges {
             restricted: HoldScope::ALL.map(|scope| gauge!(RESTRICTED, "scope" => scope.label())),
             blocked: Reason::NEED_REPAIR.map(|reason| gauge!(BLOCKED, "reason" => reason.label())),
             stalled: gauge!(STALLED),
+            awaiting_repeats: gauge!(AWAITING_REPEATS),
             faulty: FaultCause::ALL.map(|cause| gauge!(FAULTY, "cause" => cause.label())),
             late: gauge!(LATE),
             window_bytes: gauge!(WINDOW_BYTES),
@@ -159,6 +165,7 @@ impl Gauges {
             gauge.set(count as f64);
         }
         self.stalled.set(local.stalled as f64);
+        self.awaiting_repeats.set(local.awaiting_repeats as f64);
         self.window_bytes.set(local.window_bytes as f64);
         self.wake_ups.set(local.wake_ups as f64);
         self.held.set(f64::from(local.is_held));

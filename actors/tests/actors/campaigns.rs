@@ -23,6 +23,7 @@ mod full_disk;
 mod identity;
 mod listing;
 mod marketing_cap;
+mod repeats;
 mod restore;
 mod results;
 mod retries;

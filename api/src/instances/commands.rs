@@ -1,6 +1,10 @@
-//! Routes that pause and resume instances, and cancel their unsent messages.
+//! Routes that pause and resume instances, skip their wait for callbacks, and cancel their unsent
+//! messages.
 
-use zajil_contract::instances::{InstanceDetail, PauseInstance, PurgeInstance, ResumeInstance};
+use zajil_actors::runtime::Barrier;
+use zajil_contract::instances::{
+    InstanceDetail, PauseInstance, PurgeInstance, ResumeInstance, SkipWait,
+};
 use zajil_model::instance::Instance;
 
 use super::lookup::find;
@@ -27,6 +31,13 @@ async fn set_paused(call: &Context, named: &str, paused: bool) -> Answer<Reply<I
         Ok(show_instance(call, &changed.instance, changed.barrier).await)
     })
     .await
+}
+
+pub(super) async fn skip_wait(call: &Call<SkipWait>) -> Answer<InstanceDetail> {
+    let instance = find(call, &call.id).await?;
+    let skipped = call.instances().skip_wait(&instance).await;
+    skipped.inspect_err(|_| call.may_have_changed())?;
+    Ok(show_instance(call, &instance, Barrier::confirmed()).await)
 }
 
 pub(super) async fn purge_instance(call: &Call<PurgeInstance>) -> Answer<Reply<InstanceDetail>> {

@@ -26,14 +26,15 @@ pub(crate) fn show_faults(
         .collect()
 }
 
-/// Adds a line for each fault and each warning to the checks of the channel.
+/// Adds a line for each fault, each warning and a wait for repeats to the checks of the channel.
 pub(super) async fn add_checks(
     api: &ApiState,
     instance: &Arc<Instance>,
     mut checks: Vec<Check>,
 ) -> Vec<Check> {
     let advice = |failure| api.channels().advice(instance.transport, failure);
-    for fault in api.instances().session_status(instance).await.faults {
+    let status = api.instances().session_status(instance).await;
+    for fault in status.faults {
         let (finding, remedy) = explain(&fault, advice);
         let name = match fault.cause {
             FaultCause::CallbacksStopped | FaultCause::NoCallbacks => CALLBACK_CHECK,
@@ -51,6 +52,13 @@ pub(super) async fn add_checks(
             remedy: remedy.map(|remedy| remedy.for_instance(&instance.name)),
         });
     }
+    checks.extend(status.repeats_until.map(|until| Check {
+        name: "marketing".into(),
+        // The wait ends by itself, so this is a warning.
+        ok: true,
+        finding: problem::repeats_awaited(until.since(api.now()).as_secs().div_ceil(60)),
+        remedy: Some(problem::skip_wait().for_instance(&instance.name)),
+    }));
     let warnings = api.directory().channel_warnings(instance).await;
     for warning in warnings.unwrap_or_default() {
         checks.push(Check {

@@ -8,16 +8,17 @@ use zajil_contract::instances::{
     HoldShown, InstanceDetail, InstanceStatus, InstanceSummary, Pacing, QueueDepth, WarningShown,
 };
 use zajil_contract::time::{ApiTime, optional_time};
-use zajil_contract::words::CloseReason;
+use zajil_contract::words::{CloseReason, WaitCause};
 use zajil_model::channel_warning::WarningKind;
 use zajil_model::hold::Hold;
 use zajil_model::instance::{Instance, PauseCause, SessionState};
 use zajil_model::phone::Phone;
 use zajil_model::problem::Problem;
+use zajil_model::wait::{WaitReason, WaitStatus};
 
 use super::faults::show_faults;
 use super::linked_phone::{remedy, show_ban, show_first_contacts, show_first_sync};
-use super::waits::show_wait;
+use super::waits::{cause, show_wait};
 use crate::state::ApiState;
 
 fn reason(session: &SessionState) -> Option<CloseReason> {
@@ -32,6 +33,7 @@ fn phone(instance: &Instance, current: Option<Phone>) -> Option<String> {
 }
 
 pub(crate) fn show_instance_summary(
+    api: &ApiState,
     instance: &Instance,
     status: &SessionStatus,
     warned: &[WarningKind],
@@ -40,26 +42,33 @@ pub(crate) fn show_instance_summary(
         SessionState::Closed { reason } => Some(reason.label()),
         SessionState::Open | SessionState::Connecting => None,
     };
-    let states = [
+    let pauses = [
         instance.link.pause_cause.map(PauseCause::label),
         instance.paused.then_some("paused"),
         instance.held.then_some("suspended"),
-        closed,
     ];
-    let holds = status.holds.iter().map(|hold| hold.failure.reason.label());
-    let is_working = states.iter().all(Option::is_none);
+    let (pauses, now) = (pauses.into_iter().flatten(), api.now());
+    let wait = api.instances().wait_in_list(instance, status);
+    // The problems have more exact words for a pause, a closed session and a hold.
+    let name = |wait: &WaitStatus| {
+        let exact = match wait.reason {
+            WaitReason::Paused => pauses.clone().next(),
+            WaitReason::Offline => closed,
+            _ => wait.hold().map(|hold| hold.failure.reason.label()),
+        };
+        exact.map_or_else(|| cause(wait).to_string(), str::to_owned)
+    };
+    let holds = status.holds.iter().filter(|hold| hold.until > now);
+    let repeats = status.repeats_until.map(|_| WaitCause::CallbackRepeats);
     InstanceSummary {
-        hold: status
-            .holds
-            .first()
-            .filter(|_| is_working)
-            .map(HoldShown::from),
-        problems: states
-            .into_iter()
-            .flatten()
-            .chain(holds)
+        waiting_for: wait.as_ref().map(name),
+        hold: wait.as_ref().and_then(WaitStatus::hold).map(Into::into),
+        problems: pauses
+            .chain(closed)
+            .chain(holds.map(|hold| hold.failure.reason.label()))
             .chain(status.faults.iter().map(|fault| fault.cause.label()))
             .map(str::to_owned)
+            .chain(repeats.map(|cause| cause.to_string()))
             .collect(),
         id: instance.id.get(),
         instance_name: instance.name.clone(),
@@ -130,6 +139,9 @@ pub(super) fn show_instance_detail(
                 .or(shown.remedy);
             Wait { remedy, ..shown }
         }),
+        marketing_waiting: view
+            .repeats_until
+            .map(|until| show_wait(&WaitStatus::for_repeats(until), None, None, advice)),
         faults: show_faults(&view.faults, advice),
         quality: view.quality.rating.clone(),
         messaging_limit: view.quality.messaging_limit.clone(),

@@ -17,28 +17,22 @@ pub(crate) fn show_wait(
     advice: impl Fn(Failure) -> Advice,
 ) -> Wait {
     let pause = pause.filter(|_| wait.reason == WaitReason::Paused);
-    let (cause, message, remedy) = match (pause, wait.newer_detail) {
-        (Some(pause), _) => (
-            pause.label().into(),
-            sentence_of_pause(pause),
-            Some(remedy_of_pause(pause)),
-        ),
+    let (message, remedy) = match (pause, wait.newer_detail) {
+        (Some(pause), _) => (sentence_of_pause(pause), Some(remedy_of_pause(pause))),
         (None, Some(NewerDetail::Database)) => (
-            WaitCause::Database,
             problem::waits_for_database(),
             (!wait.is_routine()).then(problem::see_status),
         ),
-        (None, Some(NewerDetail::Node)) => (
-            WaitCause::Node,
-            problem::waits_for_node(),
-            Some(problem::see_status()),
-        ),
-        (None, Some(NewerDetail::Retry)) => (WaitCause::Retry, problem::waits_for_retry(), None),
-        (None, None) => (cause(wait), sentence(wait), remedy(wait, advice)),
+        (None, Some(NewerDetail::Node)) => (problem::waits_for_node(), Some(problem::see_status())),
+        (None, Some(NewerDetail::Retry)) => (problem::waits_for_retry(), None),
+        (None, Some(NewerDetail::Repeats)) => {
+            (problem::waits_for_repeats(), Some(problem::skip_wait()))
+        }
+        (None, None) => (sentence(wait), remedy(wait, advice)),
     };
     Wait {
         reason: wait.reason.into(),
-        cause: Some(cause),
+        cause: Some(pause.map_or_else(|| cause(wait), |pause| pause.label().into())),
         message: message.to_string(),
         remedy: remedy.as_ref().map(Problem::to_string),
         until: optional_time(wait.next_attempt_at),
@@ -52,7 +46,17 @@ pub(crate) fn show_wait(
     }
 }
 
-fn cause(wait: &WaitStatus) -> WaitCause {
+pub(super) fn cause(wait: &WaitStatus) -> WaitCause {
+    match wait.newer_detail {
+        Some(NewerDetail::Database) => WaitCause::Database,
+        Some(NewerDetail::Node) => WaitCause::Node,
+        Some(NewerDetail::Retry) => WaitCause::Retry,
+        Some(NewerDetail::Repeats) => WaitCause::CallbackRepeats,
+        None => cause_of_detail(wait),
+    }
+}
+
+fn cause_of_detail(wait: &WaitStatus) -> WaitCause {
     match &wait.detail {
         None => wait.reason.label().into(),
         Some(WaitDetail::Slowed) => WaitCause::Slowed,

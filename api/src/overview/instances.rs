@@ -102,7 +102,7 @@ pub(super) async fn states(
             let warnings = warned.get(&instance.id).map_or(&[][..], Vec::as_slice);
             states.push(InstanceState {
                 instance: Arc::clone(instance),
-                summary: show_instance_summary(instance, &status, warnings),
+                summary: show_instance_summary(api, instance, &status, warnings),
                 quality: status.quality.rating,
             });
         }

@@ -103,6 +103,7 @@ const RELEASED: &str = "
     POST /api/v1/dashboard/instances/{instance}/connect
     POST /api/v1/dashboard/instances/{instance}/disconnect
     POST /api/v1/dashboard/instances/{instance}/logout
+    POST /api/v1/dashboard/instances/{instance}/skip-wait
     GET /api/v1/dashboard/instances/{instance}/pacing
     PUT /api/v1/dashboard/instances/{instance}/pacing
     GET /api/v1/dashboard/suppressions

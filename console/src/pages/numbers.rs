@@ -8,6 +8,7 @@ use zajil_client::Client;
 use zajil_contract::instances::{
     ConnectInstance, DeleteInstance, DisconnectInstance, GetInstance, InstanceDetail, InstanceName,
     LogoutInstance, PauseInstance, PurgeInstance, RegisterInstance, Registration, ResumeInstance,
+    SkipWait,
 };
 use zajil_contract::overview::{CountedInstance, CountedInstances, ListInstanceStates};
 use zajil_contract::route::{Call, Route};
@@ -59,6 +60,10 @@ pub(crate) async fn pause(visit: &Visit) -> Outcome {
 
 pub(crate) async fn resume(visit: &Visit) -> Outcome {
     command(visit, ResumeInstance::call(&visit.id)).await
+}
+
+pub(crate) async fn skip_wait(visit: &Visit) -> Outcome {
+    command(visit, SkipWait::call(&visit.id)).await
 }
 
 pub(crate) async fn connect(visit: &Visit) -> Outcome {

@@ -33,6 +33,7 @@ pub fn explain(number: &NumberFacts, message: &MessageFacts<'_>) -> Option<WaitS
         Cause::Outage => offline(WaitDetail::Outage),
         Cause::DailyCap => plain(WaitReason::Cap),
         Cause::Callbacks => offline(WaitDetail::CallbacksStopped),
+        Cause::Repeats => WaitStatus::for_repeats(until?),
         Cause::Unreadable(_) => offline(WaitDetail::CapUnread),
         Cause::Unanswered => offline(WaitDetail::Unanswered),
         Cause::Order => plain(WaitReason::Order),

@@ -76,6 +76,8 @@ pub struct MessageFacts<'a> {
     pub hold: Option<&'a Hold>,
     /// The message is marketing, callbacks have stopped, and it is not the trial.
     pub awaits_callbacks: bool,
+    /// The message is marketing, and missed STOPs may be repeated until this time.
+    pub repeats_until: Option<Timestamp>,
     pub daily_limit: Place,
     /// The hold that shows the daily limit, if no further person may be added.
     pub full_limit: Option<Hold>,

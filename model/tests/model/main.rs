@@ -4,6 +4,7 @@
 mod admission;
 mod batch;
 mod batch_rate;
+mod callbacks;
 mod claims;
 mod consent;
 mod day_cap;

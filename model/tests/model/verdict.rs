@@ -44,6 +44,7 @@ fn obstacles() -> Vec<Obstacle> {
     let timed = |reason| WaitStatus::new(reason, Some(LATER));
     let database = |reason| open(reason).with_newer(NewerDetail::Database);
     let unread = || open(Offline).with(WaitDetail::CapUnread);
+    let repeats = timed(Offline).with(WaitDetail::CallbacksStopped).with_newer(NewerDetail::Repeats);
     vec![
         obstacle(Cause::Paused, open(Paused), |number, _| number.is_paused = true),
         obstacle(Cause::DiskFull, open(Pace).with(WaitDetail::DiskFull), |number, _| {
@@ -69,6 +70,7 @@ fn obstacles() -> Vec<Obstacle> {
         obstacle(Cause::Callbacks, open(Offline).with(WaitDetail::CallbacksStopped), |_, message| {
             message.awaits_callbacks = true;
         }),
+        obstacle(Cause::Repeats, repeats, |_, message| message.repeats_until = Some(LATER)),
         obstacle(Cause::DailyLimit, WaitStatus::held(&Hold::own_limit(LATER)), |_, message| {
             (message.daily_limit, message.full_limit) = (Place::Denied, Some(Hold::own_limit(LATER)));
         }),
@@ -91,7 +93,7 @@ fn obstacles() -> Vec<Obstacle> {
         obstacle(Cause::Retry, timed(Schedule).with_newer(NewerDetail::Retry), |_, message| {
             message.position = Position::RetryAt(LATER);
         }),
-        obstacle(Cause::AnswerLost, WaitStatus::answer_lost(LATER), |_, message| {
+        obstacle(Cause::AnswerLost, timed(Offline).with(WaitDetail::AnswerLost), |_, message| {
             message.position = Position::AwaitsReport(LATER);
         }),
     ]

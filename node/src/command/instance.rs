@@ -5,7 +5,7 @@ use clap::{Args, Subcommand};
 use zajil_contract::instances::{
     ConnectInstance, CreateInstance, DeleteInstance, DisconnectInstance, GetInstance,
     InstanceChange, InstanceDetail, InstanceSummary, ListInstances, PacingFields, PauseInstance,
-    PurgeInstance, Rate, RegisterInstance, Registration, ResumeInstance, UpdateInstance,
+    PurgeInstance, Rate, RegisterInstance, Registration, ResumeInstance, SkipWait, UpdateInstance,
 };
 use zajil_contract::route::{Call, JsonRoute};
 
@@ -118,6 +118,9 @@ pub enum InstanceAction {
     Pause(Named),
     /// Resume a paused instance.
     Resume(Named),
+    /// Let marketing go on without waiting for missed callbacks. People whose STOP has not arrived
+    /// yet may then get marketing.
+    SkipWait(Named),
     /// Open the session of an instance again, after a disconnect or a quarantine.
     Connect(Named),
     /// Close the session of an instance until `zajil instance connect`.
@@ -216,6 +219,7 @@ pub async fn run(settings: &Settings, args: InstanceArgs) -> Result<()> {
         InstanceAction::Resume(named) => {
             show(client, ResumeInstance::call(named.instance), json).await
         }
+        InstanceAction::SkipWait(named) => show(client, SkipWait::call(named.instance), json).await,
         InstanceAction::Connect(named) => {
             show(client, ConnectInstance::call(named.instance), json).await
         }

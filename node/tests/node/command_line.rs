@@ -34,6 +34,7 @@ fn every_command_explains_itself() {
         "instance pace",
         "instance pause",
         "instance resume",
+        "instance skip-wait",
         "instance connect",
         "instance disconnect",
         "instance purge",

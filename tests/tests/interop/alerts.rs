@@ -129,12 +129,17 @@ async fn stopped_callbacks_page_and_hold_marketing_until_they_return() -> Result
     assert_eq!(watched.failed_checks("cloud-1").await, ["last_webhook"]);
 
     watched.scenario.cloud_api.webhook_proxy.reconnect().await?;
-    eventually(seconds(120), true, async || {
-        watched.scenario.cloud_api.request_count() > sent + 200
+    eventually(seconds(180), false, async || {
+        watched.fires("ZajilCallbacksStopped").await
     })
     .await;
-    eventually(seconds(60), false, async || {
-        watched.fires("ZajilCallbacksStopped").await
+    assert!(watched.has("zajil_instances_awaiting_repeats == 1").await);
+    assert!(watched.scenario.cloud_api.request_count() < sent + 10);
+
+    let skip = "instance skip-wait cloud-1";
+    watched.scenario.run_command(skip, &[]).await?;
+    eventually(seconds(120), true, async || {
+        watched.scenario.cloud_api.request_count() > sent + 200
     })
     .await;
     Ok(())

@@ -16,7 +16,7 @@ use zajil_tests::wait::seconds;
 const MAX_CONCURRENT_TASKS: usize = 16;
 
 /// Metrics that operators rely on. All of them exist before the first event.
-const FAMILIES: [&str; 94] = [
+const FAMILIES: [&str; 95] = [
     "process_cpu_seconds_total counter",
     "process_open_fds gauge",
     "process_resident_memory_bytes gauge",
@@ -56,6 +56,7 @@ const FAMILIES: [&str; 94] = [
     "zajil_instances_blocked gauge",
     "zajil_channel_warnings_total counter",
     "zajil_instances_stalled gauge",
+    "zajil_instances_awaiting_repeats gauge",
     "zajil_instances_faulty gauge",
     "zajil_queue_late_messages gauge",
     "zajil_batch_auto_pauses_total counter",

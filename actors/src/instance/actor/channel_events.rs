@@ -32,7 +32,7 @@ impl InstanceState {
         };
         let (now, generation) = (self.me.now(), self.session.generation());
         for report in reports {
-            self.faults.on_report(&report.events);
+            self.faults.on_report(&report.events, now);
             for event in report.events {
                 match event {
                     TransportEvent::Refused {

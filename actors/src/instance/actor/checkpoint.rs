@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use zajil_model::fault::SavedSilence;
+use zajil_model::fault::{RepeatWait, SavedSilence};
 use zajil_model::hold::Holds;
 use zajil_model::hold::review::HoldHistory;
 use zajil_model::id::InstanceId;
@@ -33,6 +33,8 @@ pub(crate) struct InstanceCheckpoint {
     pub(super) ban: Option<Box<Ban>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) silence: Option<SavedSilence>,
+    #[serde(default, skip_serializing_if = "RepeatWait::is_empty")]
+    pub(super) repeats: RepeatWait,
 }
 
 pub(crate) const CHECKPOINTS: TypedTable<InstanceId, (), InstanceCheckpoint> = TypedTable::new(

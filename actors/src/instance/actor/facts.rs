@@ -1,6 +1,6 @@
 //! Collects the facts for a [verdict](zajil_model::verdict), which both sending and the views use.
 
-use zajil_model::message::MessageRef;
+use zajil_model::message::{MessageRef, Purpose};
 use zajil_model::verdict::{Count, MessageFacts, NodeFacts, NumberFacts, Place};
 
 use crate::instance::actor::InstanceState;
@@ -48,6 +48,10 @@ impl InstanceState {
                 .of(message, now)
                 .filter(|_| !self.review.is_trial(message, holds.saved(), now)),
             awaits_callbacks: !is_prepared && self.faults.delays(message.id(), purpose, now),
+            repeats_until: self
+                .faults
+                .repeats_until()
+                .filter(|_| purpose() == Purpose::Marketing),
             daily_limit,
             full_limit: (daily_limit != Place::Granted)
                 .then(|| self.limit_hold(is_row, now))

@@ -5,7 +5,9 @@ use std::hash::BuildHasher;
 use std::time::Duration;
 
 use rustc_hash::FxBuildHasher;
-use zajil_model::fault::{CallbackNeed, FailureRun, Fault, FaultCause, SavedSilence};
+use zajil_model::fault::{
+    CallbackNeed, FailureRun, Fault, FaultCause, Receipt, RepeatWait, SavedSilence,
+};
 use zajil_model::hold::{HeldContent, Hold, HoldScope};
 use zajil_model::id::MessageId;
 use zajil_model::instance::{CloseReason, Instance, SessionState};
@@ -20,6 +22,7 @@ use zajil_transport::TransportEvent;
 use crate::directory::DirectoryError;
 use crate::instance::actor::InstanceState;
 use crate::instance::actor::actor_context::ActorContext;
+use crate::instance::actor::checkpoint::InstanceCheckpoint;
 use crate::instance::actor::holds::Delayed;
 use crate::instance::actor::message_window::MessageWindow;
 use crate::instance::actor::waits::CONNECTS_WITHIN;
@@ -46,6 +49,8 @@ pub(super) struct Faults {
     opens_since: Option<Timestamp>,
     followed: Vec<Followed>,
     marketing: Option<Box<MarketingWait>>,
+    /// The end of the wait for repeated callbacks, as of this turn.
+    repeats_until: Option<Timestamp>,
 }
 
 #[derive(Debug)]
@@ -59,18 +64,23 @@ impl Faults {
     pub(super) async fn read(
         context: &InstanceContext,
         instance: &Instance,
-        saved: Option<SavedSilence>,
+        saved: &InstanceCheckpoint,
     ) -> Result<Self, DirectoryError> {
         let channel = context.channels.get(instance.transport);
         let need = channel
             .map(|channel| channel.callback_need())
             .unwrap_or_default();
-        let watch = context.faults.open(instance.id);
+        let (watch, now) = (context.faults.open(instance.id), context.node.clock.now());
+        watch.lock().silence.need = need;
         if need != CallbackNeed::Unused {
             let last_callback = context.directory.last_callback(instance.id).await?;
-            watch.lock().silence.resume(saved, last_callback);
+            let mut watch = watch.lock();
+            watch.silence.resume(saved.silence, last_callback, now);
+            watch.repeats.resume(saved.repeats);
         }
-        watch.lock().silence.need = need;
+        if need == CallbackNeed::Required {
+            context.uptime.begin(now);
+        }
         Ok(Self {
             watch,
             need,
@@ -78,6 +88,7 @@ impl Faults {
             opens_since: None,
             followed: Vec::new(),
             marketing: None,
+            repeats_until: None,
         })
     }
 
@@ -89,6 +100,10 @@ impl Faults {
         self.watch.lock().silence.saved(now)
     }
 
+    pub(super) fn saved_repeats(&self) -> RepeatWait {
+        self.watch.lock().repeats
+    }
+
     pub(super) fn wakes_at(&self, now: Timestamp) -> Option<Timestamp> {
         let overdue_at = self
             .opens_since
@@ -97,25 +112,28 @@ impl Faults {
         overdue_at
             .into_iter()
             .chain(self.watch.lock().next_begin(now))
+            .chain(self.checks_repeats_at(now))
             .min()
     }
 
     /// Only a status counts: Meta has a subscription for each kind of event, and STOP comes with that
     /// of the statuses.
-    pub(super) fn on_report(&self, events: &[TransportEvent]) {
+    pub(super) fn on_report(&self, events: &[TransportEvent], now: Timestamp) {
         use TransportEvent::{Acked, Played, Read, Received, Refused};
-        let is_status = |event: &TransportEvent| {
-            matches!(
-                event,
-                Acked { .. } | Received { .. } | Read { .. } | Played { .. } | Refused { .. }
-            )
-        };
-        if events.iter().any(is_status) {
-            self.watch.lock().silence.on_callback();
+        let mut watch = self.watch.lock();
+        for event in events {
+            let (receipt, id) = match event {
+                Acked { wa_id, .. } | Refused { wa_id, .. } => (Receipt::SentOrFailed, wa_id),
+                Received { wa_id, .. } => (Receipt::Delivered, wa_id),
+                Read { wa_id, .. } | Played { wa_id, .. } => (Receipt::Read, wa_id),
+                _ => continue,
+            };
+            watch.silence.on_callback(now);
+            watch.on_receipt(receipt, *id, now);
         }
     }
 
-    /// Notes the ack in a response. If the status has overtaken it, no callback is outstanding.
+    /// Notes the ack in a response. If a status has overtaken it, the message has its receipt.
     pub(super) fn on_event(
         &self,
         me: &ActorContext,
@@ -123,11 +141,14 @@ impl Faults {
         event: &TransportEvent,
     ) {
         if self.need != CallbackNeed::Unused
-            && let TransportEvent::Acked { wa_id, .. } = event
-            && let Some(id) = me.message_of(*wa_id)
-            && window.blocked_reason(id) != BlockedBy::Absent
+            && let TransportEvent::Acked { wa_id, .. } = *event
+            && let Some(id) = me.message_of(wa_id)
         {
-            self.watch.lock().silence.on_ack(me.now());
+            let mut watch = self.watch.lock();
+            watch.silence.on_ack(wa_id, me.now());
+            if window.blocked_reason(id) == BlockedBy::Absent {
+                watch.on_receipt(Receipt::SentOrFailed, wa_id, me.now());
+            }
         }
     }
 
@@ -228,6 +249,9 @@ impl InstanceState {
         self.faults.opens_since = opens_since;
         let is_in_time = opens_since.is_some_and(|since| now < since + CONNECTS_WITHIN);
         let is_down = may_send && !is_in_time && self.is_channel_down(now, node);
+        // All actors of the node share the record, so only those lock it that may have to wait.
+        let may_wait = self.faults.need == CallbackNeed::Required;
+        let downtime = may_wait.then(|| self.me.context.uptime.gap(now)).flatten();
         let mut watch = self.faults.watch.lock();
         if is_down {
             watch.outage.extend(None, now);
@@ -240,9 +264,16 @@ impl InstanceState {
         watch.silence.need = self.faults.need;
         let causes: Vec<_> = watch.faults(now).map(|fault| fault.cause).collect();
         let trial_at = watch.silence.trial_at(now);
+        let repeats_until = watch.repeats_until(downtime, now);
         drop(watch);
         if self.faults.follow_silence(trial_at) {
             self.on_lifted(now);
+        }
+        if self.faults.follow_repeats(&self.me, repeats_until) {
+            self.housekeeping.request_checkpoint();
+            if repeats_until.is_none() {
+                self.on_lifted(now);
+            }
         }
         if causes != self.faults.logged {
             self.faults.log(&self.me, causes);

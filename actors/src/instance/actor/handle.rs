@@ -43,6 +43,9 @@ pub struct SessionStatus {
     /// Empty in the status of a handle, because faults outlive it.
     #[serde(default)]
     pub faults: Vec<Fault>,
+    /// The end of marketing's wait for repeated callbacks. Like the faults, a handle lacks it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repeats_until: Option<Timestamp>,
     #[serde(default)]
     pub quality: Quality,
     pub phone: Option<Phone>,
@@ -135,6 +138,7 @@ impl InstanceHandle {
                 restricted_until: None,
                 holds: Vec::new(),
                 faults: Vec::new(),
+                repeats_until: None,
                 quality: Quality::default(),
                 phone: None,
             }),

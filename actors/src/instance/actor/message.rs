@@ -73,6 +73,8 @@ pub enum InstanceMsg {
     Probed(bool),
     /// An operator wants the restrictions verified. Replies when those that have ended are lifted.
     ReviewHolds(oneshot::Sender<Option<NextStep>>),
+    /// An operator lets marketing go on without waiting for callbacks or their repeats.
+    SkipWait(oneshot::Sender<()>),
     HealthRead(Box<HealthRead>, Option<oneshot::Sender<Option<NextStep>>>),
     CapWritten(Box<CapReservationWritten>),
     /// Events of a transport have arrived.

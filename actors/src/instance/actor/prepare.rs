@@ -195,6 +195,7 @@ impl InstanceState {
             (Cause::Callbacks, _) => {
                 Delayed::new(ready.queue, self.faults.next_check(&ready, now), now)
             }
+            (Cause::Repeats, Some(until)) => Delayed::new(ready.queue, until, now),
             (Cause::DailyLimit, until) => return self.wait_for_limit(ready, until, now),
             (Cause::Asking(Count::DailyLimit), _) if !self.shares_count() => {
                 Delayed::InQueue(self.daily_limit.request_window(&mut ready, now))

@@ -64,6 +64,7 @@ impl InstanceState {
         let checkpoint = InstanceCheckpoint {
             pace: self.outbox.saved(),
             silence: self.faults.saved(self.me.now()),
+            repeats: self.faults.saved_repeats(),
             closed: self.session.kept_closed(),
             holds: self.holds.saved().clone(),
             hold_history: self.review.history().clone(),

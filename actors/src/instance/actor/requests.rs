@@ -87,6 +87,7 @@ impl InstanceState {
             errors: errors.cloned().collect(),
             holds,
             faults: self.faults.current(now),
+            repeats_until: self.me.context.repeats_until(self.me.id()),
             quality: status.quality,
             phone: status.phone,
             first_contacts,

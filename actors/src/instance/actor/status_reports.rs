@@ -184,6 +184,7 @@ mod tests {
             restricted_until: None,
             holds,
             faults: Vec::new(),
+            repeats_until: None,
             quality: Quality::default(),
             phone: None,
         }

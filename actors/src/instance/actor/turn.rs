@@ -35,6 +35,11 @@ impl InstanceState {
             InstanceMsg::TransportEvents => self.process_events(),
             InstanceMsg::Apply(instance, reply) => self.on_apply(instance, reply),
             InstanceMsg::ReviewHolds(reply) => self.review_now(Some(reply)),
+            InstanceMsg::SkipWait(reply) => {
+                self.faults.skip_wait(self.me.now());
+                self.housekeeping.request_checkpoint();
+                requests::answer(reply, ());
+            }
             InstanceMsg::TrialPassed(scope) => self.end_restriction(scope, self.me.now()),
             InstanceMsg::HealthRead(read, reply) => self.on_health(*read, reply),
             InstanceMsg::Connect => self.session.reopen(&self.me),

@@ -81,6 +81,7 @@ impl InstanceState {
             position: Position::Queued,
             hold,
             awaits_callbacks: is_marketing && self.faults.delays_marketing(),
+            repeats_until: self.faults.repeats_until().filter(|_| is_marketing),
             daily_limit: place(Count::DailyLimit, is_limited),
             full_limit: self.limit_hold(true, now),
             marketing_cap: place(Count::MarketingCap, is_marketing),

@@ -90,9 +90,11 @@ impl Instances {
     /// Returns the status that this node knows.
     pub(in crate::instance) fn known_status(&self, instance: &Instance) -> SessionStatus {
         let faults = self.context.faults.of(instance.id, self.node.clock.now());
+        let repeats_until = self.context.repeats_until(instance.id);
         if let Some(handle) = self.registry.running(instance.id) {
             return SessionStatus {
                 faults,
+                repeats_until,
                 ..handle.status()
             };
         }
@@ -118,6 +120,7 @@ impl Instances {
             restricted_until: None,
             holds: Vec::new(),
             faults,
+            repeats_until,
             quality: Quality::default(),
             phone: instance.phone,
         }

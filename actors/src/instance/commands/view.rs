@@ -2,13 +2,16 @@
 
 use std::sync::Arc;
 
+use zajil_model::fault::FaultCause;
 use zajil_model::first_contacts::UNLIMITED;
+use zajil_model::hold::Holds;
 use zajil_model::instance::{Instance, SessionState};
 use zajil_model::verdict::{MessageFacts, NumberFacts, explain};
 use zajil_model::wait::WaitStatus;
+use zajil_storage::DiskPressure;
 
-use crate::instance::InstanceView;
 use crate::instance::actor::InstanceMsg;
+use crate::instance::{InstanceView, SessionStatus};
 use crate::instance::{Instances, call_actor};
 use crate::runtime::shard_router::{READ_TIMEOUT, owner_request};
 
@@ -58,6 +61,23 @@ impl Instances {
         }
     }
 
+    /// Returns the verdict on the most restricted message that an instance could have, from its
+    /// status alone. Lists show this, because they cannot wait for thousands of actors.
+    pub fn wait_in_list(&self, instance: &Instance, status: &SessionStatus) -> Option<WaitStatus> {
+        let (holds, now) = (Holds::from(status.holds.clone()), self.node.clock.now());
+        let mut number = self.facts_of_session(instance, &status.session);
+        number.hold = holds.of_all(now).cloned();
+        number.node.is_disk_full = self.node.store.disk_pressure() == DiskPressure::Exhausted;
+        let mut delaying = status.faults.iter().filter(|fault| fault.delays);
+        let message = MessageFacts {
+            hold: holds.active(now).next(),
+            awaits_callbacks: delaying.any(|fault| fault.cause == FaultCause::CallbacksStopped),
+            repeats_until: status.repeats_until,
+            ..MessageFacts::default()
+        };
+        explain(&number, &message)
+    }
+
     /// Returns what would keep an instance without an actor from sending.
     pub(super) fn idle_wait(&self, instance: &Instance) -> Option<WaitStatus> {
         explain(&self.idle_facts(instance), &MessageFacts::default())
@@ -65,7 +85,10 @@ impl Instances {
 
     /// Returns the facts about an instance that are known without its actor.
     pub(super) fn idle_facts(&self, instance: &Instance) -> NumberFacts {
-        let session = self.known_status(instance).session;
+        self.facts_of_session(instance, &self.known_status(instance).session)
+    }
+
+    fn facts_of_session(&self, instance: &Instance, session: &SessionState) -> NumberFacts {
         NumberFacts {
             is_paused: instance.paused || instance.held || self.node.is_sending_held(),
             is_offline: matches!(session, SessionState::Closed { .. }),
@@ -81,6 +104,7 @@ impl Instances {
             restricted_until: status.restricted_until,
             holds: status.holds,
             faults: status.faults,
+            repeats_until: status.repeats_until,
             quality: status.quality,
             phone: status.phone,
             depth: [0; 3],

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use zajil_actors::engine::dispatch::ReportEvents;
-use zajil_model::fault::{CallbackNeed, FaultCause};
+use zajil_model::fault::{CallbackNeed, FaultCause, MAX_REPEAT_WAIT};
 use zajil_model::id::BatchId;
 use zajil_model::message::{Message, Purpose};
 use zajil_model::time::Timestamp;
-use zajil_model::wait::WaitDetail;
+use zajil_model::wait::{NewerDetail, WaitDetail};
 use zajil_transport::{Quality, TransportEvent};
 
 use super::rules::per_minute;
@@ -17,14 +17,14 @@ use crate::support::people::{nth_person, report, written};
 use crate::support::test_cluster::TestCluster;
 use crate::support::{Frame, World, per_second, text};
 
-fn last_status(frames: &[Frame], at: Timestamp) -> Vec<TransportEvent> {
+pub(super) fn last_status(frames: &[Frame], at: Timestamp) -> Vec<TransportEvent> {
     vec![TransportEvent::Acked {
         wa_id: frames.last().unwrap().wa_id,
         at,
     }]
 }
 
-fn offers(count: usize) -> Vec<Message> {
+pub(super) fn offers(count: usize) -> Vec<Message> {
     let offer = |n| Message {
         purpose: Some(Purpose::Marketing),
         ..text("+966580000001", &format!("{n:03}"))
@@ -33,7 +33,7 @@ fn offers(count: usize) -> Vec<Message> {
 }
 
 /// Returns a world whose instance has had a callback.
-async fn heard(need: CallbackNeed) -> World {
+pub(super) async fn heard(need: CallbackNeed) -> World {
     let world = like_meta().await;
     world.whatsapp.set_callback_need(need);
     world.send_codes(1, 1).await;
@@ -47,7 +47,18 @@ impl World {
             .await;
     }
 
-    async fn sent_within(&self, time: u64) -> usize {
+    /// Reports the status `sent` for the frames from this index on. Returns the number of frames.
+    pub(super) async fn report_from(&self, first: usize) -> usize {
+        let (frames, at) = (self.whatsapp.frames(), self.clock.now());
+        let sent = frames[first..].iter().map(|frame| TransportEvent::Acked {
+            wa_id: frame.wa_id,
+            at,
+        });
+        self.callback(sent.collect()).await;
+        frames.len()
+    }
+
+    pub(super) async fn sent_within(&self, time: u64) -> usize {
         let before = self.whatsapp.frames().len();
         seconds(time).await;
         self.whatsapp.frames().len() - before
@@ -82,11 +93,48 @@ async fn campaign_waits_without_callbacks_and_resumes_with_them() {
     );
 
     world.report_last().await;
-    seconds(5).await;
+    assert!(world.sent_within(5).await <= 1);
+    world.report_from(1).await;
+    // The callbacks were missing for 742 seconds, so their repeats get 1,113.
+    assert_eq!(world.sent_within(1_100).await, 0);
+    let wait = world.batch(batch).await.waiting[0].wait.clone();
+    assert_eq!(wait.newer_detail, Some(NewerDetail::Repeats));
+
+    seconds(30).await;
     assert_eq!(
         (world.whatsapp.frames().len(), world.faults().await),
         (7_501, vec![])
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn campaign_waits_if_one_callback_in_twenty_arrives() {
+    let world = heard(CallbackNeed::Required).await;
+    let mut new = world.offer_batch();
+    new.rules = per_minute(600.0);
+    world.start_batch(new, 2_000).await;
+
+    for _ in 0..50 {
+        seconds(2).await;
+        world.report_last().await;
+    }
+
+    assert_eq!(world.faults().await, [FaultCause::CallbacksStopped]);
+    assert_eq!(world.sent_within(30).await, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn reported_trials_end_the_wait_without_any_repeat() {
+    let world = heard(CallbackNeed::Required).await;
+    world.run_unreported().await;
+
+    let mut reported = world.whatsapp.frames().len();
+    for _ in 0..300 {
+        seconds(5).await;
+        reported = world.report_from(reported).await;
+    }
+
+    assert_eq!((reported, world.faults().await), (301, vec![]));
 }
 
 #[tokio::test(start_paused = true)]
@@ -120,7 +168,7 @@ async fn number_without_any_callback_is_only_warned() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn wait_survives_a_restart_and_ends_with_a_reply() {
+async fn wait_survives_a_restart_and_a_reply_until_skipped() {
     let mut world = heard(CallbackNeed::Required).await;
     world.run_unreported().await;
     world.engine.drain(Duration::from_secs(5)).await;
@@ -134,8 +182,13 @@ async fn wait_survives_a_restart_and_ends_with_a_reply() {
     report(&world.engine, &world.instance, [reply])
         .await
         .unwrap();
+    assert!(world.sent_within(10).await <= 1);
+
+    let instances = world.engine.instances();
+    instances.skip_wait(&world.instance).await.unwrap();
 
     assert!(world.sent_within(10).await >= 9);
+    assert_eq!(world.faults().await, []);
 }
 
 #[tokio::test(start_paused = true)]
@@ -151,8 +204,8 @@ async fn single_messages_wait_in_order_after_idle_times() {
     let wait = world.engine.instances().waiting_for(&record).await.unwrap();
     assert_eq!(wait.detail, Some(WaitDetail::CallbacksStopped));
 
-    world.report_last().await;
-    seconds(10).await;
+    world.report_from(1).await;
+    seconds(MAX_REPEAT_WAIT.as_secs() + 10).await;
     assert_eq!(
         world.whatsapp.texts()[6..],
         Vec::from_iter((0..60).map(|n| format!("{n:03}")))
@@ -167,7 +220,9 @@ async fn wait_survives_a_takeover_and_ends_through_another_node() {
         .instance(cluster.account().await, "shop", per_second(80.0))
         .await;
     let call_back = async |cluster: &TestCluster| {
-        let events = last_status(&cluster.whatsapp.frames(), cluster.clock.now());
+        let (frames, at) = (cluster.whatsapp.frames(), cluster.clock.now());
+        let sent = |&Frame { wa_id, .. }| TransportEvent::Acked { wa_id, at };
+        let events = frames.iter().map(sent).collect();
         let request = ReportEvents {
             instance: Arc::clone(&instance),
             events,
@@ -192,5 +247,9 @@ async fn wait_survives_a_takeover_and_ends_through_another_node() {
     assert_eq!(cluster.whatsapp.frames().len(), 22);
 
     call_back(&cluster).await;
+    assert_eq!(cluster.whatsapp.frames().len(), 22);
+
+    // The callbacks were missing for 125 seconds, so their repeats get 188.
+    seconds(190).await;
     assert_eq!(cluster.whatsapp.frames().len(), 31);
 }

@@ -123,10 +123,13 @@ pub struct InstanceSummary {
     #[schema(required = false, value_type = Vec<String>)]
     pub warning_kinds: Vec<WarningKind>,
     /// What stops messages: the `pause_cause`, `paused`, `suspended`, the `reason` of a closed
-    /// connection and of each hold, and the `cause` of each fault.
+    /// connection and of each hold, the `cause` of each fault, and `callback_repeats`.
     #[schema(required = false)]
     pub problems: Vec<String>,
-    /// The restriction, if the first of the `problems` is one.
+    /// What keeps all or some messages back: one of the `problems`, or the `cause` of a wait.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub waiting_for: Option<String>,
+    /// The restriction, if `waiting_for` is one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hold: Option<HoldShown>,
     /// Time at which the instance was created.
@@ -176,6 +179,9 @@ pub struct InstanceDetail {
     pub channel_warnings: Option<Vec<WarningShown>>,
     /// What keeps the instance from sending any message.
     pub waiting: Option<Wait>,
+    /// The wait of marketing for callbacks that the channel has to repeat, such as after an outage.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub marketing_waiting: Option<Wait>,
     /// Faults in the delivery of the instance.
     #[serde(default)]
     pub faults: Vec<DeliveryFault>,
@@ -344,9 +350,10 @@ impl InstanceSummary {
             .or_else(|| self.trouble())
     }
 
-    /// Returns the first of its problems, or else of its warnings.
+    /// Returns what its messages wait for, or else the first of its problems or warnings.
     pub fn trouble(&self) -> Option<&str> {
-        let problem = self.problems.first().map(String::as_str);
+        let problem = self.waiting_for.as_ref().or(self.problems.first());
+        let problem = problem.map(String::as_str);
         problem.or_else(|| self.warning_kinds.first().map(WarningKind::as_str))
     }
 }

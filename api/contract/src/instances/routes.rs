@@ -132,6 +132,20 @@ routes! {
         ],
     }
 
+    /// Lets marketing go on without waiting for missed callbacks.
+    ///
+    /// This ends `marketing_waiting` and the fault `callbacks_stopped`. People whose STOP has not
+    /// arrived yet may then get marketing. A later gap in the callbacks begins a new wait.
+    SkipWait {
+        skip_wait: POST "/instances/{instance}/skip-wait",
+        access: User(Admin),
+        audit: InstanceWaitSkipped,
+        path: [instance: IdOrName (example "my-instance")],
+        returns: InstanceDetail,
+        message: "Wait skipped",
+        reference: "Instances" [200 = "Marketing no longer waits for callbacks."],
+    }
+
     /// Shows how fast an instance may send.
     GetPacing {
         get_pacing: GET "/instances/{instance}/pacing",

@@ -108,6 +108,7 @@ words! {
         InstancePairingStarted = "instance.pairing_started", InstancePaused = "instance.paused",
         InstancePurged = "instance.purged", InstanceRegistered = "instance.registered",
         InstanceResumed = "instance.resumed", InstanceUpdated = "instance.updated",
+        InstanceWaitSkipped = "instance.wait_skipped",
         KeyCreated = "key.created", KeyRevoked = "key.revoked", KeyRotated = "key.rotated",
         PersonErased = "person.erased", PersonExported = "person.exported",
         RestoreCarriedOver = "restore.carried_over", RestoreReleased = "restore.released",
@@ -188,6 +189,6 @@ words! {
         Paused = "paused", AwaitsHistory = "awaits_history", OtherNumber = "other_number",
         UnconfirmedNumber = "unconfirmed_number", Restricted = "restricted", Stalled = "stalled",
         DiskFull = "disk_full", CallbacksStopped = "callbacks_stopped", Database = "database",
-        Node = "node", Retry = "retry",
+        Node = "node", Retry = "retry", CallbackRepeats = "callback_repeats",
     }
 }

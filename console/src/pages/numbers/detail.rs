@@ -81,6 +81,7 @@ impl NumberPage<'_> {
         let faults = self.number.faults.iter().map(AsTrouble::trouble);
         faults
             .chain(holds)
+            .chain(self.number.marketing_waiting.iter().map(AsTrouble::trouble))
             .chain(warnings.map(AsTrouble::trouble))
             .collect()
     }

@@ -54,6 +54,14 @@ const COLUMNS: &[Column<InstanceDetail>] = &[
     ("to do", |instance| {
         shown(&instance.waiting.as_ref().map(|wait| &wait.remedy))
     }),
+    ("marketing", |instance| {
+        let wait = instance.marketing_waiting.as_ref();
+        shown(&wait.map(|wait| format!("{} {}", wait.message, shown(&wait.remedy))))
+    }),
+    ("waits until", |instance| {
+        let wait = instance.marketing_waiting.as_ref();
+        shown_time(wait.and_then(|wait| wait.until))
+    }),
     ("fault", |instance| {
         shown(&Vec::from_iter(
             instance.faults.iter().map(|fault| &fault.message),

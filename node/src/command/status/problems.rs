@@ -3,8 +3,8 @@
 use zajil_contract::batches::BatchSummary;
 use zajil_contract::instances::{HoldShown, InstanceDetail, InstanceSummary};
 use zajil_contract::words::{
-    BatchState, ConnectionStatus, FailureReason, FaultCause, HoldScope, PauseCause, WaitReason,
-    WarningKind,
+    BatchState, ConnectionStatus, FailureReason, FaultCause, HoldScope, PauseCause, WaitCause,
+    WaitReason, WarningKind,
 };
 
 use crate::output::{shown, shown_time};
@@ -29,6 +29,9 @@ pub(super) fn of_summary(instance: &InstanceSummary) -> Vec<String> {
                 FaultCause::CallbacksStopped => Some("callbacks have stopped: no STOP is heard"),
                 FaultCause::NoCallbacks => Some("never had a callback: no STOP is heard"),
                 FaultCause::Failing => Some("nearly all messages fail, or all of a template"),
+                FaultCause::Newer(_) if problem == WaitCause::CallbackRepeats.as_str() => {
+                    Some("marketing waits for repeated callbacks")
+                }
                 FaultCause::Newer(_) => of_pause(problem),
             });
     faults

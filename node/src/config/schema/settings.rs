@@ -300,8 +300,8 @@ pub const SETTINGS: &[Setting] = &[
         "cloud.marketing_needs_callbacks",
         ValueKind::Choice(&["true", "false"]),
         "true",
-        "Whether the marketing of a number waits while its callbacks have stopped. With `false` it \
-         goes on, although no STOP is heard.",
+        "Whether the marketing of a number waits while its callbacks have stopped, and for their \
+         repeats after an outage. With `false` it goes on, although STOPs may be missing.",
     ),
     secret(
         "cloud.proxy",

@@ -57,6 +57,10 @@ pub(super) const LEFT_OUT: &[(&str, &str)] = &[
         "check_instance register_instance record_answers run_probe read_inbound unpause_channel_template",
     ),
     (
+        "It ends a wait for callbacks, which the simulated channel does not need.",
+        "skip_wait",
+    ),
+    (
         "They change only a login, and each hash of a password costs as much as many operations.",
         "login logout change_password create_account_user",
     ),

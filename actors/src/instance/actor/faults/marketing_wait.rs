@@ -1,5 +1,6 @@
 //! Marketing waits while callbacks have stopped. One [trial](zajil_model::trial) a minute gives the
-//! channel something to report.
+//! channel something to report. After a gap in the callbacks, marketing waits for their repeats,
+//! which needs no trial.
 
 use std::time::Duration;
 
@@ -10,10 +11,12 @@ use zajil_model::time::Timestamp;
 use zajil_model::trial::Trial;
 
 use super::Faults;
+use crate::instance::actor::actor_context::ActorContext;
 use crate::instance::actor::holds::MESSAGE_CHECK_INTERVAL;
 use crate::instance::actor::message_window::{MessageWindow, QueuedMessage};
 
-/// Interval at which waiting messages ask to be the trial.
+/// Interval at which waiting messages ask to be the trial. The wait for repeats is checked as often,
+/// because it ends early if this node learns that other nodes have taken the callbacks.
 const CHECK_INTERVAL: Duration = Duration::from_secs(20);
 
 /// Single messages that ask so often, because each check writes two records. They outlast the trials
@@ -75,7 +78,30 @@ impl Faults {
         next_multiple(CHECK_INTERVAL, now)
     }
 
-    /// Begins, continues or ends the wait. Returns whether it has ended.
+    pub(in crate::instance::actor) const fn repeats_until(&self) -> Option<Timestamp> {
+        self.repeats_until
+    }
+
+    /// Ends both waits for an operator. The rest of the turn releases the messages.
+    pub(in crate::instance::actor) fn skip_wait(&self, now: Timestamp) {
+        self.watch.lock().skip_wait(now);
+    }
+
+    pub(super) fn checks_repeats_at(&self, now: Timestamp) -> Option<Timestamp> {
+        Some(self.repeats_until?.min(now + CHECK_INTERVAL))
+    }
+
+    /// Notes the end of the wait for repeats. Returns whether that wait has begun or ended.
+    pub(super) fn follow_repeats(&mut self, me: &ActorContext, until: Option<Timestamp>) -> bool {
+        let before = std::mem::replace(&mut self.repeats_until, until);
+        let (account, instance) = (me.instance.account, me.id());
+        if let (None, Some(until)) = (before, until) {
+            tracing::info!(%account, %instance, %until, "marketing waits for repeated callbacks");
+        }
+        before.is_some() != until.is_some()
+    }
+
+    /// Begins, continues or ends the wait for callbacks. Returns whether it has ended.
     pub(super) fn follow_silence(&mut self, trial_at: Option<Timestamp>) -> bool {
         let Some(at) = trial_at else {
             return self.marketing.take().is_some();

@@ -1,0 +1,35 @@
+//! Lets the marketing of an instance go on without waiting for callbacks or their repeats.
+
+use std::sync::Arc;
+
+use zajil_model::instance::Instance;
+use zajil_storage::StoreError;
+
+use super::NO_ANSWER;
+use crate::instance::actor::InstanceMsg;
+use crate::instance::{Instances, call_actor};
+use crate::runtime::EngineError;
+use crate::runtime::shard_router::owner_request;
+
+owner_request!(
+    pub struct SkipWait(pub Arc<Instance>);
+
+    #[retry(Always)]
+    #[redirect(Err(EngineError::Store(StoreError::NotOpen(_))))]
+    async fn execute(self, instances: &Instances) -> Result<(), EngineError> {
+        let guard = instances.owned_guard(&self.0)?;
+        let skipped = call_actor(&guard, InstanceMsg::SkipWait).await;
+        skipped.ok_or(NO_ANSWER)
+    }
+);
+
+impl Instances {
+    /// Ends the wait of an instance's marketing for callbacks. A later gap begins a new wait.
+    ///
+    /// # Errors
+    /// The owner or the instance does not respond.
+    pub async fn skip_wait(&self, instance: &Arc<Instance>) -> Result<(), EngineError> {
+        self.ask_owner(instance.id, SkipWait(Arc::clone(instance)))
+            .await?
+    }
+}

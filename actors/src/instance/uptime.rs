@@ -1,0 +1,93 @@
+//! Records in the store that callbacks are being taken, so that a later start knows how long they
+//! were not. [`Uptime`] has the rule.
+//!
+//! The row exists from the first start of a number whose marketing needs callbacks. Until then, an
+//! idle node writes nothing.
+
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use zajil_model::fault::{CallbackNeed, Gap, UPTIME_INTERVAL, Uptime};
+use zajil_model::time::Timestamp;
+use zajil_storage::{StoreError, Table, WriteResult};
+
+use super::Instances;
+use super::context::InstanceContext;
+use crate::rows::{Kept, Personal, TypedTable, Version};
+use crate::runtime::duties::{DutyError, Round};
+
+pub(crate) const UPTIME: TypedTable<(), (), Uptime> = TypedTable::new(
+    Table::Meta,
+    "time at which callbacks were last taken",
+    Kept::Forever("a store has one small row"),
+    Personal::No,
+)
+.prefixed("uptime");
+
+/// The row as this node last read or wrote it.
+#[derive(Debug, Default)]
+pub(crate) struct KnownUptime(Mutex<Option<Uptime>>);
+
+impl KnownUptime {
+    /// Has the row created, unless it exists.
+    pub(crate) fn begin(&self, now: Timestamp) {
+        self.0.lock().get_or_insert(Uptime::new(now));
+    }
+
+    /// Returns the time in which no node took callbacks, while its repeats are outstanding.
+    pub(crate) fn gap(&self, now: Timestamp) -> Option<Gap> {
+        self.0.lock().and_then(|uptime| uptime.gap(now))
+    }
+}
+
+impl Instances {
+    /// Reads the record of the last run. Call this before any instance starts.
+    pub(crate) async fn read_uptime(&self) -> Result<(), StoreError> {
+        read(&self.context).await.map(drop)
+    }
+
+    /// Renews the record until the node stops. Call this when the node is about to take callbacks.
+    pub(crate) fn record_uptime(&self) {
+        let duties = &self.node.duties;
+        duties.every("uptime", UPTIME_INTERVAL, &self.context, renew);
+    }
+}
+
+/// Adopts the stored record, and returns its version. A damaged row counts as missing.
+async fn read(context: &InstanceContext) -> Result<Version, StoreError> {
+    if !context.channels.have_need(CallbackNeed::Required) {
+        return Ok(None);
+    }
+    let row = UPTIME.row((), ());
+    let version = row.get_bytes(&*context.node.store).await?;
+    if let Ok(stored @ Some(_)) = row.decode(&version) {
+        *context.uptime.0.lock() = stored;
+    }
+    Ok(version)
+}
+
+async fn renew(context: Arc<InstanceContext>) -> Result<Round, DutyError> {
+    let (node, version) = (&context.node, read(&context).await?);
+    let known = *context.uptime.0.lock();
+    // A node without shards is still joining its cluster, or has left it.
+    if let Some(uptime) = known.filter(|_| node.ownership.owned() > 0) {
+        let renewed = uptime.renewed(node.clock.now());
+        let write = UPTIME.row((), ()).replace(version, &renewed);
+        // After a conflict, another node has just renewed the record.
+        if matches!(node.store.write(vec![write]).await?, WriteResult::Applied) {
+            *context.uptime.0.lock() = Some(renewed);
+        }
+    }
+    Ok(Round::Done)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::assert_key;
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        assert_key(&UPTIME.row((), ()).key, Table::Meta, &[b"uptime"], &[]);
+    }
+}

@@ -6,8 +6,8 @@
 use std::time::Duration;
 
 use http::StatusCode;
-use zajil_model::hold::HoldScope;
-use zajil_model::message::{MessageRef, Payload, Purpose};
+use zajil_model::hold::{HeldContent, HoldScope};
+use zajil_model::message::{MessageRef, Purpose};
 use zajil_model::refusal::{Reason, Refusal};
 
 /// The recipient opted out of marketing messages from this business.
@@ -167,9 +167,9 @@ pub(crate) fn covering(refusal: Refusal, message: &MessageRef) -> Refusal {
     let Refusal::Hold { scope, seconds } = refusal else {
         return refusal;
     };
-    let is_template = matches!(message.message().payload, Payload::Template(_));
-    match (scope, is_template) {
-        (HoldScope::Marketing, _) if message.purpose() == Purpose::Marketing => refusal,
+    let content = HeldContent::of(message.message(), message.purpose());
+    match (scope, content.needs_no_window) {
+        (HoldScope::Marketing, _) if content.purpose == Purpose::Marketing => refusal,
         // The scope `FirstContacts` does not hold replies to people who wrote first.
         (HoldScope::Marketing, true) => Refusal::Hold {
             scope: HoldScope::FirstContacts,
@@ -179,7 +179,9 @@ pub(crate) fn covering(refusal: Refusal, message: &MessageRef) -> Refusal {
             scope: HoldScope::Instance,
             seconds: UNTIL_REPAIRED,
         },
-        (HoldScope::Template, false) => Refusal::Permanent(Reason::InvalidContent),
+        (HoldScope::Template, _) if content.template.is_none() => {
+            Refusal::Permanent(Reason::InvalidContent)
+        }
         _ => refusal,
     }
 }

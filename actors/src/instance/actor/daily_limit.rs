@@ -10,11 +10,11 @@ use std::time::Duration;
 
 use zajil_model::address::Address;
 use zajil_model::first_contacts::{FirstContactUsage, FirstContacts, UNLIMITED};
-use zajil_model::hold::{Hold, Holds};
+use zajil_model::hold::{HeldContent, Hold, Holds};
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::MessageEvent;
-use zajil_model::message::{MessageRef, Payload};
+use zajil_model::message::MessageRef;
 use zajil_model::refusal::Failure;
 use zajil_model::send_window::WindowEntry;
 use zajil_model::time::Timestamp;
@@ -350,12 +350,12 @@ impl InstanceState {
     }
 }
 
-/// Whether the limit applies to such a message: on a linked phone to all, otherwise to templates.
+/// Whether the limit applies to such a message: on a linked phone to all, otherwise to those that can
+/// begin a conversation, such as templates.
 pub(super) fn is_limited(session: &SessionManager, message: &MessageRef) -> bool {
-    let message = message.message();
     match session.budget() {
-        Some(_) => !message.recipient.is_group(),
-        None => matches!(message.payload, Payload::Template(_)),
+        Some(_) => !message.message().recipient.is_group(),
+        None => HeldContent::of(message.message(), message.purpose()).needs_no_window,
     }
 }
 

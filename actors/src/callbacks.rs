@@ -31,6 +31,7 @@ use crate::opt_outs::OptOuts;
 use crate::rows::KnownPeriods;
 use crate::runtime::cache::Cache;
 use crate::runtime::context::NodeContext;
+use crate::webhooks::Webhooks;
 use confirmation::Confirmed;
 use dispatch::{FOR_PARSING, Post};
 use intake::Intakes;
@@ -48,6 +49,7 @@ mod intake;
 mod keywords;
 mod late_failures;
 mod recipients;
+mod relay;
 mod repetitions;
 mod reply;
 pub(crate) mod report;
@@ -87,6 +89,7 @@ pub struct Callbacks {
     media: MediaLibrary,
     templates: ChannelTemplates,
     acceptor: Acceptor,
+    webhooks: Webhooks,
     arrivals: Arc<Cache<InstanceId, Mono>>,
     warned: Arc<Cache<AppKey, Mono>>,
     confirmed: Arc<Confirmed>,
@@ -99,6 +102,10 @@ pub struct Callbacks {
 }
 
 impl Callbacks {
+    #[expect(
+        clippy::too_many_arguments,
+        reason = "each is a feature, with a type of its own"
+    )]
     pub(crate) fn new(
         node: Arc<NodeContext>,
         directory: Directory,
@@ -107,6 +114,7 @@ impl Callbacks {
         media: MediaLibrary,
         templates: ChannelTemplates,
         acceptor: Acceptor,
+        webhooks: Webhooks,
     ) -> Self {
         Self {
             recent_batches: Arc::new(RecentBatches::new(&node)),
@@ -117,6 +125,7 @@ impl Callbacks {
             media,
             templates,
             acceptor,
+            webhooks,
             arrivals: Arc::new(Cache::new(CACHED_ARRIVALS)),
             warned: Arc::new(Cache::new(CACHED_ARRIVALS)),
             confirmed: Arc::default(),
@@ -190,7 +199,7 @@ impl Callbacks {
         let notices = callback.read(&body);
         // Also for a malformed body, because this refuses a secret that was replaced.
         let readable = notices.as_deref().unwrap_or_default();
-        let mut dispatched = self.dispatch(&post, verified, readable).await?;
+        let mut dispatched = self.dispatch(&post, verified.clone(), readable).await?;
         if let Some(prover) = factory.as_ref().and_then(|factory| factory.prover()) {
             prover.record_callback(&signature, &body);
         }
@@ -201,6 +210,8 @@ impl Callbacks {
                 .unrouted
                 .increment(dispatched.unknown as u64);
         }
+        self.add_changes(callback, &post, verified, &mut dispatched)
+            .await?;
         if !dispatched.statements.is_empty() {
             Box::pin(self.add_latest_statements(&mut dispatched))
                 .await
@@ -212,12 +223,13 @@ impl Callbacks {
         }
         // The body keeps a buffer of its connection, which the next post can use meanwhile.
         drop(body);
+        dispatched.events.retain(|_, events| !events.is_empty());
         let events = dispatched.events.into_iter();
         let reports = events.map(|((account, id), events)| self.report(account, id, events));
         let is_stored = join_all(reports).await.into_iter().all(|stored| stored);
         // Return an error until all instances have the new secret, so that the channel repeats the
         // post.
-        if is_stored && !has_old_secrets {
+        if is_stored && !has_old_secrets && !dispatched.is_incomplete {
             Ok(())
         } else {
             Err(problem::events_not_stored())

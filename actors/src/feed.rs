@@ -63,7 +63,8 @@ zajil_model::listed_enum! {
         Warning,
         Template,
         Batch,
-        /// A webhook endpoint was disabled. Only the other endpoints of the account get this event.
+        /// Events that only webhook endpoints get: another endpoint was disabled, or a change is
+        /// relayed.
         Endpoint,
     }
 }
@@ -84,7 +85,9 @@ impl FeedType {
             } => Self::Template,
             AccountEvent::Instance { .. } => Self::Instance,
             AccountEvent::Batch(_) => Self::Batch,
-            AccountEvent::EndpointDisabled { .. } | AccountEvent::EndpointGap(_) => Self::Endpoint,
+            AccountEvent::EndpointDisabled { .. }
+            | AccountEvent::EndpointGap(_)
+            | AccountEvent::Relayed { .. } => Self::Endpoint,
         }
     }
 }

@@ -1,4 +1,5 @@
-//! Inbound messages from people: their rows, lists and reply windows.
+//! Inbound messages from people: their rows, lists and reply windows. Echoes and calls have the
+//! same rows, so that conversations, exports and erasures find them, but they are in no list.
 //!
 //! The owner of an instance writes all rows of a group of messages in one append, so they are
 //! stored together or not at all, and need no conditions.
@@ -10,6 +11,7 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, RowWrite, StoreError};
 
 pub(crate) mod by_person;
+pub mod changes;
 pub(crate) mod earlier;
 mod list;
 mod recent;

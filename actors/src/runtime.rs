@@ -16,6 +16,7 @@ mod results;
 pub(crate) mod retry;
 pub(crate) mod shard_locks;
 pub mod shard_router;
+pub(crate) mod stored_format;
 pub mod time_limit;
 pub mod timer;
 

@@ -31,6 +31,7 @@ use crate::webhooks::metrics::EndpointMetrics;
 use context::EndpointContext;
 use kind::EndpointKind;
 use post_slots::PostSlots;
+use relay::RelayCache;
 use shards::DueShards;
 
 mod actor;
@@ -60,6 +61,7 @@ mod reading;
 mod receiver;
 pub(crate) mod record;
 pub(crate) mod refresh;
+mod relay;
 pub(crate) mod resend;
 mod resend_job;
 mod saver;
@@ -118,6 +120,7 @@ impl Webhooks {
         let (shard_router, ids) = (node.shard_router.clone(), node.ids());
         let tasks = node.tasks.clone();
         let context = Arc::new(EndpointContext {
+            relay: RelayCache::new(&node),
             node,
             queries,
             channels: directory.channels().clone(),

@@ -37,6 +37,8 @@ pub(crate) fn serve(router: &mut Router) {
 pub struct ApiEventFormat {
     /// URL of the Integration API, for links to files.
     api: RequestUrl,
+    /// The setting `api.public_url`.
+    public_url: Option<String>,
 }
 
 /// Body of an event, as Standard Webhooks specifies it.
@@ -60,14 +62,24 @@ impl ApiEventFormat {
     /// `origin` is the start of the API's URL, such as `https://api.example.com`.
     pub fn new(origin: String) -> Self {
         let api = RequestUrl::new(Some(origin), &Uri::from_static(INTEGRATION));
-        Self { api }
+        Self {
+            api,
+            public_url: None,
+        }
+    }
+
+    /// Lets files in Meta's format have a `url`. Clients prefer it to their own base URL, so it
+    /// must not be an address of the node, which they may be unable to reach.
+    #[must_use]
+    pub fn with_public_url(self, public_url: Option<String>) -> Self {
+        Self { public_url, ..self }
     }
 }
 
 impl EventFormat for ApiEventFormat {
     fn body(&self, event: &EventDetails) -> Bytes {
         if event.format == WebhookFormat::Meta {
-            return graph::webhook::body(event);
+            return graph::webhook::body(event, self.public_url.as_deref());
         }
         match &event.event {
             FeedEvent::Status(_, change) => match show_status_data(event, change.status) {
@@ -75,7 +87,11 @@ impl EventFormat for ApiEventFormat {
                 None => encode(event, UnstoredMessage::from(change)),
             },
             FeedEvent::Account(_, about) => match about {
-                AccountEvent::Received { message } => match show_received_data(event, &self.api) {
+                // Only webhooks in Meta's format select a relayed change.
+                AccountEvent::Received { message }
+                | AccountEvent::Relayed {
+                    change: message, ..
+                } => match show_received_data(event, &self.api) {
                     Some(data) => encode(event, data),
                     None => encode(event, UnstoredInbound::from(*message)),
                 },

@@ -15,7 +15,7 @@ use zajil_contract::route::Nothing;
 use zajil_contract::time::ApiTime;
 use zajil_model::address::Address;
 use zajil_model::id::MessageId;
-use zajil_model::inbound::{InboundMessage, Selected};
+use zajil_model::inbound::{InboundMessage, Origin, Selected};
 use zajil_model::instance::Instance;
 use zajil_model::problem;
 use zajil_model::time::Day;
@@ -83,6 +83,8 @@ pub(crate) fn show_inbound(
         target: earlier.filter(|_| is_change),
         options: is_vote.then_some(message.options),
         group_id: message.group.map(|id| id.to_string()),
+        standby: message.origin == Origin::Standby,
+        echo: message.origin == Origin::Echo,
         instance: names.name(record.instance),
         message_key: MessageKey::new(
             chat.as_ref().map(jid).unwrap_or_default(),

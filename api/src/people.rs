@@ -76,8 +76,11 @@ async fn get_person(call: &Call<GetPerson>) -> Answer<PersonDetail> {
         .filter(|record| seen.insert(record.instance))
         .map(|record| search.names.name(record.instance))
         .collect();
+    let named = latest
+        .iter()
+        .find(|record| record.message.sender.name.is_some());
     Ok(PersonDetail {
-        name: name_of(call, &search.addresses, latest.first()).await?,
+        name: name_of(call, &search.addresses, named).await?,
         written_to,
         addresses: search.addresses.iter().map(Address::to_string).collect(),
         opt_outs: opt_outs.await?.into_iter().map(show_opt_out).collect(),
@@ -227,6 +230,7 @@ impl Search<'_> {
         PersonMessage {
             id: record.id().get(),
             direction: Direction::Outbound,
+            echo: false,
             instance: self.names.name(record.chunk.instance),
             message_type: payload.kind().into(),
             content: Some(payload.headline().into()),
@@ -240,9 +244,15 @@ impl Search<'_> {
     }
 
     fn inbound(&self, record: InboundRecord) -> PersonMessage {
+        let echo = record.message.is_echo();
         PersonMessage {
             id: record.id.get(),
-            direction: Direction::Inbound,
+            direction: if echo {
+                Direction::Outbound
+            } else {
+                Direction::Inbound
+            },
+            echo,
             instance: self.names.name(record.instance),
             message_type: record.message.kind,
             content: record.message.text,

@@ -49,6 +49,7 @@ fn show_webhook(view: &EndpointView) -> ShownEndpoint {
             .collect(),
         statuses: selection.statuses.into(),
         skip_batch_statuses: selection.skip_batch_statuses,
+        all_changes: selection.all_changes,
         events_per_post: record.events_per_post as u64,
         accept_redirects: record.accept_redirects,
         enabled: record.is_enabled(),

@@ -50,7 +50,7 @@ impl AddressLink {
     /// Returns the links that a message reveals.
     pub fn of_message(message: &InboundMessage) -> Vec<Self> {
         let Some(new) = &message.moved_to else {
-            let sender = Some(&message.sender).filter(|_| message.is_by_person());
+            let sender = Some(&message.sender).filter(|_| *message.kind != *InboundMessage::NOTICE);
             return sender.map(Self::of_person).unwrap_or_default();
         };
         let moves = message.sender.addresses().filter_map(|from| {

@@ -39,6 +39,36 @@ pub struct InboundMessage {
     /// The stored message has their names.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub options: Vec<Box<str>>,
+    #[serde(default, skip_serializing_if = "Origin::is_direct")]
+    pub origin: Origin,
+}
+
+/// How a message came into the conversation. Only the Cloud API has other ways than `Direct`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Origin {
+    /// The person wrote to the instance.
+    #[default]
+    Direct,
+    /// The person wrote while another app or Meta's agent answers in the conversation.
+    Standby,
+    /// The business wrote without Zajil, for example in the WhatsApp Business app. The `sender` of
+    /// such a message is the person to whom it was sent. Stored from format 5 on.
+    Echo,
+    /// The person called, or accepted a call. Stored from format 5 on.
+    Call,
+}
+
+impl Origin {
+    /// Whether the message is in the lists of inbound messages and has the event
+    /// `message.received`. Programs answer those, so echoes and calls are only in the conversation.
+    pub const fn is_listed(self) -> bool {
+        matches!(self, Self::Direct | Self::Standby)
+    }
+
+    const fn is_direct(&self) -> bool {
+        matches!(self, Self::Direct)
+    }
 }
 
 /// The person who wrote. The channel may hide the phone number, and older messages have no user id.
@@ -72,6 +102,9 @@ impl InboundMessage {
     /// Kind of a message that takes an earlier one back.
     pub const DELETE: &str = "delete";
 
+    /// The Cloud API's name for [`Self::DELETE`].
+    pub const REVOKE: &str = "revoke";
+
     pub const POLL: &str = "poll";
 
     pub const TEMPLATE: &str = "template";
@@ -95,7 +128,11 @@ impl InboundMessage {
     /// Returns whether a person wrote the message. Only then does the channel allow free-form
     /// replies.
     pub fn is_by_person(&self) -> bool {
-        *self.kind != *Self::NOTICE
+        *self.kind != *Self::NOTICE && !self.is_echo()
+    }
+
+    pub fn is_echo(&self) -> bool {
+        self.origin == Origin::Echo
     }
 
     /// Returns the label of the template button that the person pressed. Returns `None` for buttons

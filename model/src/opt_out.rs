@@ -272,15 +272,15 @@ static BUILT_IN: LazyLock<BuiltIn> = LazyLock::new(|| BuiltIn {
     polite: Phrases::of(phrases::POLITE),
 });
 
-/// In a group, a stop word may be meant for anybody. Polls, votes and templates are no replies,
-/// though they may offer to stop.
+/// In a group, a stop word may be meant for anybody. Polls, votes, templates and what the business
+/// itself wrote are no replies, though they may offer to stop.
 fn is_reply(message: &InboundMessage) -> bool {
     let others = [
         InboundMessage::POLL_VOTE,
         InboundMessage::POLL,
         InboundMessage::TEMPLATE,
     ];
-    message.group.is_none() && !others.contains(&&*message.kind)
+    message.group.is_none() && !message.is_echo() && !others.contains(&&*message.kind)
 }
 
 /// Returns the text of a reply, unless the person has only chosen a button or a row of a list.

@@ -17,7 +17,9 @@ pub(crate) fn start(config: &Config, engine: &Engine, egress: Egress, api: Socke
     allow_more_files();
     engine.webhooks().start(EndpointPorts {
         client: Arc::new(egress),
-        format: Arc::new(ApiEventFormat::new(origin(config, api))),
+        format: Arc::new(
+            ApiEventFormat::new(origin(config, api)).with_public_url(config.api.public_url.clone()),
+        ),
         max_in_flight: config.webhook_concurrency,
     });
 }

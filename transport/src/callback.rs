@@ -29,7 +29,8 @@ pub struct Notice {
     pub account: Box<str>,
     /// `None`: the events concern all numbers of the account.
     pub number: Option<Box<str>>,
-    /// Events in the order in which the request lists them.
+    /// Events in the order in which the request lists them. Empty if Zajil has no rule for what
+    /// the request says about this number or account.
     pub events: Vec<TransportEvent>,
     /// Set if the events state a restriction, its end or a limit: when the channel said so. For each
     /// scope, only the latest counts, in whichever order they arrive.
@@ -58,6 +59,12 @@ pub trait Callback: Send + Sync + fmt::Debug {
     /// # Errors
     /// The body is not a callback of this channel.
     fn read(&self, body: &[u8]) -> Result<Vec<Notice>, String>;
+
+    /// Splits a request into [changes](TransportEvent::Change). Called after [`Self::read`], and
+    /// only if the request concerns an account that has a webhook in the channel's own format.
+    fn read_changes(&self, _body: &[u8]) -> Vec<Notice> {
+        Vec::new()
+    }
 
     /// Lets the channel update its own state with the events of an instance. Called on the node
     /// that owns the instance.

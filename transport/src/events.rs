@@ -7,6 +7,7 @@ use zajil_model::first_contacts::ChatQuota;
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::inbound::{InboundMessage, Sender};
 use zajil_model::instance::Ban;
+use zajil_model::lifecycle::Status;
 use zajil_model::pairing::Pairing;
 use zajil_model::phone::Phone;
 use zajil_model::refusal::{ChannelError, Refusal};
@@ -134,6 +135,37 @@ pub enum TransportEvent {
     Warned(Box<ChannelWarning>),
     /// The status of the session changed.
     Session(SessionEvent),
+    /// The channel's own words, for webhooks in its format. What Zajil understands of them comes in
+    /// other events. Known from format 5 on.
+    Change(Box<Change>),
+}
+
+/// One message, status or other change, as the channel posted it to the callback.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Change {
+    /// The JSON of a whole post that has only this change.
+    pub body: Box<str>,
+    pub subject: ChangeSubject,
+    /// The channel's id of the message that the change is about. Empty if there is none.
+    pub channel_id: Box<str>,
+    /// The channel's ids of the other messages that the body names, such as a quoted one.
+    pub references: Vec<Box<str>>,
+    /// The addresses in the body, phone numbers first. Exports and erasures find it by them.
+    pub people: Vec<Address>,
+    /// The time of the change, which stays the same when the channel repeats it.
+    pub at: Timestamp,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ChangeSubject {
+    /// A message with a WhatsApp id of Zajil has a status. `None` if Zajil has no such status.
+    Status(WaId, Option<Status>),
+    /// A person wrote, or the business wrote to them without Zajil.
+    Message,
+    /// Anything else about one number.
+    Number,
+    /// Something about all numbers of a business account, such as a template.
+    Business,
 }
 
 /// What a report knows of the address that a message was sent to. A channel may name another.

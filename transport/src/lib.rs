@@ -41,7 +41,7 @@ pub mod secrets;
 pub mod sink;
 
 pub use callback::{Callback, CallbackRoute, Notice, Verifier};
-pub use events::{Quality, SentTo, SessionEvent, TransportEvent};
+pub use events::{Change, ChangeSubject, Quality, SentTo, SessionEvent, TransportEvent};
 pub use fields::{Field, FieldFault, Unfit};
 pub use management::{Check, Management, ManagementError};
 pub use media::{MediaBytes, MediaIdError, MediaIds, NoMedia, UploadedMedia};

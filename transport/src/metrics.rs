@@ -65,6 +65,7 @@ impl TransportMetrics {
                 TransportEvent::Named { .. } | TransportEvent::Explained { .. } => continue,
                 TransportEvent::Identified { .. }
                 | TransportEvent::SamePerson(_)
+                | TransportEvent::Change(_)
                 | TransportEvent::Linked(_)
                 | TransportEvent::Billed { .. } => continue,
                 // Comes with a refusal, which is already counted.

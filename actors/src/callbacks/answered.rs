@@ -4,6 +4,7 @@ use sha2::{Digest, Sha256};
 use zajil_model::hex::hex;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::message::{Payload, Poll};
+use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
 use zajil_storage::{MessageRecord, StoreError};
 
@@ -33,7 +34,17 @@ impl Callbacks {
             }
             return Ok(Some(sent.id()));
         }
-        for day in ids::kept_days(message.at.day()) {
+        self.our_id(instance, text, message.at).await
+    }
+
+    /// Returns our id of a message that the channel names at some time, if it is still known.
+    pub(super) async fn our_id(
+        &self,
+        instance: InstanceId,
+        text: &str,
+        at: Timestamp,
+    ) -> Result<Option<MessageId>, StoreError> {
+        for day in ids::kept_days(at.day()) {
             let id = ChannelId {
                 instance,
                 day,

@@ -38,7 +38,15 @@ impl Callbacks {
         quoted: &[Option<MessageId>],
         words: &StopWords,
     ) -> Attribution {
-        let rows = self.rows_of(instance, replies, quoted).await.unwrap_or_else(|error| {
+        // An edit names the person's own message, so it counts like a reply without a quote.
+        let is_edit = |reply: &Reply| match reply {
+            Reply::Message(message) => *message.kind == *InboundMessage::EDIT,
+            Reply::Notice { .. } => false,
+        };
+        let quoted = replies.iter().zip(quoted);
+        let quoted =
+            Vec::from_iter(quoted.map(|(reply, quoted)| quoted.filter(|_| !is_edit(reply))));
+        let rows = self.rows_of(instance, replies, &quoted).await.unwrap_or_else(|error| {
             tracing::warn!(instance = %instance.id, %error, "cannot count replies for their batches");
             Vec::new()
         });
@@ -161,9 +169,7 @@ impl Callbacks {
 fn is_response(reply: &Reply) -> bool {
     match reply {
         Reply::Message(it) => {
-            it.is_by_person()
-                && it.group.is_none()
-                && ![InboundMessage::EDIT, InboundMessage::DELETE].contains(&&*it.kind)
+            it.is_by_person() && it.group.is_none() && *it.kind != *InboundMessage::DELETE
         }
         Reply::Notice { request, .. } => request
             .as_ref()

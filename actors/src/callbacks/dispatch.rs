@@ -38,6 +38,7 @@ pub(super) struct Post<'a> {
 }
 
 /// An app, and which of its secrets signed a post.
+#[derive(Clone)]
 pub(super) struct Verified {
     app: Arc<App>,
     signer: SignerId,
@@ -54,6 +55,9 @@ pub(super) struct Dispatched {
     pub(super) unknown: usize,
     /// Whether there are events for instances that still have an old secret.
     pub(super) has_old_secrets: bool,
+    /// Whether echoes, calls or changes were left out, because the version of a node is unknown.
+    /// The other events are stored now, and the channel has to repeat the post.
+    pub(super) is_incomplete: bool,
 }
 
 impl Callbacks {

@@ -134,24 +134,37 @@ impl Callbacks {
         content.outcomes.clone_from(&attribution.outcomes);
         let first = self.issue_ids(instance, replies.len()).await?;
         let (mut group, mut records) = (RowGroup::default(), Vec::new());
-        let mut in_group = BTreeMap::new();
+        let (mut in_group, mut received) = (BTreeMap::new(), 0);
         for ((reply, reply_to), index) in replies.into_iter().zip(answered).zip(0..) {
             let id = first.plus(index);
             let channel_id = reply.channel_id(instance.id);
             channel_id.put_ours(id, &mut group);
-            if let Reply::Message(message) = reply {
-                // After an outage, a message and its edit or deletion arrive together.
-                let quoted = message.reply_to.as_ref();
-                let reply_to = reply_to.or_else(|| in_group.get(quoted?).copied());
-                in_group.insert(message.channel_id.clone(), id);
-                records.push(InboundRecord {
-                    id,
-                    instance: instance.id,
-                    received_at: self.node.clock.now(),
-                    message: *message,
-                    reply_to,
-                    batch: attribution.batches.get(index as usize).copied().flatten(),
-                });
+            match reply {
+                Reply::Message(message) => {
+                    // After an outage, a message and its edit or deletion arrive together.
+                    let quoted = message.reply_to.as_ref();
+                    let reply_to = reply_to.or_else(|| in_group.get(quoted?).copied());
+                    if !message.is_echo() {
+                        in_group.insert(message.channel_id.clone(), id);
+                    }
+                    if message.origin.is_listed() {
+                        content.events.push(AccountEvent::Received { message: id });
+                        received += 1;
+                    }
+                    records.push(InboundRecord {
+                        id,
+                        instance: instance.id,
+                        received_at: self.node.clock.now(),
+                        message: *message,
+                        reply_to,
+                        batch: attribution.batches.get(index as usize).copied().flatten(),
+                    });
+                }
+                Reply::Notice { change, .. } => {
+                    let event =
+                        change.and_then(|change| change.add_to(&mut group, instance, id, &records));
+                    content.events.extend(event);
+                }
             }
         }
         name_replies(&mut content.requests, &records, words);
@@ -183,8 +196,6 @@ impl Callbacks {
         };
         let count = messages.add_to(&mut group, store).await?;
         content.rows = group.prepare(store, &self.periods).await?;
-        let received = |record: &InboundRecord| AccountEvent::Received { message: record.id };
-        content.events.extend(records.iter().map(received));
         let appended = self.append(instance, epoch, content).await;
         // Even a failed append may be durable. A download without a row does nothing.
         files
@@ -192,7 +203,7 @@ impl Callbacks {
             .for_each(|id| self.media.download_soon(id));
         appended?;
         messages.on_stored(count);
-        self.node.metrics.inbound.increment(records.len() as u64);
+        self.node.metrics.inbound.increment(received);
         attribution
             .outcomes
             .iter()

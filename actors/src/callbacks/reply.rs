@@ -8,15 +8,18 @@ use zajil_model::opt_out::StopWords;
 use zajil_model::suppression::{CHANNEL, OptOutRequest, OptOutScope, REPLY, Wish};
 use zajil_model::time::Timestamp;
 
+use super::relay::NewChange;
 use crate::channel::ids::ChannelId;
 
 #[derive(Debug)]
 pub(super) enum Reply {
     Message(Box<InboundMessage>),
-    /// The addresses of a person, perhaps with their choice in the settings of the channel.
+    /// The addresses of a person, perhaps with their choice in the settings of the channel. Or a
+    /// change for the webhooks in Meta's format.
     Notice {
         addresses: Vec<Address>,
         request: Option<OptOutRequest>,
+        change: Option<Box<NewChange>>,
         at: Timestamp,
         /// Stands in for an id, which the channel does not give it.
         key: String,
@@ -38,6 +41,7 @@ impl Reply {
         Self::Notice {
             addresses: sender.addresses().collect(),
             request: OptOutRequest::of_person(sender, wish, CHANNEL, at),
+            change: None,
             at,
             key,
         }
@@ -48,8 +52,19 @@ impl Reply {
         Self::Notice {
             addresses,
             request: None,
+            change: None,
             at,
             key: written.join(" "),
+        }
+    }
+
+    pub(super) fn change(change: NewChange) -> Self {
+        Self::Notice {
+            addresses: Vec::new(),
+            request: None,
+            at: change.at,
+            key: change.stored.body.to_string(),
+            change: Some(Box::new(change)),
         }
     }
 
@@ -75,7 +90,15 @@ impl Reply {
     /// Returns the id by which a repetition is recognized.
     pub(super) fn channel_id(&self, instance: InstanceId) -> ChannelId<'_> {
         let (at, text) = match self {
-            Self::Message(message) => (message.at, &*message.channel_id),
+            Self::Message(message) => {
+                // An echo is not stored under Meta's id, so that its quotes keep that id, like its
+                // statuses, which may arrive before it.
+                let echo = message
+                    .channel_object
+                    .as_ref()
+                    .filter(|_| message.is_echo());
+                (message.at, &**echo.unwrap_or(&message.channel_id))
+            }
             Self::Notice { at, key, .. } => (*at, key.as_str()),
         };
         let day = at.day();

@@ -12,7 +12,7 @@ use tokio::sync::mpsc;
 use zajil_model::instance::Instance;
 use zajil_model::problem;
 use zajil_storage::StoreError;
-use zajil_transport::TransportEvent;
+use zajil_transport::{Change, TransportEvent};
 
 use super::Callbacks;
 use super::reply::Reply;
@@ -65,6 +65,8 @@ pub(super) struct EventsByPath {
     pub(super) replies: Vec<Reply>,
     /// Statuses and news of the session, for the actor of the instance.
     for_actor: Vec<TransportEvent>,
+    /// Meta's own words about all these, for the webhooks in its format.
+    changes: Vec<Change>,
 }
 
 impl Callbacks {
@@ -89,7 +91,10 @@ impl Callbacks {
             Box::pin(self.complete_recipients(instance, &mut events)).await?;
         }
         let templates = self.read_templates(instance, take_templates(&mut events));
-        let by_path = self.split(events);
+        let mut by_path = self.split(events);
+        if !by_path.changes.is_empty() {
+            Box::pin(self.keep_changes(instance, by_path.changes, &mut by_path.replies)).await?;
+        }
         let is_message = |reply: &Reply| matches!(reply, Reply::Message(_));
         let has_message = by_path.replies.iter().any(is_message);
         let stored = try_join(
@@ -161,6 +166,7 @@ impl Callbacks {
                         .replies
                         .push(Reply::link(addresses, self.node.clock.now()));
                 }
+                TransportEvent::Change(change) => by_path.changes.push(*change),
                 _ => by_path.for_actor.push(event),
             }
         }

@@ -77,7 +77,7 @@ requests! {
     88 => daily_limit::earlier::GetPeopleOfShare,
     111 => engine::shards::accept_shard::AcceptShard,
     112 => channel_management::support::SupportsChannel,
-    113 => engine::upgrade::GetStoredFormat,
+    113 => runtime::stored_format::GetStoredFormat,
     120 => opt_outs::apply::ApplyConsents,
     150 => feed::events::AppendEvents,
     151 => feed::owners::ReadFeed,

@@ -131,6 +131,7 @@ impl Features {
             media.clone(),
             channel_templates.clone(),
             acceptor.clone(),
+            webhooks.clone(),
         );
         let drafts = Drafts {
             node: node.clone(),

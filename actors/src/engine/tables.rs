@@ -100,6 +100,8 @@ const OF_FEATURES: &[Declaration] = &[
     identity::lasting::LINKS.declaration,
     identity::passing::LINKS.declaration,
     inbound::by_person::BY_PERSON.declaration,
+    inbound::changes::BY_PERSON.declaration,
+    inbound::changes::CHANGES.declaration,
     inbound::earlier::CONVERSATIONS.declaration,
     inbound::earlier::INDEXED.declaration,
     inbound::earlier::MESSAGES.declaration,

@@ -2,6 +2,7 @@
 //!
 //! This version and version 0.4 both read format 4, which older versions do not. A node joins only
 //! if no older node is running, so the engine can use format 4 from its first write.
+//! [Format 5](crate::runtime::stored_format) waits until the nodes of 0.4 have left.
 
 use futures_util::future::join_all;
 use zajil_cluster::OwnershipStoreError;
@@ -11,11 +12,8 @@ use zajil_storage::{StoreError, Table};
 
 use super::Engine;
 use crate::rows::{Kept, Personal, TypedTable};
-use crate::runtime::context::NodeContext;
-use crate::runtime::shard_router::{READ_TIMEOUT, StoredOwnership, owner_request};
-
-/// Number of the newest stored format that this version reads.
-const NEWEST_FORMAT: u32 = 4;
+use crate::runtime::shard_router::{READ_TIMEOUT, StoredOwnership};
+use crate::runtime::stored_format::GetStoredFormat;
 
 /// Says that all nodes before version 0.4 have left. A node of 0.4 waits for this mark before it
 /// writes format 4.
@@ -56,16 +54,6 @@ pub enum JoinError {
     #[error("cannot check or raise the stored format")]
     Store(#[from] StoreError),
 }
-
-owner_request!(
-    /// Asks a node for the newest stored format that it reads.
-    pub struct GetStoredFormat {}
-
-    #[retry(Always)]
-    async fn execute(self, _node: &NodeContext) -> u32 {
-        NEWEST_FORMAT
-    }
-);
 
 impl Engine {
     /// Checks that no node of version 0.3 or older is running, and then marks the store as format 4.

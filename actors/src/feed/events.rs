@@ -54,6 +54,13 @@ pub enum AccountEvent {
     /// A webhook endpoint may have missed events. Only that endpoint gets this event: it is never
     /// written to the feed.
     EndpointGap(Gap),
+    /// Meta posted a [change](crate::inbound::changes) for which Zajil has no other event. Only
+    /// webhooks in Meta's format get it, if they ask for all changes. Written from format 5 on.
+    Relayed {
+        change: MessageId,
+        /// `None` if it concerns a whole business account.
+        instance: Option<InstanceId>,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -87,7 +94,9 @@ pub struct BatchReport {
 impl AccountEvent {
     pub fn kind(&self) -> EventKind {
         match self {
-            Self::Received { .. } => EventKind::MessageReceived,
+            // A relayed change has no type of its own, which earlier clients could not read in the
+            // list of deliveries.
+            Self::Received { .. } | Self::Relayed { .. } => EventKind::MessageReceived,
             Self::OptedOut { .. } => EventKind::RecipientOptedOut,
             Self::PossiblyOptedOut { .. } => EventKind::RecipientPossiblyOptedOut,
             Self::Instance { event, .. } => match event {

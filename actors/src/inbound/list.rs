@@ -127,10 +127,10 @@ impl InboundQuery<'_> {
                 && let Some(rows) = scan.next(store, step).await?
             {
                 for row in &rows {
-                    records.extend(
-                        Some(row.value()?)
-                            .filter(|record| self.instances.contains(&record.instance)),
-                    );
+                    records.extend(Some(row.value()?).filter(|record| {
+                        record.message.origin.is_listed()
+                            && self.instances.contains(&record.instance)
+                    }));
                 }
                 if rows.len() < step {
                     break;

@@ -118,7 +118,8 @@ pub(super) async fn counts(
     COUNTS.scan((account, day)).entries(store).await
 }
 
-/// The slots of a day, newest first. Erasures may have emptied any number of them.
+/// The slots of a day, newest first. Any number of them may have no listed message, because of
+/// erasures or echoes.
 pub(super) struct NewestSlots {
     scan: Scan<Slot, ()>,
     read: std::vec::IntoIter<Slot>,

@@ -65,7 +65,8 @@ impl NewMessages<'_> {
         };
         // Even an append that fails may change it.
         self.known.counts.forget(&key);
-        let count = before + self.records.len() as u64;
+        let is_listed = |record: &&InboundRecord| record.message.origin.is_listed();
+        let count = before + self.records.iter().filter(is_listed).count() as u64;
         group.rows.push(row.put(&count));
         self.add_messages(&mut group.rows, day);
         Ok(count)
@@ -87,7 +88,9 @@ impl NewMessages<'_> {
         for record in self.records {
             let slot = slot_of(record.id);
             rows.push(message_row(account, record.id).put(record));
-            rows.push(BY_INSTANCE.row((instance, slot), record.id).put(&()));
+            if record.message.origin.is_listed() {
+                rows.push(BY_INSTANCE.row((instance, slot), record.id).put(&()));
+            }
             if last_slot.replace(slot) != Some(slot) {
                 let put = |of| SLOTS.row((account, day, of), slot).put(&());
                 rows.push(put(instance.get()));

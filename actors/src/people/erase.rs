@@ -12,13 +12,14 @@ use zajil_model::lifecycle::Status;
 use zajil_model::problem::{self, Problem};
 use zajil_model::suppression::{OptOutRequest, Wish};
 use zajil_model::time::Timestamp;
+use zajil_storage::StoreError;
 
 use super::People;
 use super::messages::PAGE;
 use crate::directory::DirectoryError;
-use crate::inbound;
+use crate::inbound::{self, changes};
 use crate::instance::CancelError;
-use crate::rows::run_all;
+use crate::rows::{read_all, run_all};
 use crate::runtime::duties::Duty as _;
 use crate::runtime::shard_router::CALL_TIMEOUT;
 use crate::runtime::{Barrier, EngineError};
@@ -190,11 +191,13 @@ impl People {
         let inbound = self
             .delete_inbound(account, erasure, &mut erased.inbound)
             .await;
+        let callbacks = self.delete_changes(account, erasure).await;
         let contacts = self
             .delete_contacts(account, erasure, &mut erased.contacts)
             .await;
         erased.note("outbound", entered)
             & erased.note("inbound", inbound)
+            & erased.note("callbacks", callbacks)
             & erased.note("contacts", contacts)
     }
 
@@ -239,6 +242,25 @@ impl People {
             };
             sum_all(page.into_iter().map(delete).collect(), count).await?;
         }
+    }
+
+    async fn delete_changes(
+        &self,
+        account: AccountId,
+        erasure: &Erasure,
+    ) -> Result<(), StoreError> {
+        let store = &*self.node.store;
+        let delete = |key| async move {
+            let mut people = erasure.addresses.clone();
+            match changes::find(store, key).await? {
+                Some(change) if !erasure.covers(change.received_at) => return Ok(()),
+                Some(change) => people.extend(change.people),
+                None => {}
+            }
+            changes::delete(store, account, key, &people).await
+        };
+        let keys = changes::of_person(store, account, &erasure.addresses).await?;
+        read_all(keys.into_iter().map(delete)).await.map(drop)
     }
 
     async fn delete_contacts(

@@ -1,7 +1,9 @@
-//! Finds out whether a person has got an answer, from the messages that were sent to them.
+//! Finds out whether a person has got an answer, from the messages that were sent to them, and from
+//! the echoes of those that were written without Zajil.
 
 use parking_lot::Mutex;
 use zajil_model::id::AccountId;
+use zajil_model::inbound::InboundMessage;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::Purpose;
 use zajil_storage::{ListFilter, ListRequest, MessageRecord, StoreError};
@@ -9,12 +11,16 @@ use zajil_storage::{ListFilter, ListRequest, MessageRecord, StoreError};
 use super::Replies;
 use super::recent::{Conversation, RecentReplies, ReplyState};
 use crate::directory::DirectoryError;
-use crate::inbound;
+use crate::inbound::{self, InboundRecord};
 use crate::rows::read_all;
 
 /// Number of the latest messages to a person among which an answer is searched: more than the
 /// campaigns and notifications of a week.
 const SEARCHED_MESSAGES: usize = 50;
+
+/// Number of the latest inbound messages among which an echo is searched. Only reactions and the
+/// like can follow the answer to a person's latest question.
+const SEARCHED_ECHOES: usize = 5;
 
 impl Replies {
     pub(super) async fn check_all(
@@ -67,6 +73,14 @@ impl Replies {
             .identity
             .of_sender(account, &conversation.sender)
             .await?;
+        let (store, of) = (&*self.node.store, (account, None));
+        let latest = inbound::of_person(store, of, &addresses, None, SEARCHED_ECHOES).await?;
+        if latest
+            .iter()
+            .any(|record| is_echoed_answer(record, conversation))
+        {
+            return Ok(ReplyState::Delivered);
+        }
         let mut state = ReplyState::Unanswered;
         for address in addresses {
             let filter = ListFilter {
@@ -80,6 +94,20 @@ impl Replies {
         }
         Ok(state)
     }
+}
+
+/// Meta's times decide, because callbacks arrive in any order. Within a second, the arrival does.
+fn is_echoed_answer(record: &InboundRecord, conversation: &Conversation) -> bool {
+    let message = &record.message;
+    let others = [
+        InboundMessage::TEMPLATE,
+        InboundMessage::EDIT,
+        InboundMessage::REVOKE,
+    ];
+    message.is_echo()
+        && !others.contains(&&*message.kind)
+        && conversation.instances.contains(&record.instance)
+        && (message.at, record.id) > (conversation.written_at, conversation.latest)
 }
 
 /// While a free text is possible, a template is taken for a notification, such as a login code.

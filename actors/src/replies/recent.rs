@@ -60,6 +60,9 @@ pub struct Conversation {
     /// Whether the message is a word such as "cancel". It may be about an order, so it asks for an
     /// answer even while it is a possible opt-out.
     is_ambiguous: bool,
+    /// Whether the message may be the cause of an opt-out that has the same time, for example as a
+    /// stop button, or by a decision of the operator.
+    may_be_opt_out: bool,
 }
 
 #[derive(Debug, Default)]
@@ -173,18 +176,20 @@ impl Conversation {
         let remarks = [
             "reaction",
             InboundMessage::POLL_VOTE,
-            InboundMessage::EDIT,
             InboundMessage::DELETE,
+            InboundMessage::REVOKE,
         ];
-        let is_ambiguous = words.is_ambiguous(&message);
+        let (is_ambiguous, wish) = (words.is_ambiguous(&message), words.read_message(&message));
+        let may_be_opt_out = match wish {
+            // The account lets "cancel" stop all messages, but the order must still be cancelled.
+            Some(Wish::Stop(_)) => false,
+            Some(_) => true,
+            None => message.selected.is_some() || words.may_be_keyword(&message),
+        };
         let asks = message.is_by_person()
             && message.group.is_none()
             && !remarks.contains(&&*message.kind)
-            && (is_ambiguous
-                || !matches!(
-                    words.read_message(&message),
-                    Some(Wish::Stop(_) | Wish::Start(_))
-                ));
+            && (is_ambiguous || !matches!(wish, Some(Wish::Stop(_) | Wish::Start(_))));
         asks.then(|| Self {
             latest: record.id,
             state: ReplyState::Unanswered,
@@ -199,23 +204,26 @@ impl Conversation {
             received_at: record.received_at,
             checked_at: None,
             is_ambiguous,
+            may_be_opt_out,
         })
     }
 
-    /// Whether the person can get no answer, or the message is an opt-out or a possible one.
+    /// Whether the message is erased, is an opt-out or a possible one, or was followed by a STOP.
+    /// Whatever a person writes after their STOP is listed, so that somebody sees it.
     fn is_excluded_by(&self, opt_outs: &SuppressionSet) -> bool {
+        let written = self.written_at.as_seconds();
         self.sender.addresses().any(|address| {
             let consent = opt_outs.consent(&address);
+            let stopped_all = consent.person.stopped_at(OptOutScope::All);
             let stops = [
+                stopped_all,
                 consent.person.stopped_at(OptOutScope::Marketing),
                 consent.undecided_since().filter(|_| !self.is_ambiguous),
             ];
-            consent.scope() == Some(OptOutScope::All)
+            let has_time_of_stop = stops.iter().flatten().any(|at| at.as_seconds() == written);
+            stopped_all.is_some_and(|at| written < at.as_seconds())
                 || consent.erased_at() >= Some(self.received_at)
-                || stops
-                    .iter()
-                    .flatten()
-                    .any(|at| at.as_seconds() == self.written_at.as_seconds())
+                || (self.may_be_opt_out && has_time_of_stop)
         })
     }
 

@@ -95,6 +95,25 @@ where
         self.get_within(key, self.lifetime, read).await
     }
 
+    /// Like [`get`](Self::get), for callers that must go on while the store is down. If the read
+    /// fails or takes longer than `patience`, returns the last known value, however old it is.
+    pub async fn get_or_last<F>(
+        &self,
+        key: &K,
+        patience: Duration,
+        read: impl FnOnce() -> F,
+    ) -> Result<V, E>
+    where
+        F: Future<Output = Result<V, E>> + Send + 'static,
+    {
+        let current = self.get(key, read);
+        let Some(last) = self.peek(key) else {
+            return current.await;
+        };
+        let current = tokio::time::timeout(patience, current).await;
+        Ok(current.ok().and_then(Result::ok).unwrap_or(last))
+    }
+
     pub async fn get_within<F>(
         &self,
         key: &K,

@@ -22,7 +22,7 @@ impl Webhooks {
         token: &str,
     ) -> Result<(), Problem> {
         if record.format != WebhookFormat::Meta {
-            return Err(problem::token_needs_meta().in_raw_field("verify_token"));
+            return Err(problem::needs_format_meta().in_raw_field("verify_token"));
         }
         // Some receivers read it as a signed number of 32 bits.
         let challenge = rand::random_range(1..i32::MAX).to_string();

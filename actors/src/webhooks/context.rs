@@ -5,12 +5,14 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use zajil_model::id::{AccountId, MessageId};
+use zajil_model::lifecycle::Status;
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{DEFAULT_MAX_IN_FLIGHT, DeliveryLimits, EventKind, WebhookFormat};
 use zajil_storage::{MessageQueries, MessageRecord, StoreError};
 
 use super::event::{EndpointEvent, EventDetails, EventFormat};
 use super::post_slots::PostSlots;
+use super::relay::RelayCache;
 use super::{EndpointClient, EndpointRecord};
 use crate::audit::AuditLog;
 use crate::channel::{Channels, errors};
@@ -18,7 +20,7 @@ use crate::directory::Directory;
 use crate::directory::DirectoryError;
 use crate::feed::events::AccountEvent;
 use crate::feed::{Feed, FeedCursor, FeedEvent};
-use crate::inbound::{self, InboundRecord};
+use crate::inbound::{self, InboundRecord, changes};
 use crate::media::MediaLibrary;
 use crate::media::{InboundFile, MediaError};
 use crate::opt_outs::WithoutErased;
@@ -64,6 +66,7 @@ pub(super) struct EndpointContext {
     /// Empty until the node can post events.
     pub(super) ports: OnceLock<EndpointPorts>,
     pub(super) slots: PostSlots,
+    pub(super) relay: RelayCache,
     pub(super) metrics: EndpointMetrics,
 }
 
@@ -162,6 +165,7 @@ impl EndpointContext {
             seq: None,
             recipient: None,
             error_text: None,
+            change: None,
             inbound: None,
             file: None,
             is_erased: false,
@@ -184,7 +188,17 @@ impl EndpointContext {
     ) -> Result<EventDetails, StoreError> {
         let is_meta = details.format == WebhookFormat::Meta;
         match &event.event {
-            FeedEvent::Account(_, AccountEvent::Received { message }) => {
+            FeedEvent::Account(
+                _,
+                AccountEvent::Received { message }
+                | AccountEvent::Relayed {
+                    change: message, ..
+                },
+            ) => {
+                if is_meta {
+                    let key = changes::key(*message, None);
+                    details.change = changes::find(&*self.node.store, key).await?;
+                }
                 details.inbound = self.inbound(account, *message).await?;
                 if let Some(record) = &details.inbound {
                     details.file = self.file(account, record).await?;
@@ -198,8 +212,8 @@ impl EndpointContext {
                 let set = self.queries.opt_outs.suppressions(account).await?;
                 details.is_erased = set.is_erased(recipient, cursor.at);
             }
-            FeedEvent::Status(..) if is_meta => {
-                Box::pin(self.complete_status(&mut details)).await?
+            FeedEvent::Status(_, change) if is_meta => {
+                Box::pin(self.complete_status(&mut details, change.status)).await?;
             }
             FeedEvent::Status(..) | FeedEvent::Account(..) => {}
         }
@@ -218,11 +232,19 @@ impl EndpointContext {
         Ok(details)
     }
 
-    async fn complete_status(&self, details: &mut EventDetails) -> Result<(), StoreError> {
+    async fn complete_status(
+        &self,
+        details: &mut EventDetails,
+        status: Status,
+    ) -> Result<(), StoreError> {
         let Some(record) = &details.message else {
             return Ok(());
         };
         let (store, recipient) = (&*self.node.store, &record.message().recipient);
+        details.change = changes::find(store, changes::key(record.id(), Some(status))).await?;
+        if details.change.is_some() {
+            return Ok(());
+        }
         // Not for a phone number, which may have passed to somebody else.
         if recipient.phone().is_none() {
             let (scope, addresses) = (
@@ -246,7 +268,9 @@ impl EndpointContext {
 }
 
 /// Treats corrupt data as missing, because one event must not stop an endpoint for ever.
-fn or_missing<T>(result: Result<Option<T>, StoreError>) -> Result<Option<T>, StoreError> {
+pub(super) fn or_missing<T>(
+    result: Result<Option<T>, StoreError>,
+) -> Result<Option<T>, StoreError> {
     match result {
         Err(error @ StoreError::Corrupt { .. }) => {
             tracing::error!(%error, "a webhook event lacks its data");

@@ -16,6 +16,7 @@ use zajil_storage::MessageRecord;
 use crate::feed::events::AccountEvent;
 use crate::feed::{FeedCursor, FeedEvent};
 use crate::inbound::InboundRecord;
+use crate::inbound::changes::StoredChange;
 use crate::media::InboundFile;
 
 /// Creates the JSON bodies of events. The API implements it, so that bodies equal its responses.
@@ -47,7 +48,9 @@ pub struct EventDetails {
     pub recipient: Option<Sender>,
     /// For a failure in Meta's format: the channel's own words.
     pub error_text: Option<Box<str>>,
-    /// For a received message: the message, or `None` if it is no longer stored.
+    /// In Meta's format: what Meta posted about the event, if that is stored.
+    pub change: Option<StoredChange>,
+    /// For a received message or an echo: the message, or `None` if it is no longer stored.
     pub inbound: Option<InboundRecord>,
     /// State of the file of `inbound`. `None` if it has no file.
     pub file: Option<InboundFile>,
@@ -83,6 +86,9 @@ impl EndpointEvent {
             }
             FeedEvent::Account(_, AccountEvent::Received { message }) => {
                 format!("message-{message}-received")
+            }
+            FeedEvent::Account(_, AccountEvent::Relayed { change, .. }) => {
+                format!("change-{change}")
             }
             FeedEvent::Account(cursor, _) => {
                 let kind = self.kind.label().replace('.', "-");

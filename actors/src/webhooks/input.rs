@@ -67,6 +67,7 @@ pub struct EndpointChange {
     pub instances: Option<BTreeSet<InstanceId>>,
     pub statuses: Option<StatusEvents>,
     pub skip_batch_statuses: Option<bool>,
+    pub all_changes: Option<bool>,
     pub events_per_post: Option<usize>,
     pub accept_redirects: Option<bool>,
     /// Replaces all headers.
@@ -105,6 +106,9 @@ impl EndpointRecord {
         if self.format == WebhookFormat::Meta && self.events_per_post > 1 {
             return Err(problem::one_event_per_post().in_raw_field("events_per_post"));
         }
+        if self.format != WebhookFormat::Meta && self.selection.all_changes {
+            return Err(problem::needs_format_meta().in_raw_field("all_changes"));
+        }
         self.selection
             .events
             .iter()
@@ -137,6 +141,7 @@ impl EndpointChange {
         selection.skip_batch_statuses = self
             .skip_batch_statuses
             .unwrap_or(selection.skip_batch_statuses);
+        selection.all_changes = self.all_changes.unwrap_or(selection.all_changes);
     }
 }
 

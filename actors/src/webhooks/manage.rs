@@ -61,6 +61,7 @@ impl Webhooks {
         let end = self.0.context.feed.end(account).await?;
         let progress = EndpointProgress::new(&record, end);
         self.add(&record, &progress).await?;
+        self.0.context.relay.on_endpoint_changed(account);
         self.notify_owner(account, id).await;
         Ok((record, secret))
     }
@@ -176,6 +177,7 @@ impl Webhooks {
             if node.store.write(rows).await? != WriteResult::Applied {
                 return Err(problem::not_found());
             }
+            endpoints.0.context.relay.on_endpoint_changed(account);
             // The caller need not wait for the posts in flight.
             node.tasks.spawn(async move {
                 // End the actor first, because it writes the rows that are deleted next.
@@ -199,6 +201,7 @@ impl Webhooks {
         let endpoints = self.clone();
         self.run_to_end(async move {
             let record = endpoints.replace(account, id, change).await?;
+            endpoints.0.context.relay.on_endpoint_changed(account);
             endpoints.notify_owner(account, id).await;
             Ok(record)
         })

@@ -1,17 +1,20 @@
 //! Reads events from the change feed, and filters them by the selection of a webhook endpoint.
 
+use std::sync::Arc;
+
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use zajil_model::address::Address;
-use zajil_model::id::{AccountId, InstanceId};
+use zajil_model::id::{AccountId, InstanceId, MessageId};
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{EventKind, QueuedEvent};
 use zajil_storage::{MessageRecord, StoreError};
 
-use super::context::EndpointContext;
+use super::context::{EndpointContext, or_missing};
 use super::event::EndpointEvent;
 use super::record::EndpointRecord;
 use crate::feed::events::AccountEvent;
 use crate::feed::{FeedCursor, FeedEvent, FeedRequest, FeedType};
+use crate::inbound::changes;
 
 /// Maximum number of inbound messages that an endpoint reads at once.
 const MAX_READS: usize = 8;
@@ -106,17 +109,17 @@ impl EndpointContext {
         let mut located = Vec::with_capacity(events.len());
         for (kind, event) in events {
             let (subject, message) = match &event {
-                FeedEvent::Status(..) => {
+                FeedEvent::Status(_, change) => {
                     let message = messages.next().flatten();
-                    (Subject::of(message.as_ref()), message)
+                    (
+                        self.subject_of_status(change.id, message.as_ref()).await?,
+                        message,
+                    )
                 }
                 FeedEvent::Account(..) => (others.next().unwrap_or_default(), None),
             };
+            let is_skipped = record.selection.skip_batch_statuses && subject.is_of_batch;
             let queued = queued(kind, event, subject);
-            let is_skipped = record.selection.skip_batch_statuses
-                && message
-                    .as_ref()
-                    .is_some_and(|sent| sent.chunk.queue.batch().is_some());
             if record.wants(&queued.event) && !is_skipped {
                 located.push((queued, message));
             }
@@ -132,10 +135,31 @@ impl EndpointContext {
         event: FeedEvent,
     ) -> Result<QueuedEvent<EndpointEvent>, StoreError> {
         let subject = match &event {
-            FeedEvent::Status(_, change) => Subject::of(self.message(change.id).await?.as_ref()),
+            FeedEvent::Status(_, change) => {
+                let message = self.message(change.id).await?;
+                self.subject_of_status(change.id, message.as_ref()).await?
+            }
             FeedEvent::Account(_, event) => self.subject(record.account, event).await?,
         };
         Ok(queued(kind, event, subject))
+    }
+
+    /// `message` is `None` if its recipient was erased. The event then names no person, but still
+    /// belongs to its instance.
+    async fn subject_of_status(
+        &self,
+        id: MessageId,
+        message: Option<&MessageRecord>,
+    ) -> Result<Subject, StoreError> {
+        let chunk = match message {
+            Some(message) => Some(Arc::clone(&message.chunk)),
+            None => or_missing(self.node.queries.message(id).await)?.map(|erased| erased.chunk),
+        };
+        Ok(Subject {
+            instance: chunk.as_ref().map(|chunk| chunk.instance),
+            person: message.map(|message| message.message().recipient.clone()),
+            is_of_batch: chunk.is_some_and(|chunk| chunk.queue.batch().is_some()),
+        })
     }
 
     async fn subject(
@@ -153,12 +177,23 @@ impl EndpointContext {
             }
             AccountEvent::OptedOut { recipient, .. }
             | AccountEvent::PossiblyOptedOut { recipient, .. } => (None, Some(recipient.clone())),
+            AccountEvent::Relayed { change, instance } => {
+                let change = changes::find(&*self.node.store, changes::key(*change, None)).await?;
+                (
+                    *instance,
+                    change.and_then(|change| change.people.into_iter().next()),
+                )
+            }
             AccountEvent::Instance { instance, .. } => (Some(*instance), None),
             AccountEvent::Batch(_)
             | AccountEvent::EndpointDisabled { .. }
             | AccountEvent::EndpointGap(_) => (None, None),
         };
-        Ok(Subject { instance, person })
+        Ok(Subject {
+            instance,
+            person,
+            is_of_batch: false,
+        })
     }
 }
 
@@ -167,16 +202,7 @@ impl EndpointContext {
 struct Subject {
     instance: Option<InstanceId>,
     person: Option<Address>,
-}
-
-impl Subject {
-    /// `None` is a message that is no longer stored.
-    fn of(message: Option<&MessageRecord>) -> Self {
-        message.map_or_else(Self::default, |message| Self {
-            instance: Some(message.chunk.instance),
-            person: Some(message.message().recipient.clone()),
-        })
-    }
+    is_of_batch: bool,
 }
 
 fn queued(kind: EventKind, event: FeedEvent, subject: Subject) -> QueuedEvent<EndpointEvent> {
@@ -201,5 +227,5 @@ fn selected_kind(record: &EndpointRecord, event: &FeedEvent) -> Option<EventKind
         return None;
     }
     let kind = event.kind()?;
-    record.wants_kind(kind).then_some(kind)
+    record.wants_kind(kind, event).then_some(kind)
 }

@@ -9,6 +9,8 @@ use zajil_model::webhook::{DisabledReason, EventKind, Selection, WebhookFormat};
 use zajil_storage::Table;
 
 use super::event::EndpointEvent;
+use crate::feed::FeedEvent;
+use crate::feed::events::AccountEvent;
 use crate::rows::{Kept, Personal, TypedTable};
 
 pub(crate) const ENDPOINTS: TypedTable<AccountId, EndpointId, EndpointRecord> = TypedTable::new(
@@ -70,13 +72,16 @@ impl EndpointRecord {
         self.disabled_reason.is_none()
     }
 
-    pub(super) fn wants_kind(&self, kind: EventKind) -> bool {
+    pub(super) fn wants_kind(&self, kind: EventKind, event: &FeedEvent) -> bool {
+        if let FeedEvent::Account(_, AccountEvent::Relayed { .. }) = event {
+            return self.selection.all_changes;
+        }
         self.selection.wants_kind(kind) && self.format.has(kind)
     }
 
     pub(super) fn wants(&self, event: &EndpointEvent) -> bool {
         let is_selected = |instance| self.selection.wants_instance(instance);
-        self.wants_kind(event.kind) && event.instance.is_none_or(is_selected)
+        self.wants_kind(event.kind, &event.event) && event.instance.is_none_or(is_selected)
     }
 }
 

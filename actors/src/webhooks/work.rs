@@ -20,6 +20,7 @@ use super::post::{PostResult, post};
 use super::post_slots::OwnSlots;
 use super::receiver::Receiver;
 use super::record::EndpointRecord;
+use super::relay::SENT_PATIENCE;
 use crate::feed::FeedCursor;
 use crate::runtime::retry::retry;
 
@@ -28,6 +29,9 @@ mod tests;
 
 /// Delay before another attempt to read events or their data.
 pub(super) const READ_RETRY_DELAY: Duration = Duration::from_secs(1);
+
+/// Interval at which a post looks for the change of Meta that it waits for.
+const CHANGE_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 pub(super) struct EndpointWork {
     pub(super) context: Arc<EndpointContext>,
@@ -144,7 +148,17 @@ impl EndpointWork {
             };
             details.inspect_err(warn).ok()
         };
-        let details = retry(READ_RETRY_DELAY, read).await;
+        let mut details = retry(READ_RETRY_DELAY, read).await;
+        // The age of the event limits the wait too, but that clock can be set back.
+        let clock = &self.context.node.clock;
+        let end = clock.mono() + SENT_PATIENCE;
+        while let [event] = &details[..]
+            && clock.mono() < end
+            && self.context.expects_change(event).await
+        {
+            tokio::time::sleep(CHANGE_POLL_INTERVAL).await;
+            details = retry(READ_RETRY_DELAY, read).await;
+        }
         details
             .iter()
             .map(|details| self.ports.format.body(details))

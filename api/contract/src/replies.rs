@@ -14,9 +14,9 @@ use crate::words::ReplyState;
 routes! {
     /// Lists the people who wrote in the last 7 days.
     ///
-    /// Those without an answer come first, in the order in which their windows close. Opt-outs,
-    /// reactions and messages in groups are left out. A list covers 2,000 messages, and `earlier`
-    /// leads to the next list.
+    /// Those without an answer come first, in the order in which their windows close. A STOP,
+    /// reactions and messages in groups are left out, but what a person writes after their STOP is
+    /// listed. A list covers 2,000 messages, and `earlier` leads to the next list.
     ListReplies {
         list_replies: GET "/replies",
         access: User(Viewer),

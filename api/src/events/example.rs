@@ -133,6 +133,7 @@ fn without_details(kind: EventKind, event: FeedEvent, now: Timestamp) -> EventDe
         seq: None,
         recipient: None,
         error_text: None,
+        change: None,
         inbound: None,
         file: None,
         is_erased: false,

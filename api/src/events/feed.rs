@@ -75,9 +75,9 @@ fn account_change(at: ApiTime, event: &AccountEvent) -> Change {
             }
         }
         // Not reached: no value of the parameter `types` selects these events.
-        AccountEvent::EndpointDisabled { .. } | AccountEvent::EndpointGap(_) => {
-            blank(event.kind().label().into(), at)
-        }
+        AccountEvent::EndpointDisabled { .. }
+        | AccountEvent::EndpointGap(_)
+        | AccountEvent::Relayed { .. } => blank(event.kind().label().into(), at),
     }
 }
 

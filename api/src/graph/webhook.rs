@@ -1,4 +1,5 @@
-//! Bodies of webhooks in Meta's format. Each has one message or status, because many clients read
+//! Bodies of webhooks in Meta's format: Meta's own change with the ids of Zajil, or a translation
+//! of the event if no change is stored. Each has one message or status, because many clients read
 //! only the first item of each list.
 
 use std::fmt::Write as _;
@@ -9,16 +10,17 @@ use zajil_actors::feed::FeedEvent;
 use zajil_actors::feed::events::AccountEvent;
 use zajil_actors::webhooks::EventDetails;
 use zajil_model::address::{Address, UserId};
-use zajil_model::id::MessageId;
-use zajil_model::inbound::Sender;
+use zajil_model::inbound::{Origin, Sender};
 use zajil_model::instance::Instance;
 use zajil_model::phone::Phone;
 
 use super::error::UNKNOWN_ERROR;
 use super::ids::message_id;
 use super::numbers::{business_id, number_id};
+use replacements::Replacements;
 
 mod inbound;
+mod replacements;
 mod status;
 #[cfg(test)]
 mod tests;
@@ -26,33 +28,52 @@ mod tests;
 const ERROR_CODES: &str =
     "https://developers.facebook.com/docs/whatsapp/cloud-api/support/error-codes/";
 
-pub(crate) fn body(event: &EventDetails) -> Bytes {
-    let unstored = |id: MessageId| {
-        notice(&format!(
-            "{}: {} is no longer stored.",
-            event.kind.label(),
-            message_id(id)
-        ))
+/// `public_url` is the start of the addresses of files.
+pub(crate) fn body(event: &EventDetails, public_url: Option<&str>) -> Bytes {
+    let change = event.change.as_ref();
+    let relayed = change.and_then(|change| serde_json::from_str(&change.body).ok());
+    let mut post = relayed.unwrap_or_else(|| translate(event));
+    let replacements = Replacements {
+        change,
+        inbound: event.inbound.as_ref(),
+        public_url,
     };
-    let value = match &event.event {
-        FeedEvent::Status(_, change) => match &event.message {
-            Some(record) => status::value(event, record, change),
-            None => unstored(change.id),
-        },
-        FeedEvent::Account(_, AccountEvent::Received { message }) => event
-            .inbound
-            .as_ref()
-            .map_or_else(|| unstored(*message), inbound::value),
-        FeedEvent::Account(_, AccountEvent::EndpointGap(_)) => {
-            notice("This webhook may have missed events. Its last_gap in Zajil has the period.")
-        }
-        FeedEvent::Account(..) => notice(event.kind.label()),
-    };
-    envelope(event.instance.as_deref(), value)
+    replacements.apply(&mut post);
+    to_ascii(&post)
 }
 
 pub(crate) fn test_body() -> Bytes {
-    envelope(None, notice("This is a test from Zajil."))
+    to_ascii(&envelope(
+        None,
+        "messages",
+        notice("This is a test from Zajil."),
+    ))
+}
+
+fn translate(event: &EventDetails) -> Value {
+    let value = match (&event.event, &event.inbound) {
+        (FeedEvent::Status(_, change), _) => status::value(event, change),
+        (FeedEvent::Account(_, AccountEvent::Received { .. }), Some(record)) => {
+            let value = inbound::value(&record.message);
+            if record.message.origin == Origin::Standby {
+                return envelope(
+                    event.instance.as_deref(),
+                    "standby",
+                    json!({ "standby": value }),
+                );
+            }
+            value
+        }
+        (FeedEvent::Account(_, AccountEvent::Received { message }), None) => {
+            let id = message_id(*message);
+            notice(&format!("message.received: {id} is no longer stored."))
+        }
+        (FeedEvent::Account(_, AccountEvent::EndpointGap(_)), _) => {
+            notice("This webhook may have missed events. Its last_gap in Zajil has the period.")
+        }
+        (FeedEvent::Account(..), _) => notice("This change is no longer stored."),
+    };
+    envelope(event.instance.as_deref(), "messages", value)
 }
 
 /// Meta's form for trouble that concerns no person. A bot does not answer it.
@@ -67,7 +88,7 @@ fn errors(code: u32, text: &str) -> Value {
     }])
 }
 
-fn envelope(instance: Option<&Instance>, mut value: Value) -> Bytes {
+fn envelope(instance: Option<&Instance>, field: &str, mut value: Value) -> Value {
     let phone = digits(instance.and_then(|instance| instance.phone));
     value["messaging_product"] = "whatsapp".into();
     value["metadata"] = json!({
@@ -75,15 +96,15 @@ fn envelope(instance: Option<&Instance>, mut value: Value) -> Bytes {
         "phone_number_id": instance.map(number_id).unwrap_or_default(),
     });
     let business = instance.map(business_id).unwrap_or_default();
-    let body = json!({
+    json!({
         "object": "whatsapp_business_account",
-        "entry": [{ "id": business, "changes": [{ "field": "messages", "value": value }] }],
-    });
-    to_ascii(&body.to_string()).into()
+        "entry": [{ "id": business, "changes": [{ "field": field, "value": value }] }],
+    })
 }
 
 /// Meta writes only ASCII, and some clients escape a body before they verify its signature.
-fn to_ascii(json: &str) -> String {
+fn to_ascii(post: &Value) -> Bytes {
+    let json = post.to_string();
     let mut ascii = String::with_capacity(json.len());
     for unit in json.encode_utf16() {
         if let Ok(byte @ ..=b'~') = u8::try_from(unit) {
@@ -92,7 +113,7 @@ fn to_ascii(json: &str) -> String {
             write!(ascii, "\\u{unit:04x}").ok();
         }
     }
-    ascii
+    ascii.into()
 }
 
 fn contact(person: &Sender) -> Value {

@@ -1,12 +1,14 @@
 //! Route that gives all that an account holds about a person. The messages are read and sent in steps.
 
+use std::collections::BTreeSet;
+use std::fmt::Display;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt, TryStreamExt, stream};
 use serde_json::{Value, json};
 use zajil_actors::engine::{ListFilter, ListRequest};
-use zajil_actors::inbound;
+use zajil_actors::inbound::{self, changes};
 use zajil_contract::people::{ExportPerson, PersonExport, PersonRequest, PersonRow};
 use zajil_contract::time::ApiTime;
 use zajil_contract::words::RequestKind;
@@ -51,10 +53,13 @@ pub(super) async fn export_person(call: &Call<ExportPerson>) -> Answer<Reply<Per
         &fields[..fields.len() - 1]
     );
     let recipients = export.addresses.iter().cloned().map(Some).collect();
+    let changes = changes::of_person(call.rows(), account, &export.addresses).await?;
     let body = text(&begin)
         .chain(Arc::clone(&export).messages(vec![None]))
         .chain(text(r#"],"outbound":["#))
-        .chain(export.messages(recipients))
+        .chain(Arc::clone(&export).messages(recipients))
+        .chain(text(r#"],"callbacks":["#))
+        .chain(export.callbacks(changes))
         .chain(text("]}}\n"));
     Ok(Reply::unchecked(streamed("application/json", None, body)))
 }
@@ -119,6 +124,7 @@ impl Export {
                 .collect(),
             inbound: Vec::new(),
             outbound: Vec::new(),
+            callbacks: Vec::new(),
         })
     }
 
@@ -135,16 +141,26 @@ impl Export {
                     Some(None) => export.inbound(before).await,
                     Some(Some(address)) => export.outbound(address, before).await,
                 };
-                let (messages, next) =
-                    step.map_err(|error| StreamError(error.error_code().label().to_owned()))?;
+                let (messages, next) = step.map_err(stream_error)?;
                 left.pop_if(|_| next.is_none());
                 Ok(Some((stream::iter(messages).map(Ok), (export, left, next))))
             },
         );
-        let mut comma = "";
-        steps.try_flatten().map_ok(move |message| {
-            format!("{}\n{message}", std::mem::replace(&mut comma, ",")).into()
-        })
+        array_members(steps.try_flatten())
+    }
+
+    /// Returns the members of a JSON array.
+    fn callbacks(
+        self: Arc<Self>,
+        keys: BTreeSet<changes::ChangeKey>,
+    ) -> impl Stream<Item = Result<Bytes, StreamError>> {
+        array_members(stream::iter(keys).map(Ok).try_filter_map(move |key| {
+            let export = Arc::clone(&self);
+            async move {
+                let change = changes::find(export.api.rows(), key).await;
+                Ok(change.map_err(stream_error)?.map(|change| change.body))
+            }
+        }))
     }
 
     async fn inbound(&self, before: Option<MessageId>) -> Answer<Step> {
@@ -186,6 +202,18 @@ impl Export {
         }
         Ok((messages, page.next))
     }
+}
+
+/// Puts commas between values that are shown as JSON.
+fn array_members(
+    values: impl Stream<Item = Result<impl Display, StreamError>>,
+) -> impl Stream<Item = Result<Bytes, StreamError>> {
+    let mut comma = "";
+    values.map_ok(move |value| format!("{}\n{value}", std::mem::replace(&mut comma, ",")).into())
+}
+
+fn stream_error(error: impl Into<ApiError>) -> StreamError {
+    StreamError(error.into().error_code().label().to_owned())
 }
 
 fn show_person_request(request: OptOutRequest) -> PersonRequest {

@@ -30,6 +30,7 @@ pub(super) async fn create_webhook(call: &Call<CreateWebhook>) -> Answer<Reply<S
             instances,
             statuses: body.statuses.unwrap_or_default(),
             skip_batch_statuses: body.skip_batch_statuses.unwrap_or(false),
+            all_changes: body.all_changes.unwrap_or(false),
         },
         events_per_post: body.events_per_post.map_or(1, |count| count.0 as usize),
         accept_redirects: body.accept_redirects.unwrap_or(false),

@@ -44,6 +44,7 @@ pub(super) async fn update_webhook(call: &Call<UpdateWebhook>) -> Answer<ShownEn
         instances,
         statuses: body.statuses,
         skip_batch_statuses: body.skip_batch_statuses,
+        all_changes: body.all_changes,
         verify_token: body.verify_token,
         events_per_post: body.events_per_post.map(|count| count.0 as usize),
         accept_redirects: body.accept_redirects,

@@ -240,3 +240,42 @@ async fn event_of_a_deleted_instance_still_names_its_number() {
     let second = bot.next(&webhook).await["metadata"].take();
     assert_eq!(second["phone_number_id"], first["phone_number_id"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn all_changes_is_an_option_of_the_format_meta() {
+    let (server, bot) = start().await;
+    let webhook = bot.register(&server, json!({})).await;
+    let path = format!("/webhooks/{}", webhook["id"]);
+
+    let changed = server
+        .call("PATCH", &path, json!({ "all_changes": true }))
+        .await;
+    let refused = server
+        .post("/webhooks", json!({ "url": bot.url, "all_changes": true }))
+        .await;
+
+    assert_eq!(webhook["all_changes"], false);
+    assert_eq!(changed.data()["all_changes"], true);
+    assert_eq!(refused.invalid_fields(), ["all_changes"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn message_cancelled_by_an_erasure_fails_under_its_number() {
+    let (server, bot) = start().await;
+    let selection = json!({ "events": ["message.received", "message.cancelled"] });
+    let webhook = bot.register(&server, selection).await;
+    receive(&server, json!({ "phone": 966_501_234_567_u64 }), "Hello").await;
+    let number = bot.next(&webhook).await["metadata"]["phone_number_id"].take();
+    server.post("/instances/my-instance/pause", json!({})).await;
+    let mut message = text("Hello");
+    message["recipient"] = json!("+966501234567");
+    let id = server.post("/messages/send", message).await.data()["message_id"].take();
+
+    server.delete("/people/+966501234567").await;
+
+    let value = bot.next(&webhook).await;
+    assert_eq!(value["metadata"]["phone_number_id"], number);
+    assert_eq!(value["statuses"][0]["id"], format!("wamid.zajil.{id}"));
+    assert_eq!(value["statuses"][0]["status"], "failed");
+    assert!(!value.to_string().contains("501234567"), "{value}");
+}

@@ -130,6 +130,60 @@ async fn opt_outs_and_erased_people_wait_for_no_answer() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn question_after_a_stop_is_listed() {
+    let server = TestServer::with_window_of_a_day().await;
+    write(&server, SARA, "STOP", 9).await;
+    assert_eq!(listed(&server).await, [""; 0]);
+
+    write(&server, SARA, "Where is my order?", 0).await;
+
+    assert_eq!(listed(&server).await, ["Where is my order? unanswered"]);
+    assert_eq!(send(&server, SARA, "marketing").await.status, 403);
+}
+
+#[tokio::test(start_paused = true)]
+async fn cancel_is_listed_even_if_it_stops_all_messages() {
+    let server = TestServer::with_window_of_a_day().await;
+    let change = json!({ "ambiguous_words_stop": "all" });
+    assert_eq!(
+        server.dashboard("PATCH", "/account", change).await.status,
+        200
+    );
+
+    write(&server, SARA, "Cancel", 0).await;
+
+    assert_eq!(listed(&server).await, ["Cancel unanswered"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn edit_waits_for_an_answer_unless_it_stops() {
+    let server = TestServer::with_window_of_a_day().await;
+    for (person, text) in [(SARA, "Size 42?"), (OMAR, "STOP")] {
+        write(&server, person, "Size?", 9).await;
+        let edit = json!({ "kind": "edit", "text": text, "reply_to": format!("{person} 9") });
+        receive(&server, person, 0, edit).await;
+    }
+
+    assert_eq!(listed(&server).await, ["Size 42? unanswered"]);
+    assert_eq!(send(&server, OMAR, "marketing").await.status, 403);
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_later_echo_answers_a_question() {
+    let server = TestServer::with_window_of_a_day().await;
+    let echo = |kind: &str| json!({ "kind": kind, "text": "Yes", "origin": "echo" });
+    write(&server, SARA, "Size?", 60).await;
+    receive(&server, SARA, 90, echo("text")).await;
+    receive(&server, SARA, 50, echo("template")).await;
+    assert_eq!(listed(&server).await, ["Size? unanswered"]);
+
+    receive(&server, SARA, 30, echo("text")).await;
+    assert_eq!(listed(&server).await, ["Size? answered"]);
+    write(&server, SARA, "And two?", 0).await;
+    assert_eq!(listed(&server).await, ["And two? unanswered"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn name_of_a_contact_needs_its_permission() {
     let server = TestServer::new().await;
     server

@@ -178,7 +178,7 @@ impl Bubble {
         let mut preview = Preview::of_kind(&line.message_type, line.content.or_empty());
         let is_text = MessageType::from(&*line.message_type) == MessageType::Text;
         let mut file = None;
-        if line.direction == Direction::Outbound && !is_text {
+        if line.direction == Direction::Outbound && !line.echo && !is_text {
             preview = previews.of(visit, line.id).await?;
         } else if !preview.media.is_empty()
             && let Some(media) = visit.api().get(GetInbound::call(line.id)).await?.media

@@ -53,6 +53,7 @@ pub(crate) async fn create(visit: &Visit) -> Outcome {
         .url(visit.form.optional("url"))
         .statuses(visit.form.optional("statuses"))
         .skip_batch_statuses(visit.form.has("skip_batch_statuses"))
+        .all_changes(visit.form.has("all_changes"))
         .verify_token(visit.form.optional("verify_token"));
     show_secret(visit, CreateWebhook::call(webhook), "create").await
 }
@@ -66,6 +67,7 @@ pub(crate) async fn change(visit: &Visit) -> Outcome {
         .url(visit.form.optional("url"))
         .statuses(visit.form.optional("statuses"))
         .skip_batch_statuses(visit.form.has("skip_batch_statuses"))
+        .all_changes(visit.form.has("all_changes"))
         .verify_token(visit.form.optional("verify_token"))
         .enabled(visit.form.has("enabled"));
     let call = UpdateWebhook::call(&visit.id, change);

@@ -46,6 +46,10 @@ pub struct Selection {
     /// Stored from format 4 on.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub skip_batch_statuses: bool,
+    /// Whether an endpoint in Meta's format also gets the changes for which Zajil has no event,
+    /// such as echoes and the statuses of templates.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub all_changes: bool,
 }
 
 impl Selection {
@@ -94,6 +98,7 @@ mod tests {
             instances: BTreeSet::from([instance(7)]),
             statuses: StatusEvents::Final,
             skip_batch_statuses: false,
+            all_changes: false,
         };
 
         assert_eq!(selected_kinds(&some), [EventKind::MessageReceived]);
@@ -146,6 +151,7 @@ mod tests {
             instances: BTreeSet::from([InstanceId::new(7).unwrap()]),
             statuses: StatusEvents::None,
             skip_batch_statuses: true,
+            all_changes: true,
         };
 
         let stored = rmp_serde::to_vec_named(&some).unwrap();

@@ -30,7 +30,13 @@ const MESSAGE_COLUMNS: &[Column<PersonMessage>] = &[
     ("time", |message| shown_time(time_of(message))),
     ("direction", |message| shown(&message.direction)),
     ("instance", |message| shown(&message.instance.name)),
-    ("status", |message| shown(&message.status)),
+    ("status", |message| {
+        if message.echo {
+            "echo".to_owned()
+        } else {
+            shown(&message.status)
+        }
+    }),
     ("type", |message| shown(&message.message_type)),
     ("content", |message| shown(&message.content)),
 ];

@@ -52,6 +52,7 @@ const DETAIL_COLUMNS: &[Column<ShownEndpoint>] = &[
         shown(&webhook.skip_batch_statuses)
     }),
     ("format", |webhook| shown(&webhook.format)),
+    ("all changes", |webhook| shown(&webhook.all_changes)),
     ("events per post", |webhook| shown(&webhook.events_per_post)),
     ("accepts redirects", |webhook| {
         shown(&webhook.accept_redirects)

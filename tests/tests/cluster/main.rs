@@ -24,3 +24,4 @@ mod replies;
 mod server_cut;
 mod server_lost;
 mod upgrade;
+mod upgrade_relay;

@@ -81,7 +81,10 @@ async fn conversation_keeps_what_meta_said_under_ids_of_zajil() -> Result<()> {
     let revoke = json!({ "type": "revoke", "revoke": { "original_message_id": wamid } });
     let (_, second) = write(&scenario, &receiver, revoke).await;
 
-    assert_eq!(delivered["contacts"], first["contacts"]);
+    // The simulator names no number in the status of a message to a user id.
+    let mut contact = first["contacts"][0].clone();
+    contact.as_object_mut().unwrap().remove("wa_id");
+    assert_eq!(delivered["contacts"], json!([contact]));
     assert_eq!(delivered["statuses"][0]["pricing"]["category"], "service");
     assert_eq!(failed["biz_opaque_callback_data"], "two");
     assert_eq!(failed["errors"][0]["code"], 131_026);

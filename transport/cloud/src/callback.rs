@@ -11,13 +11,13 @@ use crate::factory::CloudFactory;
 use crate::fields::{APP_SECRET, BUSINESS_ACCOUNT_ID, VERIFY_TOKEN};
 
 mod account;
+mod changes;
 mod content;
 mod inbound;
 mod post;
 mod preference;
 mod single_status;
 mod status;
-mod user_id;
 mod warning;
 
 /// Header of the signature, and prefix of its value.
@@ -57,6 +57,10 @@ impl Callback for CloudFactory {
 
     fn read(&self, body: &[u8]) -> Result<Vec<Notice>, String> {
         post::read(body, &self.shared.unread, self.shared.clock.now())
+    }
+
+    fn read_changes(&self, body: &[u8]) -> Vec<Notice> {
+        changes::read(body, self.shared.clock.now())
     }
 
     fn on_events(&self, owner: AccountId, settings: &TransportSettings, events: &[TransportEvent]) {

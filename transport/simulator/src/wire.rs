@@ -191,6 +191,7 @@ impl WireEvent {
             | TransportEvent::Linked(_)
             | TransportEvent::Identified { .. }
             | TransportEvent::SamePerson(_)
+            | TransportEvent::Change(_)
             | TransportEvent::Preference { .. }
             | TransportEvent::Warned(_)
             | TransportEvent::Billed { .. }

@@ -120,6 +120,7 @@ impl InstanceState {
             event @ (TransportEvent::Inbound(_)
             | TransportEvent::Linked(_)
             | TransportEvent::SamePerson(_)
+            | TransportEvent::Change(_)
             | TransportEvent::Warned(_)
             | TransportEvent::Template { .. }
             | TransportEvent::Preference { .. }) => {

@@ -52,6 +52,14 @@ pub struct Inbound {
     pub options: Option<Vec<Box<str>>>,
     /// The group in which the person wrote.
     pub group_id: Option<String>,
+    /// `true` if another app or Meta's agent answers in this conversation. Do not answer such a
+    /// message: Meta would refuse that, or take the conversation from its owner.
+    #[serde(default)]
+    pub standby: bool,
+    /// `true` if your business wrote the message without Zajil, for example in the WhatsApp
+    /// Business app. `sender` is then the person who got it. Lists and events have no echoes.
+    #[serde(default)]
+    pub echo: bool,
     /// Key of the message, for `reply_to` and for reactions.
     pub message_key: MessageKey,
     /// Time at which the person sent the message, in whole seconds. After an outage, messages

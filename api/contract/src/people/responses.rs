@@ -60,6 +60,10 @@ pub struct PersonMessage {
     pub id: u64,
     /// `outbound` for a message to the person, `inbound` for one from them.
     pub direction: Direction,
+    /// `true` for an outbound message that your business wrote without Zajil, for example in the
+    /// WhatsApp Business app. It has no status, and its details are at `/messages/inbound/{id}`.
+    #[serde(default)]
+    pub echo: bool,
     /// Instance that sends or received the message.
     pub instance: InstanceName,
     /// Type of the message, such as `text` or `template`.
@@ -128,7 +132,8 @@ pub struct PersonExport {
     /// Rows of lists that became messages.
     #[serde(default)]
     pub list_rows: Vec<PersonRow>,
-    /// Messages from the person, newest first. Their files are at `media.url`.
+    /// Messages from the person and echoes of those to them, newest first. Their files are at
+    /// `media.url`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(required = true)]
     pub inbound: Vec<Inbound>,
@@ -136,6 +141,10 @@ pub struct PersonExport {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(required = true)]
     pub outbound: Vec<MessageDetail>,
+    /// What Meta posted about the person, as far as it is stored for webhooks in Meta's format.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<Object>)]
+    pub callbacks: Vec<serde_json::Value>,
 }
 
 /// An opt-out, opt-in or erasure.

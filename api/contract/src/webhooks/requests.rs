@@ -38,6 +38,9 @@ request_body! {
         statuses: Option<StatusEvents>,
         /// Whether the statuses of the messages of batches are left out.
         skip_batch_statuses: Option<bool>,
+        /// For the format `meta`: whether Meta's other changes are sent too, such as echoes, calls,
+        /// the statuses of templates, and those of messages that Zajil did not send.
+        all_changes: Option<bool>,
         /// For the format `meta`: the URL must now answer Meta's challenge with this token. It is
         /// not stored.
         verify_token: Option<String>,
@@ -91,6 +94,9 @@ request_body! {
         statuses: Option<StatusEvents>,
         /// Whether the statuses of the messages of batches are left out.
         skip_batch_statuses: Option<bool>,
+        /// For the format `meta`: whether Meta's other changes are sent too, such as echoes, calls,
+        /// the statuses of templates, and those of messages that Zajil did not send.
+        all_changes: Option<bool>,
         /// For the format `meta`: the URL must now answer Meta's challenge with this token. It is
         /// not stored.
         verify_token: Option<String>,

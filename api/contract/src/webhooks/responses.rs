@@ -33,6 +33,9 @@ pub struct ShownEndpoint {
     /// Whether the statuses of the messages of batches are left out.
     #[serde(default)]
     pub skip_batch_statuses: bool,
+    /// For the format `meta`: whether the URL also gets Meta's other changes, such as echoes.
+    #[serde(default)]
+    pub all_changes: bool,
     /// Maximum number of events in a post.
     #[schema(required = false)]
     pub events_per_post: u64,

@@ -1,46 +1,21 @@
-//! An inbound message in Meta's format: Meta's own object if there is one, or else one that is
-//! built from the stored fields. Either gets the ids of Zajil.
+//! Translates an inbound message without a stored change to Meta's format. It gets Meta's own
+//! object if that is stored, or else one that is built from the stored fields. Both have the
+//! channel's ids.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
-use zajil_actors::inbound::InboundRecord;
 use zajil_model::inbound::InboundMessage;
 
 use super::{contact, digits, errors, user_id, without_nulls};
 use crate::graph::error::UNSUPPORTED_TYPE;
-use crate::graph::ids::message_id;
 
-/// Places that name another message. The first that exists is that of `reply_to`.
-const REFERENCES: [&str; 4] = [
-    "/reaction/message_id",
-    "/edit/original_message_id",
-    "/revoke/original_message_id",
-    "/context/id",
-];
-
-pub(super) fn value(record: &InboundRecord) -> Value {
-    let message = &record.message;
+pub(super) fn value(message: &InboundMessage) -> Value {
     let json = message.channel_object.as_deref().unwrap_or_default();
     let mut object: Value = serde_json::from_str(json).unwrap_or_default();
     if object.get("id").is_none() {
         object = build(message, &object["referral"]);
     }
-    object["id"] = message_id(record.id).into();
-    if let Some(id) = record.reply_to
-        && let Some(path) = REFERENCES
-            .iter()
-            .find(|path| object.pointer(path).is_some())
-        && let Some(reference) = object.pointer_mut(path)
-    {
-        *reference = message_id(id).into();
-    }
-    if message.media.is_some()
-        && let Some(Value::Object(file)) = object.get_mut(&*message.kind)
-    {
-        file.insert("id".to_owned(), record.id.to_string().into());
-    }
-    remove_file_urls(&mut object);
     // Clients expect both fields of every writer.
     let mut writer = contact(&message.sender);
     for (name, empty) in [("user_id", json!("")), ("profile", json!({ "name": "" }))] {
@@ -49,16 +24,6 @@ pub(super) fn value(record: &InboundRecord) -> Value {
         }
     }
     json!({ "contacts": [writer], "messages": [object] })
-}
-
-/// A client would send its API key of Zajil to such a URL of Meta.
-fn remove_file_urls(value: &mut Value) {
-    if let Value::Object(members) = value {
-        if members.contains_key("mime_type") {
-            members.remove("url");
-        }
-        members.values_mut().for_each(remove_file_urls);
-    }
 }
 
 fn build(message: &InboundMessage, referral: &Value) -> Value {
@@ -70,6 +35,7 @@ fn build(message: &InboundMessage, referral: &Value) -> Value {
         .filter(|_| !matches!(kind, "reaction" | "edit" | "revoke"));
     let reason = "This message has no form in Meta's format. Read it in Zajil.";
     without_nulls(json!({
+        "id": message.channel_id,
         "from": digits(message.sender.phone),
         "from_user_id": user_id(&message.sender),
         "group_id": message.group,

@@ -1,7 +1,7 @@
-//! A status of a sent message in Meta's format.
+//! Translates a status without a stored change to Meta's format.
 
 use serde_json::{Value, json};
-use zajil_actors::engine::{MessageRecord, StatusChange};
+use zajil_actors::engine::StatusChange;
 use zajil_actors::webhooks::EventDetails;
 use zajil_model::address::Address;
 use zajil_model::inbound::Sender;
@@ -11,29 +11,36 @@ use super::{contact, digits, errors, user_id, without_nulls};
 use crate::graph::error::failure_of;
 use crate::graph::ids::message_id;
 
-pub(super) fn value(event: &EventDetails, record: &MessageRecord, change: &StatusChange) -> Value {
-    let (message, state) = (record.message(), &record.state);
+/// The status of an erased message has no recipient, but still tells the program how it has ended.
+pub(super) fn value(event: &EventDetails, change: &StatusChange) -> Value {
+    let record = event.message.as_ref();
+    let mut status = json!({
+        "id": message_id(change.id),
+        "status": change.status.label(),
+        "timestamp": change.at.as_seconds().to_string(),
+        "recipient_id": "",
+    });
+    let failure = record.and_then(|record| record.state.failure);
+    if let Some((code, reason)) = failure_of(change.status, failure) {
+        status["status"] = "failed".into();
+        status["errors"] = errors(code, event.error_text.as_deref().unwrap_or(reason));
+    }
+    let Some(record) = record else {
+        return json!({ "contacts": [{ "wa_id": "" }], "statuses": [status] });
+    };
+    let message = record.message();
     let mut person: Sender = event.recipient.clone().unwrap_or_default();
     match &message.recipient {
         Address::Phone(phone) => person.phone = Some(*phone),
         Address::User(user) => person.user = Some(user.clone()),
     }
-    let mut status = json!({
-        "id": message_id(change.id),
-        "status": change.status.label(),
-        "timestamp": change.at.as_seconds().to_string(),
-        "recipient_id": digits(person.phone),
-        "recipient_user_id": user_id(&person),
-        "biz_opaque_callback_data": message.client_ref,
-        "pricing": pricing(state, change.status),
-    });
+    status["recipient_id"] = json!(digits(person.phone));
+    status["recipient_user_id"] = json!(user_id(&person));
+    status["biz_opaque_callback_data"] = json!(message.client_ref);
+    status["pricing"] = json!(pricing(&record.state, change.status));
     if message.recipient.is_group() {
         status["recipient_id"] = status["recipient_user_id"].take();
         status["recipient_type"] = "group".into();
-    }
-    if let Some((code, reason)) = failure_of(change.status, state.failure) {
-        status["status"] = "failed".into();
-        status["errors"] = errors(code, event.error_text.as_deref().unwrap_or(reason));
     }
     json!({ "contacts": [contact(&person)], "statuses": [without_nulls(status)] })
 }

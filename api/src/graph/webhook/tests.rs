@@ -1,4 +1,7 @@
-//! Tests of inbound messages in Meta's format.
+//! Tests of inbound messages in Meta's format, and of the replacement of ids.
+
+use zajil_actors::inbound::InboundRecord;
+use zajil_actors::inbound::changes::StoredChange;
 
 use super::*;
 
@@ -11,7 +14,15 @@ fn converted(mut message: Value) -> Value {
     let record = json!({
         "id": 7, "instance": 1, "received_at": 0, "message": message, "reply_to": 5,
     });
-    inbound::value(&serde_json::from_value(record).unwrap())
+    let record: InboundRecord = serde_json::from_value(record).unwrap();
+    let mut value = inbound::value(&record.message);
+    let replacements = Replacements {
+        change: None,
+        inbound: Some(&record),
+        public_url: None,
+    };
+    replacements.apply(&mut value);
+    value
 }
 
 #[test]
@@ -105,5 +116,65 @@ fn object_of_meta_changes_only_in_ids_and_url() {
     assert_eq!(
         value["messages"][0],
         object(["wamid.zajil.7", "wamid.zajil.5", "7"])
+    );
+}
+
+/// Returns a body as it is posted, if its change names message 5 and belongs to this message 7.
+fn relayed(mut body: Value, mut message: Value) -> Value {
+    message["channel_id"] = json!("A");
+    message["at"] = json!(0);
+    message["sender"] = json!({ "phone": 966_501_234_567_u64 });
+    let record = json!({ "id": 7, "instance": 1, "received_at": 0, "message": message });
+    let record: InboundRecord = serde_json::from_value(record).unwrap();
+    let change = json!({ "body": "", "ids": { "B": 5 }, "people": [], "received_at": 0 });
+    let change: StoredChange = serde_json::from_value(change).unwrap();
+    let replacements = Replacements {
+        change: Some(&change),
+        inbound: Some(&record),
+        public_url: Some("https://zajil.example"),
+    };
+    replacements.apply(&mut body);
+    body
+}
+
+#[test]
+fn only_known_ids_in_fields_for_ids_are_replaced() {
+    let body = |own: &str, known: &str| {
+        json!({ "id": own, "edit": { "original_message_id": known }, "text": { "body": "B" },
+            "new": [{ "message_id": known }, { "message_id": "C" }] })
+    };
+
+    let posted = relayed(body("A", "B"), json!({ "kind": "edit" }));
+
+    assert_eq!(posted, body("wamid.zajil.7", "wamid.zajil.5"));
+}
+
+#[test]
+fn echo_keeps_its_id_but_gets_our_file() {
+    let body = |file: &str, url: &str| {
+        let image = json!({ "id": file, "mime_type": "image/png", "url": url });
+        json!({ "id": "A", "image": image })
+    };
+    let media = json!({ "id": "C", "mime_type": "image/png" });
+    let echo = json!({ "kind": "image", "origin": "echo", "media": media });
+
+    let posted = relayed(body("C", "https://files.example/C"), echo);
+
+    assert_eq!(posted, body("7", "https://zajil.example/graph/7/content"));
+}
+
+#[test]
+fn only_callback_data_of_zajil_is_removed() {
+    let posted = |data: &str| {
+        relayed(
+            json!({ "biz_opaque_callback_data": data }),
+            json!({ "kind": "text" }),
+        )
+    };
+
+    assert_eq!(posted("3EB0A1B2C3D4E5F6071829"), json!({}));
+    assert_eq!(
+        posted("order 17"),
+        json!({ "biz_opaque_callback_data": "order 17" })
     );
 }

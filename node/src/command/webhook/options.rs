@@ -22,6 +22,10 @@ pub struct EventOptions {
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
     #[arg(default_missing_value = "true")]
     pub skip_batch_statuses: Option<bool>,
+    /// For the format meta: also post Meta's other changes, such as echoes, calls and templates.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
+    #[arg(default_missing_value = "true")]
+    pub all_changes: Option<bool>,
     /// For the format meta: send the challenge, with a token from a file (@FILE) or a prompt (-).
     #[arg(long, value_name = "@FILE")]
     pub verify_token: Option<String>,
@@ -51,6 +55,7 @@ macro_rules! with_events {
             .instances($options.instances.map(without_empty))
             .statuses($options.statuses)
             .skip_batch_statuses($options.skip_batch_statuses)
+            .all_changes($options.all_changes)
             .verify_token($options.verify_token.map(read_token).transpose()?)
             .events_per_post($options.events_per_post)
             .accept_redirects($options.accept_redirects)
@@ -84,6 +89,7 @@ mod tests {
             instances: None,
             statuses: None,
             skip_batch_statuses: None,
+            all_changes: None,
             verify_token: None,
             events_per_post: Some(50),
             accept_redirects: None,

@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use zajil_model::inbound::InboundMessage;
 use zajil_storage::{RowKey, RowStore as _, RowWrite, Table};
+use zajil_transport::{Change, ChangeSubject, TransportEvent};
 
 use super::test_node::TestNode;
 
@@ -35,6 +36,8 @@ zajil_model::listed_enum! {
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub(super) enum Activity {
         Writes,
+        GetsEcho,
+        IsRelayed,
         SendsFile,
         Votes,
         OptsOut,
@@ -72,6 +75,11 @@ impl Activity {
         let text = json!({"kind": "text", "text": person.words});
         match self {
             Self::Writes => node.receive(person, text).await,
+            Self::GetsEcho => {
+                let echo = json!({"kind": "text", "text": person.words, "origin": "echo"});
+                node.receive(person, echo).await;
+            }
+            Self::IsRelayed => relay(node, person).await,
             Self::SendsFile => {
                 let words = person.words;
                 let file = json!({"id": words, "mime_type": "text/plain", "file_name": words});
@@ -115,6 +123,26 @@ async fn send(node: &TestNode, person: Person) {
         json!({"instance": "my-instance", "recipient": person.phone(), "content": person.words});
     node.post("/messages/send", &message).await;
     tokio::time::sleep(SETTLE).await;
+}
+
+/// Stores a change that Zajil does not know, for a webhook in Meta's format.
+async fn relay(node: &TestNode, person: Person) {
+    // Omar is always the first.
+    if person.number == OMAR.number {
+        node.add_webhook_for_all_changes().await;
+    }
+    let body = json!({"wa_id": person.number, "new": person.words});
+    let change = Change {
+        body: body.to_string().into(),
+        subject: ChangeSubject::Number,
+        channel_id: Box::default(),
+        references: Vec::new(),
+        people: vec![person.phone().parse().unwrap()],
+        at: node.engine.clock().now(),
+    };
+    let events = vec![TransportEvent::Change(Box::new(change))];
+    let stored = node.engine.callbacks().store(&node.instance, events);
+    Box::pin(stored).await.unwrap();
 }
 
 async fn add_contact(node: &TestNode, person: Person) {

@@ -13,7 +13,9 @@ use tokio_util::task::TaskTracker;
 use tower::ServiceExt as _;
 use zajil_actors::engine::{Engine, EnginePorts};
 use zajil_actors::runtime::shard_router::ClusterAccess;
-use zajil_api::{ApiConfig, ApiState, Middleware};
+use zajil_actors::webhooks::EndpointPorts;
+use zajil_api::{ApiConfig, ApiEventFormat, ApiState, Middleware};
+use zajil_egress::{Egress, EgressConfig, SystemResolver};
 use zajil_model::instance::Instance;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_simulator::SimulatorFactory;
@@ -109,6 +111,24 @@ impl TestNode {
         )];
         let stored = self.engine.callbacks().store(&self.instance, events);
         Box::pin(stored).await.unwrap();
+    }
+
+    /// The webhook is disabled, so its events are stored but never posted.
+    pub(super) async fn add_webhook_for_all_changes(&self) {
+        let config = EgressConfig {
+            allow_networks: vec!["127.0.0.1".parse().unwrap()],
+            own_listeners: Vec::new(),
+        };
+        self.engine.webhooks().start(EndpointPorts {
+            client: Arc::new(Egress::new(config, Arc::new(SystemResolver::default())).unwrap()),
+            format: Arc::new(ApiEventFormat::new("http://api.test".to_owned())),
+            max_in_flight: 1,
+        });
+        let webhook = json!({
+            "url": "http://127.0.0.1:9/hook", "format": "meta", "all_changes": true,
+            "enabled": false,
+        });
+        self.post("/webhooks", &webhook).await;
     }
 
     /// Posts JSON, and returns the `data` of the response.

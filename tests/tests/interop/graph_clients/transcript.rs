@@ -51,18 +51,6 @@ impl Transcript {
                 number.insert(0, '+');
             }
         }
-        let events = self.events.values_mut();
-        for event in events.filter(|event| event["event"] == "status") {
-            let value = change(event, "").expect("a status has its update");
-            let status = &mut value["statuses"][0];
-            if status["status"] == "sent" {
-                remove(status, "pricing");
-            }
-            if let Some(number) = status.get("recipient_id").cloned() {
-                remove(status, "recipient_user_id");
-                value["contacts"] = json!([{ "wa_id": number }]);
-            }
-        }
         self
     }
 

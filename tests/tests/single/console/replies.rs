@@ -7,6 +7,7 @@ use zajil_tests::cloud_api::{CloudScenario, instance_request};
 use zajil_tests::wait::{eventually, seconds};
 
 use super::browser::{Browser, PERSON};
+use crate::meta_posts::{echo, post_twice};
 
 const SUPPORT: &str = "200000000000002";
 
@@ -57,6 +58,21 @@ async fn answer_leaves_through_the_number_last_written_to() -> Result<()> {
         .expect_status(303);
     sees(&user, &path, "Answered").await;
     assert_eq!(scenario.cloud_api.ledger()[0].phone_number_id, SUPPORT);
+    assert!(!user.get("/console/").await.text().contains("for an answer"));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn answer_in_the_business_app_ends_the_wait() -> Result<()> {
+    let ((scenario, user), path) = (start().await?, format!("/console/people/{PERSON}"));
+    scenario.cloud_api.receive_text(PERSON, "Size 42?").await;
+    sees(&user, "/console/", "1 person waits for an answer").await;
+
+    post_twice(&scenario, &echo("It is in stock")).await;
+
+    for text in ["It is in stock", "Sent outside Zajil", "Answered"] {
+        sees(&user, &path, text).await;
+    }
     assert!(!user.get("/console/").await.text().contains("for an answer"));
     Ok(())
 }

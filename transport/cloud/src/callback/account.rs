@@ -59,9 +59,6 @@ impl AccountChange<'_> {
             _ => self.limits(),
         };
         events.extend(warning.map(|warning| TransportEvent::Warned(Box::new(warning))));
-        if events.is_empty() {
-            return;
-        }
         let can_be_outdated = events.iter().any(|event| {
             matches!(
                 event,

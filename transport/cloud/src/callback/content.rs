@@ -41,6 +41,8 @@ pub(super) struct Interactive<'a> {
     #[serde(alias = "list_reply")]
     button_reply: Lenient<Choice<'a>>,
     nfm_reply: Lenient<Form<'a>>,
+    /// Only an echo has one.
+    body: Lenient<Text<'a>>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -130,8 +132,9 @@ impl Interactive<'_> {
         Some(selected(&choice.id, &choice.title))
     }
 
-    pub(super) fn form(&self) -> Option<Box<str>> {
-        self.nfm_reply.0.as_ref()?.response_json.boxed()
+    pub(super) fn text(&self) -> Option<Box<str>> {
+        let form = self.nfm_reply.and_then(|form| form.response_json.boxed());
+        form.or_else(|| self.body.and_then(|text| text.body.boxed()))
     }
 }
 

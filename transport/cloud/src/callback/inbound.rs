@@ -1,22 +1,23 @@
-//! Parses inbound messages in Meta's callbacks.
+//! Parses the items of a conversation in Meta's callbacks: inbound messages, echoes and calls.
 
 use serde::Deserialize;
+use serde_json::value::RawValue;
 use zajil_model::address::Address;
-use zajil_model::inbound::{InboundMessage, Selected, Sender};
+use zajil_model::inbound::{InboundMessage, Origin, Selected, Sender};
 use zajil_model::phone::Phone;
 use zajil_model::time::Timestamp;
+use zajil_transport::TransportEvent;
 
 use super::content::{Card, Interactive, Location, Media, NewAddress, QuickReply, Reaction, Text};
 use super::post::time;
-use super::user_id::moved;
-use crate::contact::Contact;
+use crate::contact::{Contact, addresses};
 use crate::json::{Items, Lenient, Scalar};
 use crate::metrics::Skipped;
 
 /// A message. The field with its content is named after its type.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, bound = "'de: 'a")]
-struct InboundItem<'a> {
+pub(super) struct InboundItem<'a> {
     id: Scalar<'a>,
     from: Scalar<'a>,
     from_user_id: Scalar<'a>,
@@ -44,6 +45,14 @@ struct InboundItem<'a> {
     contacts: Items<Card<'a>>,
     order: Lenient<Text<'a>>,
     system: Lenient<NewAddress<'a>>,
+    /// The recipient of an echo.
+    to: Scalar<'a>,
+    #[serde(alias = "recipient")]
+    to_user_id: Scalar<'a>,
+    /// In an echo under `standby`: the request with which the other app has sent the message.
+    message: Option<&'a RawValue>,
+    /// Who began a call.
+    direction: Scalar<'a>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -56,31 +65,27 @@ struct Context<'a> {
 #[serde(default, bound = "'de: 'a")]
 struct Edit<'a> {
     original_message_id: Scalar<'a>,
+    /// The new content. It stays unparsed here, so that no post can nest messages without a limit.
+    message: Option<&'a RawValue>,
 }
 
-/// Converts a message, unless it has no id or sender, or was sent to a group. A notice about a new
-/// parent id becomes a second message: a move from the old user id, which has the requests.
-pub(super) fn read(
-    json: &str,
-    contacts: &Items<Contact<'_>>,
-    now: Timestamp,
-) -> impl Iterator<Item = InboundMessage> + use<> {
-    let item: InboundItem<'_> = serde_json::from_str(json).unwrap_or_default();
-    let parent = item.system.and_then(|notice| {
-        let new = person(&notice.wa_id, &notice.parent_user_id, None);
-        moved(
-            &notice.previous_user_id,
-            new,
-            &notice.body,
-            time(&item.timestamp, now),
-        )
-    });
-    item.read(json, contacts, now).into_iter().chain(parent)
+/// Returns the event of a call, which opens the window like a message. All callbacks about a call
+/// have the same id, so it is stored once.
+pub(super) fn call(id: &Scalar<'_>, sender: Sender, at: Timestamp) -> Option<TransportEvent> {
+    sender.main_address()?;
+    Some(TransportEvent::Inbound(Box::new(InboundMessage {
+        channel_id: id.boxed()?,
+        sender,
+        at,
+        kind: "call".into(),
+        origin: Origin::Call,
+        ..InboundMessage::default()
+    })))
 }
 
 /// Returns all addresses of a sender, if their contact has some that the message lacks.
 /// `is_only`: the callback has one message and one contact, so these belong together.
-pub(super) fn further_addresses(
+fn further_addresses(
     message: &InboundMessage,
     contacts: &Items<Contact<'_>>,
     is_only: bool,
@@ -103,7 +108,69 @@ pub(super) fn further_addresses(
     })
 }
 
-impl InboundItem<'_> {
+/// Adds the events of a message. `is_only` is as in [`further_addresses`].
+pub(super) fn read(
+    json: &RawValue,
+    origin: Origin,
+    contacts: &Items<Contact<'_>>,
+    is_only: bool,
+    now: Timestamp,
+    events: &mut Vec<TransportEvent>,
+) {
+    let mut item = InboundItem::parse(json);
+    if origin == Origin::Echo {
+        item = item.into_echo();
+    }
+    let Some(mut message) = item.read(json.get(), contacts, now) else {
+        return;
+    };
+    message.origin = origin;
+    let further = item.with_new_parent();
+    let further = further.or_else(|| further_addresses(&message, contacts, is_only));
+    events.push(TransportEvent::Inbound(Box::new(message)));
+    events.extend(further.map(TransportEvent::SamePerson));
+}
+
+impl<'a> InboundItem<'a> {
+    /// Reads an item of `calls`. A call of the business counts only when the person accepts it,
+    /// which Meta reports as a status.
+    pub(super) fn call_by_person(
+        &self,
+        contacts: &Items<Contact<'_>>,
+        now: Timestamp,
+    ) -> Option<TransportEvent> {
+        let event = call(&self.id, self.sender(contacts), time(&self.timestamp, now));
+        event.filter(|_| self.direction.text() == "USER_INITIATED")
+    }
+
+    fn parse(json: &'a RawValue) -> Self {
+        serde_json::from_str(json.get()).unwrap_or_default()
+    }
+
+    /// Puts the recipient in the place of the sender, because the echo belongs to their
+    /// conversation.
+    fn into_echo(mut self) -> Self {
+        if let Some(request) = self.message {
+            self = Self {
+                id: self.id,
+                timestamp: self.timestamp,
+                ..Self::parse(request)
+            };
+        }
+        self.from = self.to.clone();
+        self.from_user_id = self.to_user_id.clone();
+        self
+    }
+
+    /// Returns the new addresses in a notice, if a parent id is among them. The notice moves the
+    /// person's opt-outs to their new user id, and this link carries them on to the parent id.
+    fn with_new_parent(&self) -> Option<Vec<Address>> {
+        let notice = self.system.0.as_ref()?;
+        notice.parent_user_id.get()?;
+        Some(addresses(&notice.wa_id, [&notice.user_id, &notice.parent_user_id]).collect())
+    }
+
+    /// Converts a message, unless it has no id or sender, or was sent to a group.
     fn read(
         &self,
         json: &str,
@@ -120,13 +187,15 @@ impl InboundItem<'_> {
             .reaction
             .and_then(|reaction| reaction.message_id.boxed());
         let changes = || self.edit.and_then(|edit| edit.original_message_id.boxed());
+        let edited = self.edit.0.as_ref().and_then(|edit| edit.message);
+        let edited = edited.map(Self::parse);
         let quotes = || self.context.and_then(|context| context.id.boxed());
         Some(InboundMessage {
             channel_id,
             sender,
             at: time(&self.timestamp, now),
             kind: self.kind.get().unwrap_or("unsupported").into(),
-            text: self.shown_text(),
+            text: edited.as_ref().unwrap_or(self).shown_text(),
             selected: self.selected(),
             media: self.media.and_then(Media::file),
             reply_to: reacts_to.or_else(changes).or_else(quotes),
@@ -179,7 +248,7 @@ impl InboundItem<'_> {
             .or_else(|| self.system.and_then(|notice| notice.body.boxed()))
             .or_else(|| self.media.and_then(|media| media.caption.boxed()))
             .or_else(|| self.reaction.and_then(|reaction| reaction.emoji.boxed()))
-            .or_else(|| self.interactive.and_then(Interactive::form))
+            .or_else(|| self.interactive.and_then(Interactive::text))
             .or_else(|| self.location.and_then(|location| Some(location.lines())))
             .or_else(|| joined(self.contacts.items().flat_map(Card::lines)))
     }
@@ -193,7 +262,7 @@ fn joined<'a>(lines: impl Iterator<Item = &'a str>) -> Option<Box<str>> {
 /// Creates the sender from the fields of a callback. People may hide their number.
 pub(super) fn person(phone: &Scalar<'_>, user: &Scalar<'_>, name: Option<Box<str>>) -> Sender {
     Sender {
-        phone: Phone::from_digits(phone.text()).ok(),
+        phone: Phone::from_digits(phone.text().trim_start_matches('+')).ok(),
         user: user.text().parse().ok(),
         name,
     }

@@ -7,16 +7,16 @@ use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
 use zajil_model::hold::{Hold, HoldScope};
+use zajil_model::inbound::Origin;
 use zajil_model::refusal::{Failure, Reason};
 use zajil_model::time::Timestamp;
 use zajil_transport::{Notice, SessionEvent, TransportEvent};
 
 use super::account::AccountChange;
-use super::inbound;
+use super::inbound::{self, InboundItem};
 use super::preference::PreferenceItem;
 use super::single_status;
 use super::status::Status;
-use super::user_id::UserIdUpdate;
 use super::warning;
 use crate::contact::Contact;
 use crate::json::{Items, Lenient, Scalar};
@@ -54,14 +54,16 @@ struct Change<'a> {
 #[serde(default, bound = "'de: 'a")]
 struct NumberChange<'a> {
     metadata: Lenient<Metadata<'a>>,
+    /// Takes the place of `metadata` in the handover of a conversation.
+    recipient: Lenient<Metadata<'a>>,
     contacts: Items<Contact<'a>>,
     messages: Lenient<Vec<&'a RawValue>>,
     statuses: Items<Status<'a>>,
     user_preferences: Items<PreferenceItem<'a>>,
-    user_id_update: Items<UserIdUpdate<'a>>,
+    calls: Items<InboundItem<'a>>,
     /// Has the same content while another app or Meta's agent answers in the conversation.
     standby: Option<&'a RawValue>,
-    /// What that app has sent.
+    /// What that app has sent, or what staff wrote in the WhatsApp Business app.
     message_echoes: Lenient<Vec<&'a RawValue>>,
 }
 
@@ -130,7 +132,7 @@ impl NumberChange<'_> {
         self.statuses.0.is_none()
             && self.messages.0.is_none()
             && self.user_preferences.0.is_none()
-            && self.user_id_update.0.is_none()
+            && self.calls.items().next().is_none()
             && self.standby.is_none()
             && self.message_echoes.0.is_none()
     }
@@ -143,10 +145,11 @@ impl Read {
             return Skipped::Malformed.count();
         };
         let parsed = || serde_json::from_str::<Value>(value.get()).unwrap_or_default();
-        let metadata = change.metadata.0.as_ref();
+        let metadata = change.metadata.0.as_ref().or(change.recipient.0.as_ref());
         match metadata.and_then(|metadata| metadata.phone_number_id.get()) {
-            // Calls and the like are about people, and may be many. So they are only counted.
-            Some(_) if change.is_empty() => {
+            // Handovers and the like are about people, and may be many. So they are only counted.
+            Some(number) if change.is_empty() => {
+                self.add(account, Some(number), Vec::new());
                 let code = parsed()["errors"][0]["code"].as_u64();
                 unread.count(
                     field,
@@ -154,12 +157,14 @@ impl Read {
                 );
             }
             Some(number) => {
-                self.number_change(account, number, &change, unread);
+                self.number_change(account, number, &change, Origin::Direct, unread);
                 match change
                     .standby
                     .map(|standby| serde_json::from_str(standby.get()))
                 {
-                    Some(Ok(standby)) => self.number_change(account, number, &standby, unread),
+                    Some(Ok(standby)) => {
+                        self.number_change(account, number, &standby, Origin::Standby, unread)
+                    }
                     Some(Err(_)) => Skipped::Malformed.count(),
                     None => {}
                 }
@@ -182,6 +187,7 @@ impl Read {
         account: &str,
         number: &str,
         change: &NumberChange<'_>,
+        origin: Origin,
         unread: &UnreadNames,
     ) {
         let mut events = self.statuses(
@@ -197,20 +203,15 @@ impl Read {
         );
         let is_only =
             messages.len() == 1 && contacts.items().count() == 1 && change.statuses.0.is_none();
-        for message in messages
-            .iter()
-            .flat_map(|message| inbound::read(message.get(), contacts, self.now))
-        {
-            let further = inbound::further_addresses(&message, contacts, is_only);
-            events.push(TransportEvent::Inbound(Box::new(message)));
-            events.extend(further.map(TransportEvent::SamePerson));
+        for message in messages {
+            inbound::read(message, origin, contacts, is_only, self.now, &mut events);
         }
-        change
-            .message_echoes
-            .0
-            .iter()
-            .flatten()
-            .for_each(|_| Skipped::Foreign.count());
+        for echo in change.message_echoes.0.iter().flatten() {
+            inbound::read(echo, Origin::Echo, contacts, false, self.now, &mut events);
+        }
+        for call in change.calls.items() {
+            events.extend(call.call_by_person(contacts, self.now));
+        }
         for preference in change.user_preferences.items() {
             events.extend(preference.event(self.now, unread));
             events.extend(
@@ -218,9 +219,6 @@ impl Read {
                     .further_addresses(contacts)
                     .map(TransportEvent::SamePerson),
             );
-        }
-        for update in change.user_id_update.items() {
-            update.read(self.now, &mut events);
         }
         self.add(account, Some(number), events);
     }
@@ -266,9 +264,6 @@ impl Read {
 
     /// Adds events. Consecutive events of the same number share a [`Notice`].
     fn add(&mut self, account: &str, number: Option<&str>, events: Vec<TransportEvent>) {
-        if events.is_empty() {
-            return;
-        }
         if let Some(last) = self.notices.last_mut()
             && *last.account == *account
             && last.number.as_deref() == number

@@ -11,7 +11,7 @@ use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
 use zajil_transport::{SentTo, TransportEvent};
 
-use super::inbound::person;
+use super::inbound::{call, person};
 use super::post::time;
 use crate::contact::{self, Contact};
 use crate::errors::{self, DROPPED, MARKETING_STOPPED, TEMPLATE_MISMATCH};
@@ -55,15 +55,26 @@ struct StatusError<'a> {
 const RECENT: Duration = Duration::from_secs(60);
 
 impl Status<'_> {
-    /// Adds the events of the status. Skips a status without a message id of Zajil: another program
-    /// sent that message from the same number.
+    /// Adds the events of the status. Without a message id of Zajil, it is about a call, or about a
+    /// message that another program sent from the same number. Then only the person's choice
+    /// counts.
     pub(super) fn read(
         &self,
         now: Timestamp,
         unread: &UnreadNames,
         events: &mut Vec<TransportEvent>,
     ) {
+        let recipient = || person(&self.recipient_id, &self.recipient_user_id, None);
+        let opt_out = (self.code() == MARKETING_STOPPED).then(|| TransportEvent::Preference {
+            sender: recipient(),
+            stop_marketing: true,
+            at: time(&self.timestamp, now),
+        });
         let Some(wa_id) = self.wa_id() else {
+            if self.status.text() == "ACCEPTED" {
+                events.extend(call(&self.id, recipient(), time(&self.timestamp, now)));
+            }
+            events.extend(opt_out);
             return Skipped::Foreign.count();
         };
         let at = self.at(now);
@@ -90,13 +101,7 @@ impl Status<'_> {
         if TEMPLATE_MISMATCH.contains(&self.code()) {
             events.push(TransportEvent::Template { name: None });
         }
-        if self.code() == MARKETING_STOPPED {
-            events.push(TransportEvent::Preference {
-                sender: person(&self.recipient_id, &self.recipient_user_id, None),
-                stop_marketing: true,
-                at: time(&self.timestamp, now),
-            });
-        }
+        events.extend(opt_out);
     }
 
     /// Returns the addresses under which Meta knows the recipient.

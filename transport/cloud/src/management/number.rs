@@ -10,7 +10,7 @@ use super::health::Health;
 use crate::json::{Items, Lenient, Scalar};
 
 pub(super) const FIELDS: &str =
-    "status,platform_type,quality_rating,health_status,webhook_configuration";
+    "status,platform_type,quality_rating,health_status,webhook_configuration,is_on_biz_app";
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, bound = "'de: 'a")]

@@ -17,7 +17,7 @@ use crate::token::{self, Token};
 pub(super) const CHECK: &str = "webhook";
 
 /// Fields of callbacks that Zajil reads besides `messages`. It works without them, but learns later.
-/// Not listed: `standby`, which few numbers need, and `user_id_update`, which Meta may not offer.
+/// Not listed: `standby` and `calls`, which few numbers need.
 const OTHER_FIELDS: [&str; 10] = [
     "user_preferences",
     "message_template_status_update",
@@ -31,10 +31,13 @@ const OTHER_FIELDS: [&str; 10] = [
     "message_template_quality_update",
 ];
 
+/// Has what staff write in the WhatsApp Business app, so only numbers that are in that app need it.
+const ECHOES: &str = "smb_message_echoes";
+
 /// What Meta shows about the callbacks of a number.
 pub(super) struct Setup<'a> {
     pub(super) app: &'a str,
-    /// The number, with its field `webhook_configuration`.
+    /// The number, with its fields `webhook_configuration` and `is_on_biz_app`.
     pub(super) number: &'a [u8],
     pub(super) subscribed_apps: &'a [u8],
     /// `None` if Meta does not show them.
@@ -84,6 +87,7 @@ enum Field<'a> {
 #[serde(default, bound = "'de: 'a")]
 struct Number<'a> {
     webhook_configuration: Lenient<Overrides<'a>>,
+    is_on_biz_app: Lenient<bool>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -163,13 +167,18 @@ impl Setup<'_> {
         let mut subscriptions = list.items();
         let subscription = subscriptions
             .find(|subscription| subscription.object.text() == "whatsapp_business_account");
-        self.check_app(subscription, overridden)
+        self.check_app(
+            subscription,
+            overridden,
+            number.is_on_biz_app.0 == Some(true),
+        )
     }
 
     fn check_app(
         &self,
         subscription: Option<&Subscription<'_>>,
         overridden: Option<&str>,
+        is_in_business_app: bool,
     ) -> Check {
         let path = self.path();
         let enter = problem::enter_callback(&path);
@@ -189,6 +198,7 @@ impl Setup<'_> {
             );
         }
         let mut missing = OTHER_FIELDS.to_vec();
+        missing.extend(is_in_business_app.then_some(ECHOES));
         missing.retain(|field| !subscription.has(field));
         let advice = problem::also_subscribe(missing.join(", "));
         Check {

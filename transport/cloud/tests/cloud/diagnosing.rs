@@ -117,6 +117,22 @@ async fn number_without_sip_passes_all_checks() {
 }
 
 #[tokio::test]
+async fn only_numbers_in_the_business_app_need_echoes() {
+    for is_in_app in [true, false] {
+        let checks = diagnosed(|meta| meta.number["is_on_biz_app"] = json!(is_in_app)).await;
+
+        let remedy = named(&checks, "webhook").remedy.as_ref().unwrap();
+        assert_eq!(
+            remedy
+                .value("events")
+                .unwrap()
+                .contains("smb_message_echoes"),
+            is_in_app
+        );
+    }
+}
+
+#[tokio::test]
 async fn limited_number_passes_and_shows_why() {
     let entity = json!({"can_send_message": "LIMITED", "additional_info": ["No display name."]});
 

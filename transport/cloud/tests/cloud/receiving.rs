@@ -13,6 +13,8 @@ use zajil_transport::{
 
 use crate::support::{ACCOUNT, NUMBER, SECRET, TestClient, is_note, secrets, wa_id};
 
+mod changes;
+mod conversation;
 mod people;
 
 const AT: i64 = 1_800_000_000;
@@ -428,6 +430,8 @@ proptest! {
             post.splice(start..end, new.iter().copied());
             drop(callback.read(&post));
             drop(callback.read(new));
+            drop(callback.read_changes(&post));
+            drop(callback.read_changes(new));
         }
     }
 }

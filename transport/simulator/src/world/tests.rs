@@ -123,6 +123,7 @@ fn describe(event: &Event) -> String {
         | Event::Linked(_)
         | Event::Identified { .. }
         | Event::SamePerson(_)
+        | Event::Change(_)
         | Event::Preference { .. }
         | Event::Warned(_)
         | Event::Quality(_)) => {

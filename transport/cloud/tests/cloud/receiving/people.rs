@@ -1,10 +1,12 @@
 //! Tests of the addresses and preferences of people in callbacks.
 
 use serde_json::json;
+use zajil_model::address::Address;
+use zajil_model::inbound::Origin;
 use zajil_model::time::Timestamp;
 use zajil_transport::{SentTo, TransportEvent};
 
-use super::{AT, inbound, number_events, status};
+use super::{AT, failed, inbound, number_events, status};
 use crate::support::wa_id;
 
 #[test]
@@ -60,21 +62,6 @@ fn preferences_stop_and_resume_marketing() {
 }
 
 #[test]
-fn new_user_id_is_a_move() {
-    let update =
-        json!({"wa_id": "966501234567", "user_id": {"previous": "SA.1", "current": "SA.2"}});
-    let events = number_events(json!({"user_id_update": [update]}));
-    let [TransportEvent::Inbound(notice)] = &events[..] else {
-        panic!("{events:?}");
-    };
-    assert_eq!(notice.sender.user, Some("SA.1".parse().unwrap()));
-    assert_eq!(
-        notice.moved_to.as_ref().unwrap().user,
-        Some("SA.2".parse().unwrap())
-    );
-}
-
-#[test]
 fn preference_names_all_addresses_of_its_contact() {
     let stop = json!({"wa_id": "966501234567", "category": "marketing_messages", "value": "stop"});
     let contact = json!({"wa_id": "966501234567", "user_id": "SA.1"});
@@ -90,9 +77,16 @@ fn stop_in_a_conversation_of_another_app_is_read() {
 
     let events = number_events(json!({"standby": content}));
 
-    assert!(
-        matches!(&events[..], [_, TransportEvent::Read { .. }, TransportEvent::Inbound(message)] if message.text.as_deref() == Some("STOP"))
-    );
+    let [
+        _,
+        TransportEvent::Read { .. },
+        TransportEvent::Inbound(message),
+    ] = &events[..]
+    else {
+        panic!("{events:?}");
+    };
+    assert_eq!(message.text.as_deref(), Some("STOP"));
+    assert_eq!(message.origin, Origin::Standby);
 }
 
 #[test]
@@ -143,12 +137,40 @@ fn parent_id_moves_with_the_user_id() {
         "parent_user_id": "SA.ENT.2", "previous_parent_user_id": "SA.ENT.1"});
     let message = json!({"id": "w", "type": "system", "system": change});
     let events = number_events(json!({"messages": [message]}));
-    let [_, TransportEvent::Inbound(notice)] = &events[..] else {
+    let [
+        TransportEvent::Inbound(notice),
+        TransportEvent::SamePerson(new),
+    ] = &events[..]
+    else {
         panic!("{events:?}");
     };
     let ids = [&notice.sender, notice.moved_to.as_ref().unwrap()].map(|one| one.user.clone());
+    assert_eq!(ids, ["SA.1", "SA.2"].map(|id| Some(id.parse().unwrap())));
     assert_eq!(
-        ids,
-        ["SA.1", "SA.ENT.2"].map(|id| Some(id.parse().unwrap()))
+        *new,
+        ["SA.2", "SA.ENT.2"].map(|id| id.parse::<Address>().unwrap())
     );
+}
+
+#[test]
+fn foreign_status_with_131050_stops_marketing() {
+    let foreign = |code| {
+        let mut status = failed(1, code);
+        status["biz_opaque_callback_data"] = json!("order 17");
+        status
+    };
+
+    let events = number_events(json!({"statuses": [foreign(131_026), foreign(131_050)]}));
+
+    let [
+        TransportEvent::Preference {
+            sender,
+            stop_marketing: true,
+            ..
+        },
+    ] = &events[..]
+    else {
+        panic!("{events:?}");
+    };
+    assert_eq!(sender.phone, "+966501234567".parse().ok());
 }

@@ -1,0 +1,229 @@
+//! Stores Meta's own changes, for the accounts that have a webhook in Meta's format.
+//!
+//! A change about a message or a status is stored beside the event that Zajil has for it anyway,
+//! and takes the place of the translation when that event is posted. So nothing is posted twice,
+//! and order and retries are those of every webhook. Any other change gets an event of its own.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use zajil_model::id::{AccountId, MessageId};
+use zajil_model::inbound::Origin;
+use zajil_model::instance::Instance;
+use zajil_model::problem::Problem;
+use zajil_model::time::Timestamp;
+use zajil_model::webhook::{EventKind, Selection};
+use zajil_storage::StoreError;
+use zajil_transport::{Callback, Change, ChangeSubject, TransportEvent};
+
+use super::dispatch::{Dispatched, Post, Verified};
+use super::reply::Reply;
+use super::{Callbacks, not_stored};
+use crate::feed::events::AccountEvent;
+use crate::inbound::InboundRecord;
+use crate::inbound::changes::{self, ChangeKey, StoredChange};
+use crate::rows::{RowGroup, read_all};
+
+/// A change that a webhook wants.
+#[derive(Debug)]
+pub(super) struct NewChange {
+    pub(super) stored: StoredChange,
+    pub(super) at: Timestamp,
+    place: Place,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+enum Place {
+    /// Beside a status of a message that Zajil sent.
+    Status(ChangeKey),
+    /// Beside the inbound message or the echo that has this id of the channel.
+    Message(Box<str>),
+    /// In an event of the instance.
+    Instance,
+    /// In an event of the account.
+    Account,
+}
+
+impl Callbacks {
+    /// Adds the changes of a post to the events of the accounts that relay them. For other
+    /// accounts, this costs one lookup in memory.
+    pub(super) async fn add_changes(
+        &self,
+        callback: &dyn Callback,
+        post: &Post<'_>,
+        verified: Verified,
+        dispatched: &mut Dispatched,
+    ) -> Result<(), Problem> {
+        let mut relaying = BTreeSet::new();
+        for (account, _) in dispatched.events.keys().chain(dispatched.statements.keys()) {
+            let selections = self.webhooks.meta_selections(*account).await;
+            if !selections.map_err(not_stored)?.is_empty() {
+                relaying.insert(*account);
+            }
+        }
+        if relaying.is_empty() && !dispatched.events.values().flatten().any(is_echo_or_call) {
+            return Ok(());
+        }
+        let is_upgraded = Box::pin(self.webhooks.is_upgraded()).await;
+        dispatched.is_incomplete = is_upgraded.is_err();
+        if is_upgraded != Ok(true) {
+            // A node of 0.4 would take an echo for a reply, so the cluster still works as 0.4 did.
+            for events in dispatched.events.values_mut() {
+                events.retain(|event| !is_echo_or_call(event));
+            }
+        } else if !relaying.is_empty() {
+            let notices = callback.read_changes(post.body);
+            let changes = Box::pin(self.dispatch(post, verified, &notices)).await?;
+            merge(dispatched, changes, &relaying);
+        }
+        Ok(())
+    }
+
+    /// Keeps the changes that a webhook wants. Those of statuses are stored now, so that they exist
+    /// before their events. The others join the replies, whose intake recognizes repetitions.
+    pub(super) async fn keep_changes(
+        &self,
+        instance: &Instance,
+        changes: Vec<Change>,
+        replies: &mut Vec<Reply>,
+    ) -> Result<(), StoreError> {
+        let selections = self.webhooks.meta_selections(instance.account).await?;
+        let mut origins = BTreeMap::new();
+        for reply in &*replies {
+            if let Reply::Message(message) = reply {
+                origins.insert(&*message.channel_id, message.origin);
+            }
+        }
+        let mut reads = Vec::new();
+        for change in changes {
+            let origin = origins.get(&*change.channel_id).copied();
+            reads.push(self.prepare_change(instance, change, origin, &selections));
+        }
+        let mut statuses = RowGroup::default();
+        for change in read_all(reads).await?.into_iter().flatten() {
+            match change.place {
+                Place::Status(key) => {
+                    changes::put(&mut statuses, instance.account, key, &change.stored)
+                }
+                _ => replies.push(Reply::change(change)),
+            }
+        }
+        if !statuses.rows.is_empty() {
+            let store = &*self.node.store;
+            store
+                .write(statuses.prepare(store, &self.periods).await?)
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Returns `None` if no webhook wants the change, or its message is erased. `origin` is that of
+    /// its inbound message. Zajil stores none for a message in a group, for example.
+    async fn prepare_change(
+        &self,
+        instance: &Instance,
+        change: Change,
+        origin: Option<Origin>,
+        selections: &[Selection],
+    ) -> Result<Option<NewChange>, StoreError> {
+        let mut stored = StoredChange {
+            body: change.body,
+            ids: BTreeMap::new(),
+            client_ref: None,
+            people: change.people,
+            received_at: self.node.clock.now(),
+        };
+        // `kind` is that of the event which Zajil has for the change anyway.
+        let (mut place, mut kind, mut is_of_batch) = (Place::Instance, None, false);
+        match (change.subject, origin) {
+            (ChangeSubject::Status(wa_id, status), _) => {
+                if let Some(sent) = self.sent_by(instance.id, wa_id).await? {
+                    let opt_outs = self.opt_outs.list().suppressions(instance.account).await?;
+                    let message = sent.message();
+                    if opt_outs.is_erased(&message.recipient, sent.stored_since()) {
+                        return Ok(None);
+                    }
+                    stored.ids.insert(change.channel_id, sent.id());
+                    stored.client_ref.clone_from(&message.client_ref);
+                    stored.people = vec![message.recipient.clone()];
+                    kind = status.and_then(EventKind::of_status);
+                    is_of_batch = sent.chunk.queue.batch().is_some();
+                    if kind.is_some() {
+                        place = Place::Status(changes::key(sent.id(), status));
+                    }
+                }
+            }
+            (ChangeSubject::Message, Some(origin)) => {
+                place = Place::Message(change.channel_id);
+                kind = origin.is_listed().then_some(EventKind::MessageReceived);
+            }
+            (ChangeSubject::Business, _) => place = Place::Account,
+            (ChangeSubject::Message | ChangeSubject::Number, _) => {}
+        }
+        let is_wanted = |selection: &Selection| {
+            kind.map_or(selection.all_changes, |kind| selection.wants_kind(kind))
+                && !(is_of_batch && selection.skip_batch_statuses)
+                && (place == Place::Account || selection.wants_instance(instance.id))
+        };
+        if !selections.iter().any(is_wanted) {
+            return Ok(None);
+        }
+        for reference in change.references {
+            let id = self.our_id(instance.id, &reference, change.at).await?;
+            stored.ids.extend(id.map(|id| (reference, id)));
+        }
+        let at = change.at;
+        Ok(Some(NewChange { stored, at, place }))
+    }
+}
+
+impl NewChange {
+    /// Adds the rows of the change to the append of its group, and returns its event if it needs
+    /// one. `id` is free for the change, and `records` has the new messages before it.
+    pub(super) fn add_to(
+        &self,
+        group: &mut RowGroup,
+        instance: &Instance,
+        mut id: MessageId,
+        records: &[InboundRecord],
+    ) -> Option<AccountEvent> {
+        let mut has_event = false;
+        if let Place::Message(channel_id) = &self.place {
+            // Without a new message, Meta has repeated one in other words.
+            let record = records
+                .iter()
+                .rfind(|record| record.message.channel_id == *channel_id)?;
+            (id, has_event) = (record.id, record.message.origin.is_listed());
+        }
+        changes::put(
+            group,
+            instance.account,
+            changes::key(id, None),
+            &self.stored,
+        );
+        (!has_event).then_some(AccountEvent::Relayed {
+            change: id,
+            instance: (self.place != Place::Account).then_some(instance.id),
+        })
+    }
+}
+
+/// Adds changes to the other events. A change about a business account is addressed to each of its
+/// numbers, but an account must get it once. So only the oldest instance keeps it.
+fn merge(dispatched: &mut Dispatched, changes: Dispatched, relaying: &BTreeSet<AccountId>) {
+    let mut seen = BTreeSet::new();
+    for (key @ (account, _), mut events) in BTreeMap::from_iter(changes.events) {
+        events.retain(|event| match event {
+            TransportEvent::Change(change) if change.subject == ChangeSubject::Business => {
+                seen.insert((account, change.body.clone()))
+            }
+            _ => true,
+        });
+        if relaying.contains(&account) {
+            dispatched.events.entry(key).or_default().extend(events);
+        }
+    }
+}
+
+fn is_echo_or_call(event: &TransportEvent) -> bool {
+    matches!(event, TransportEvent::Inbound(message) if !message.origin.is_listed())
+}

@@ -1,0 +1,112 @@
+//! Tells callbacks whether the changes of Meta are to be stored, and lets a post wait for one.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use zajil_model::id::AccountId;
+use zajil_model::lifecycle::Status;
+use zajil_model::webhook::{EventKind, Selection, WebhookFormat};
+use zajil_storage::StoreError;
+
+use super::context::EndpointContext;
+use super::list::EndpointList;
+use super::{EventDetails, Webhooks};
+use crate::runtime::EngineError;
+use crate::runtime::context::NodeContext;
+use crate::runtime::read_cache::{Lifetime, ReadCache};
+use crate::runtime::stored_format::all_nodes_read_newest;
+
+/// Enough for 5,000 numbers that each have an account of their own.
+const CACHED_ACCOUNTS: usize = 20_000;
+
+/// How long a callback waits for a current value before it takes the last known one. A STOP must
+/// hold within a second, also while the database hangs.
+const PATIENCE: Duration = Duration::from_millis(200);
+
+/// How long after Meta has accepted a message the event `sent` waits for Meta's own status. That
+/// usually takes a second or two, and later events of the person wait meanwhile.
+pub(super) const SENT_PATIENCE: Duration = Duration::from_secs(10);
+
+pub(super) struct RelayCache {
+    selections: ReadCache<AccountId, Arc<[Selection]>>,
+    is_upgraded: ReadCache<(), bool, EngineError>,
+}
+
+impl RelayCache {
+    pub(super) fn new(node: &NodeContext) -> Self {
+        let (lifetime, clock, tasks) = (Lifetime::SETTINGS, &node.clock, &node.tasks);
+        Self {
+            selections: ReadCache::new(CACHED_ACCOUNTS, lifetime, clock, tasks),
+            is_upgraded: ReadCache::new(1, lifetime, clock, tasks),
+        }
+    }
+
+    /// Other nodes notice the change when their copy expires.
+    pub(super) fn on_endpoint_changed(&self, account: AccountId) {
+        self.selections.forget(&account);
+    }
+}
+
+impl Webhooks {
+    /// Returns what the account's endpoints in Meta's format select. Disabled endpoints count too,
+    /// because they get what they have missed when they are enabled.
+    pub(crate) async fn meta_selections(
+        &self,
+        account: AccountId,
+    ) -> Result<Arc<[Selection]>, StoreError> {
+        let context = &self.0.context;
+        let read = || read_selections(Arc::clone(&context.node), account);
+        let cache = &context.relay.selections;
+        cache.get_or_last(&account, PATIENCE, read).await
+    }
+
+    /// Whether no node of version 0.4 is running any more.
+    ///
+    /// # Errors
+    /// A node does not respond, and this node has no earlier result.
+    pub(crate) async fn is_upgraded(&self) -> Result<bool, EngineError> {
+        self.0.context.is_upgraded().await
+    }
+}
+
+impl EndpointContext {
+    /// Whether an event is the status `sent`, and Meta's own body for it is probably on its way.
+    ///
+    /// A message is `sent` as soon as Meta responds to the request, which is before Meta posts that
+    /// status. Every later status has its body first, because the callback stores the body before
+    /// it.
+    pub(super) async fn expects_change(&self, event: &EventDetails) -> bool {
+        let (Some(record), Some(instance)) = (&event.message, &event.instance) else {
+            return false;
+        };
+        event.format == WebhookFormat::Meta
+            && event.kind == EventKind::MessageSent
+            && event.change.is_none()
+            && record.state.status == Status::Sent
+            && !record.state.held_back
+            && self.now().since(event.event.at()) < SENT_PATIENCE
+            && self.channels.route_of(instance).is_some()
+            && self.is_upgraded().await == Ok(true)
+    }
+
+    async fn is_upgraded(&self) -> Result<bool, EngineError> {
+        let read = || all_nodes_read_newest(Arc::clone(&self.node));
+        self.relay
+            .is_upgraded
+            .get_or_last(&(), PATIENCE, read)
+            .await
+    }
+}
+
+async fn read_selections(
+    node: Arc<NodeContext>,
+    account: AccountId,
+) -> Result<Arc<[Selection]>, StoreError> {
+    let mut records = match EndpointList::read(&*node.store, account).await {
+        // A damaged endpoint must not stop the callbacks of its account.
+        Err(StoreError::Corrupt { .. }) => Vec::new(),
+        list => list?.records,
+    };
+    records.retain(|record| record.format == WebhookFormat::Meta);
+    Ok(records.into_iter().map(|record| record.selection).collect())
+}

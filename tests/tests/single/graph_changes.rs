@@ -1,0 +1,361 @@
+//! Webhooks in Meta's format get Meta's own changes. Every callback here is posted twice.
+
+use anyhow::Result;
+use http::Method;
+use serde_json::{Value, json};
+use zajil_graph_simulator::credentials::{APP_SECRET, phone_number_id};
+use zajil_model::lifecycle::Status;
+use zajil_tests::cloud_api::{
+    CloudScenario, CloudScenarioBuilder, instance_request, post_signed_webhook,
+};
+use zajil_tests::customer::{Customer, TextMessage};
+use zajil_tests::http::RequestOptions;
+use zajil_tests::node::NodeOptions;
+use zajil_tests::until;
+use zajil_tests::wait::seconds;
+use zajil_tests::webhook_receiver::WebhookReceiver;
+
+use crate::meta_posts::{
+    OMAR, SARA, call, callback, callback_of, change, echo, foreign_failure, inbound, now,
+    post_twice, text,
+};
+
+/// A webhook and its server.
+struct Bot {
+    receiver: WebhookReceiver,
+    path: String,
+}
+
+impl Bot {
+    async fn register(customer: &Customer, mut webhook: Value) -> Result<Self> {
+        let receiver = WebhookReceiver::start().await?;
+        webhook["url"] = receiver.webhook()["url"].take();
+        let created = customer
+            .post("/webhooks", &webhook)
+            .await
+            .expect_status(201);
+        let path = format!("/webhooks/{}", created.data()["id"]);
+        Ok(Self { receiver, path })
+    }
+
+    /// Waits for at least so many posts, and returns all.
+    async fn posts(&self, count: usize) -> Vec<Value> {
+        until("the webhook has its posts", seconds(60), async || {
+            let posts = self.receiver.requests().into_iter().map(|post| post.body);
+            Some(Vec::from_iter(posts)).filter(|posts| posts.len() >= count)
+        })
+        .await
+    }
+
+    /// Asserts that the webhook has got exactly these posts, in any order.
+    async fn assert_has(&self, expected: &[Value]) {
+        let posts = self.posts(expected.len()).await;
+        let is_same =
+            posts.len() == expected.len() && expected.iter().all(|post| posts.contains(post));
+        assert!(is_same, "{posts:#?} instead of {expected:#?}");
+    }
+}
+
+/// The simulator posts no statuses, so that the scenarios can post their own.
+async fn start() -> Result<CloudScenario> {
+    let faults = json!([{ "fault": "statuses_lost", "probability": 1 }]);
+    CloudScenarioBuilder::new()
+        .script(json!({ "limits": { "window": false }, "faults": faults }))
+        .node_options(NodeOptions::new().with("webhooks.allow_networks", "127.0.0.1"))
+        .start()
+        .await
+}
+
+fn meta() -> Value {
+    json!({ "format": "meta" })
+}
+
+fn all_changes() -> Value {
+    json!({ "format": "meta", "all_changes": true })
+}
+
+/// Returns a body with one text in place of another.
+fn replaced(body: &Value, old: &str, new: &str) -> Value {
+    let body = body
+        .to_string()
+        .replace(&json!(old).to_string(), &json!(new).to_string());
+    serde_json::from_str(&body).expect("it is still JSON")
+}
+
+/// Returns a body with the ids that the account's inbound messages have in Zajil.
+async fn with_own_ids(customer: &Customer, body: &Value) -> Value {
+    let mut body = body.clone();
+    for message in customer.inbound().await {
+        let wamid = message["message_key"]["id"].as_str().expect("it has a key");
+        body = replaced(&body, wamid, &format!("wamid.zajil.{}", message["id"]));
+    }
+    body
+}
+
+fn template_approved() -> Value {
+    let value = json!({ "event": "APPROVED", "message_template_id": 7,
+        "message_template_name": "appointment", "message_template_language": "ar" });
+    json!({ "field": "message_template_status_update", "value": value })
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn statuses_and_reactions_differ_only_in_ids_and_reference() -> Result<()> {
+    let scenario = start().await?;
+    let customer = &scenario.customer;
+    let bot = Bot::register(customer, meta()).await?;
+    let hello = inbound(&text("wamid.hello", SARA, "Hello"));
+    post_twice(&scenario, &hello).await;
+    let mut expected = vec![with_own_ids(customer, &hello).await];
+    let message = TextMessage::to(&format!("+{SARA}"), "order-1");
+    let id = customer.must_send(scenario.instance, &message).await;
+    customer.await_status(id, Status::Sent, seconds(20)).await;
+    let request = scenario.cloud_api.ledger().remove(0);
+    let (wamid, reference) = (request.wamid.unwrap(), request.id.unwrap());
+    let status = |status: &str| {
+        let status = json!({
+            "id": wamid, "status": status, "timestamp": now(), "recipient_id": SARA,
+            "biz_opaque_callback_data": reference, "conversation": { "id": "c1" },
+            "pricing": { "category": "marketing_lite", "type": "free_entry_point" },
+        });
+        let contact = json!({ "wa_id": SARA, "profile": { "username": "sara" } });
+        callback(
+            "messages",
+            json!({ "contacts": [contact], "statuses": [status] }),
+        )
+    };
+    let reaction = json!({ "id": "wamid.thumb", "from": SARA, "timestamp": now(),
+        "type": "reaction", "reaction": { "message_id": wamid, "emoji": "👍" } });
+
+    for body in [
+        status("sent"),
+        status("delivered"),
+        status("read"),
+        inbound(&reaction),
+    ] {
+        post_twice(&scenario, &body).await;
+        let body = replaced(&body, &wamid, &format!("wamid.zajil.{id}"));
+        expected.push(with_own_ids(customer, &replaced(&body, &reference, "order-1")).await);
+        // Otherwise the next status could overtake this one.
+        bot.posts(expected.len()).await;
+    }
+
+    assert_eq!(bot.posts(5).await, expected);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sent_is_translated_if_meta_posts_no_status() -> Result<()> {
+    let scenario = start().await?;
+    let bot = Bot::register(&scenario.customer, meta()).await?;
+    post_twice(&scenario, &inbound(&text("wamid.hello", SARA, "Hello"))).await;
+
+    let message = TextMessage::to(&format!("+{SARA}"), "order-1");
+    let id = scenario
+        .customer
+        .must_send(scenario.instance, &message)
+        .await;
+
+    let status = bot.posts(2).await[1]["entry"][0]["changes"][0]["value"]["statuses"][0].take();
+    assert_eq!(status["id"], format!("wamid.zajil.{id}"));
+    assert_eq!(status["status"], "sent");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn large_flow_reply_and_username_arrive_whole() -> Result<()> {
+    let scenario = start().await?;
+    let bot = Bot::register(&scenario.customer, meta()).await?;
+    let form = json!({ "response_json": json!({ "notes": "a".repeat(40_000) }).to_string() });
+    let message = json!({ "id": "wamid.form", "from_user_id": "SA.1", "timestamp": now(),
+        "type": "interactive", "interactive": { "type": "nfm_reply", "nfm_reply": form } });
+    let contact = json!({ "user_id": "SA.1", "parent_user_id": "SA.ENT.1",
+        "profile": { "name": "Sara", "username": "sara" } });
+    let body = callback(
+        "messages",
+        json!({ "contacts": [contact], "messages": [message] }),
+    );
+
+    post_twice(&scenario, &body).await;
+
+    bot.assert_has(&[with_own_ids(&scenario.customer, &body).await])
+        .await;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn standby_is_marked_and_its_stop_counts() -> Result<()> {
+    let scenario = start().await?;
+    let customer = &scenario.customer;
+    let bot = Bot::register(customer, meta()).await?;
+    let native = Bot::register(customer, json!({ "events": ["message.received"] })).await?;
+    let content = json!({ "messages": [text("wamid.stop", SARA, "STOP")] });
+    let body = callback("standby", json!({ "standby": content }));
+
+    post_twice(&scenario, &body).await;
+
+    bot.assert_has(&[with_own_ids(customer, &body).await]).await;
+    assert_eq!(native.posts(1).await[0]["data"]["standby"], true);
+    let sara = customer.must_get(&format!("/people/{SARA}")).await;
+    assert_eq!(sara["opt_outs"][0]["scope"], "all");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn other_changes_go_once_to_webhooks_that_ask() -> Result<()> {
+    let scenario = start().await?;
+    let customer = &scenario.customer;
+    // A change about the business account concerns both numbers.
+    let second = instance_request("second", &phone_number_id(1));
+    scenario
+        .operator
+        .create_instance(scenario.account.id, &second)
+        .await
+        .expect_status(201);
+    let earlier = Bot::register(customer, meta()).await?;
+    let asking = Bot::register(customer, meta()).await?;
+    let update = asking
+        .path
+        .replace("/webhooks/", "webhook update --all-changes ");
+    scenario.run_command(&update, &[]).await?;
+    let preference = json!({ "wa_id": SARA, "category": "marketing_messages", "value": "stop",
+        "timestamp": now() });
+    let mut changes = vec![
+        callback_of(&[template_approved()]),
+        callback(
+            "user_preferences",
+            json!({ "user_preferences": [preference] }),
+        ),
+        callback(
+            "holograms",
+            json!({ "holograms": [{ "from": SARA, "timestamp": now() }] }),
+        ),
+        echo("Size 42 is in stock"),
+        call("connect"),
+        foreign_failure(),
+    ];
+    let hello = inbound(&text("wamid.hello", SARA, "Hello"));
+
+    for body in changes.iter().chain([&hello]) {
+        post_twice(&scenario, body).await;
+    }
+
+    changes.push(with_own_ids(customer, &hello).await);
+    asking.assert_has(&changes).await;
+    earlier.assert_has(&changes[6..]).await;
+    // The changes about Sara arrive in their order.
+    let mut of_sara = asking.posts(7).await;
+    for posts in [&mut of_sara, &mut changes] {
+        posts.retain(|post| post.to_string().contains(SARA));
+    }
+    assert_eq!(of_sara, changes);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn account_gets_only_its_numbers_under_its_secret() -> Result<()> {
+    let scenario = start().await?;
+    let own = Bot::register(&scenario.customer, all_changes()).await?;
+    let mut others = Vec::new();
+    // The neighbour has another number of the app. The stranger only claims the first number.
+    for (name, place, secret) in [("neighbour", 1, APP_SECRET), ("stranger", 0, "guessed")] {
+        let account = scenario.operator.create_account(name).await;
+        let mut instance = instance_request(name, &phone_number_id(place));
+        if secret != APP_SECRET {
+            instance["secrets"] = json!({ "access_token": "other", "app_secret": secret });
+        }
+        scenario
+            .operator
+            .create_instance(account.id, &instance)
+            .await
+            .expect_status(201);
+        others.push(Bot::register(&scenario.operator.customer(&account.key), all_changes()).await?);
+    }
+    let about = |place: u32, words: &str| change(place, "holograms", json!({ "words": words }));
+    let mut mixed = callback_of(&[about(0, "mine"), about(1, "theirs"), template_approved()]);
+    let of_other_business = json!({ "id": "77", "changes": [template_approved()] });
+    mixed["entry"]
+        .as_array_mut()
+        .unwrap()
+        .push(of_other_business);
+    let forged = callback_of(&[about(0, "forged")]);
+
+    for (secret, status) in [("unknown", 403), ("guessed", 200)] {
+        let response = post_signed_webhook(&scenario.node, secret, &forged.to_string()).await;
+        response.expect_status(status);
+    }
+    post_twice(&scenario, &mixed).await;
+
+    let with_template = |change| [callback_of(&[change]), callback_of(&[template_approved()])];
+    own.assert_has(&with_template(about(0, "mine"))).await;
+    others[0]
+        .assert_has(&with_template(about(1, "theirs")))
+        .await;
+    others[1].assert_has(&[forged]).await;
+    Ok(())
+}
+
+async fn stored_about(customer: &Customer, person: &str) -> Value {
+    let mut export = customer.must_get(&format!("/people/{person}/export")).await;
+    export["callbacks"].take()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn changes_are_stored_only_for_a_webhook_that_wants_them() -> Result<()> {
+    let scenario = start().await?;
+    let customer = &scenario.customer;
+    let bodies = ["wamid.1", "wamid.2", "wamid.3"].map(|id| inbound(&text(id, SARA, "Hello")));
+    let _native = Bot::register(customer, json!({})).await?;
+
+    post_twice(&scenario, &bodies[0]).await;
+    let bot = Bot::register(customer, meta()).await?;
+    post_twice(&scenario, &bodies[1]).await;
+    post_twice(&scenario, &call("connect")).await;
+    let deleted = customer
+        .call(Method::DELETE, &bot.path, RequestOptions::empty())
+        .await?;
+    assert!(deleted.is_success(), "{}", deleted.text());
+    post_twice(&scenario, &bodies[2]).await;
+
+    assert_eq!(stored_about(customer, SARA).await, json!([bodies[1]]));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn erasure_deletes_one_person_from_a_shared_callback() -> Result<()> {
+    let scenario = start().await?;
+    let customer = &scenario.customer;
+    let bot = Bot::register(customer, all_changes()).await?;
+    let created_at = customer.must_get(&bot.path).await["created_at"].take();
+    let (of_sara, of_omar) = (
+        text("wamid.1", SARA, "Size?"),
+        text("wamid.2", OMAR, "Price?"),
+    );
+    let both = callback("messages", json!({ "messages": [of_sara, of_omar] }));
+    let call = call("connect");
+    post_twice(&scenario, &both).await;
+    post_twice(&scenario, &call).await;
+    bot.posts(3).await;
+    assert_eq!(
+        stored_about(customer, SARA).await,
+        json!([inbound(&of_sara), call])
+    );
+
+    let sara = format!("/people/{SARA}");
+    customer
+        .call(Method::DELETE, &sara, RequestOptions::empty())
+        .await?
+        .expect_status(200);
+    post_twice(&scenario, &both).await;
+    let since = json!({ "since": created_at });
+    let resent = customer.post(&format!("{}/resend", bot.path), &since).await;
+
+    assert!(resent.is_success(), "{}", resent.text());
+    assert_eq!(stored_about(customer, SARA).await, json!([]));
+    assert_eq!(
+        stored_about(customer, OMAR).await,
+        json!([inbound(&of_omar)])
+    );
+    let again = json!(bot.posts(6).await[3..]).to_string();
+    assert!(again.contains("Price?") && !again.contains(SARA), "{again}");
+    Ok(())
+}

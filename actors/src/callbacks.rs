@@ -37,6 +37,7 @@ use dispatch::{FOR_PARSING, Post};
 use intake::Intakes;
 use report::ReportEvents;
 
+mod access;
 mod answered;
 mod attribution;
 pub(crate) mod confirmation;
@@ -90,6 +91,7 @@ pub struct Callbacks {
     templates: ChannelTemplates,
     acceptor: Acceptor,
     webhooks: Webhooks,
+    access: Arc<access::AccessCache>,
     arrivals: Arc<Cache<InstanceId, Mono>>,
     warned: Arc<Cache<AppKey, Mono>>,
     confirmed: Arc<Confirmed>,
@@ -118,6 +120,7 @@ impl Callbacks {
     ) -> Self {
         Self {
             recent_batches: Arc::new(RecentBatches::new(&node)),
+            access: access::new_cache(&node),
             node,
             directory,
             instances,

@@ -14,8 +14,8 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::wa_id::WaId;
 use zajil_storage::StoreError;
 use zajil_transport::{
-    Check, Management, ManagementError, MediaBytes, MessageIds, Secrets, SecretsError,
-    TransportFactory,
+    ChangeSubject, Check, Management, ManagementError, MediaBytes, MessageIds, Secrets,
+    SecretsError, TransportFactory,
 };
 
 use crate::channel::{self, Channels};
@@ -125,6 +125,16 @@ impl ChannelManagement {
         Ok(management
             .mark_read(&instance.settings, &secrets, id, shows_typing)
             .await?)
+    }
+
+    pub(crate) async fn confirm_access(
+        &self,
+        instance: &Instance,
+        subject: ChangeSubject,
+    ) -> Result<(), ChannelError> {
+        let (management, secrets) = self.management(instance)?;
+        let confirmed = management.confirm_access(&instance.settings, &secrets, subject);
+        Ok(confirmed.await?)
     }
 
     /// Reads templates from the channel: all, or those with this name.

@@ -188,12 +188,6 @@ impl Cluster {
         ClusterStatus::of(&self.shared)
     }
 
-    /// Whether gossip reports a node whose software version begins with `prefix`, such as `0.4.`.
-    pub fn has_node_of_version(&self, prefix: &str) -> bool {
-        let peers = self.shared.ports.membership.peers();
-        peers.iter().any(|peer| peer.version.starts_with(prefix))
-    }
-
     /// Reads the lease rows of all nodes. These nodes have to confirm a barrier (a pause, cancel or
     /// opt-out) that was stored before this call. A node that joins after this call need not
     /// confirm the barrier, because every node reads the stored barriers before it sends.

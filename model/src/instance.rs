@@ -1,5 +1,7 @@
 //! Instances: WhatsApp numbers with their settings and session state.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use crate::id::{AccountId, InstanceId};
@@ -56,6 +58,10 @@ pub struct Instance {
     pub phone: Option<Phone>,
     #[serde(default, skip_serializing_if = "PhoneLink::is_empty")]
     pub link: PhoneLink,
+    /// The ids of the number and of its business account, once the channel has confirmed that the
+    /// token may read them. Only changes about these are relayed to webhooks.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub confirmed_ids: BTreeSet<Box<str>>,
     pub created_at: Timestamp,
 }
 

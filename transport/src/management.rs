@@ -13,7 +13,7 @@ use zajil_model::message::MediaFile;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 
-use crate::{MediaBytes, Secrets, UploadedMedia};
+use crate::{ChangeSubject, MediaBytes, Secrets, UploadedMedia};
 
 /// Result of one check of an instance's connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,6 +69,18 @@ pub trait Management: Send + Sync + fmt::Debug {
     /// Whether the number may send now. `None` if the channel does not tell.
     async fn health(&self, _settings: &TransportSettings, _secrets: &Secrets) -> Option<Health> {
         None
+    }
+
+    /// Succeeds if the token may read the number, or the business account, that changes with this
+    /// subject are about.
+    async fn confirm_access(
+        &self,
+        _settings: &TransportSettings,
+        _secrets: &Secrets,
+        _subject: ChangeSubject,
+    ) -> Result<(), ManagementError> {
+        let message = "the channel relays no changes".to_owned();
+        Err(ManagementError::Refused { code: 0, message })
     }
 
     /// Registers the number for the channel, with the PIN of its two-step verification. Channels

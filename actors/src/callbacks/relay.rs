@@ -22,6 +22,7 @@ use crate::feed::events::AccountEvent;
 use crate::inbound::InboundRecord;
 use crate::inbound::changes::{self, ChangeKey, StoredChange};
 use crate::rows::{RowGroup, read_all};
+use crate::runtime::EngineError;
 
 /// A change that a webhook wants.
 #[derive(Debug)]
@@ -67,8 +68,13 @@ impl Callbacks {
         dispatched.is_incomplete = is_upgraded.is_err();
         if is_upgraded != Ok(true) {
             // A node of 0.4 would take an echo for a reply, so the cluster still works as 0.4 did.
-            for events in dispatched.events.values_mut() {
-                events.retain(|event| !is_echo_or_call(event));
+            for ((_, instance), events) in &mut dispatched.events {
+                let count = events
+                    .extract_if(.., |event| is_echo_or_call(event))
+                    .count();
+                if count > 0 {
+                    tracing::info!(%instance, count, "echoes and calls are not stored until all nodes have version 0.5");
+                }
             }
         } else if !relaying.is_empty() {
             let notices = callback.read_changes(post.body);
@@ -85,7 +91,7 @@ impl Callbacks {
         instance: &Instance,
         changes: Vec<Change>,
         replies: &mut Vec<Reply>,
-    ) -> Result<(), StoreError> {
+    ) -> Result<(), EngineError> {
         let selections = self.webhooks.meta_selections(instance.account).await?;
         let mut origins = BTreeMap::new();
         for reply in &*replies {
@@ -95,6 +101,9 @@ impl Callbacks {
         }
         let mut reads = Vec::new();
         for change in changes {
+            if !self.has_access(instance, change.subject).await? {
+                continue;
+            }
             let origin = origins.get(&*change.channel_id).copied();
             reads.push(self.prepare_change(instance, change, origin, &selections));
         }

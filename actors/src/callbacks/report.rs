@@ -92,9 +92,12 @@ impl Callbacks {
         }
         let templates = self.read_templates(instance, take_templates(&mut events));
         let mut by_path = self.split(events);
-        if !by_path.changes.is_empty() {
-            Box::pin(self.keep_changes(instance, by_path.changes, &mut by_path.replies)).await?;
-        }
+        // If this fails, the other events are still stored, because a STOP may be among them.
+        let relayed = if by_path.changes.is_empty() {
+            Ok(())
+        } else {
+            Box::pin(self.keep_changes(instance, by_path.changes, &mut by_path.replies)).await
+        };
         let is_message = |reply: &Reply| matches!(reply, Reply::Message(_));
         let has_message = by_path.replies.iter().any(is_message);
         let stored = try_join(
@@ -106,7 +109,7 @@ impl Callbacks {
         if has_message && stored.is_ok() {
             self.instances.on_reply(instance.id);
         }
-        stored.and(templates)
+        stored.and(templates).and(relayed)
     }
 
     /// Has events stored by the owner of their instance, on any node. Opt-outs among them hold

@@ -63,7 +63,7 @@ impl ChannelTemplates {
     }
 
     /// Whether an error ends by itself, unlike that of a wrong token.
-    pub(super) fn passes(&self, instance: &Instance, error: &ManagementError) -> bool {
+    pub(crate) fn passes(&self, instance: &Instance, error: &ManagementError) -> bool {
         let ManagementError::Refused { code, .. } = *error else {
             return true;
         };

@@ -480,6 +480,7 @@ impl NewInstance {
             wanted: DesiredSession::Connected,
             link: PhoneLink::default(),
             phone: None,
+            confirmed_ids: BTreeSet::new(),
             created_at: now,
         }
     }

@@ -64,7 +64,7 @@ impl Webhooks {
     ///
     /// # Errors
     /// A node does not respond, and this node has no earlier result.
-    pub(crate) async fn is_upgraded(&self) -> Result<bool, EngineError> {
+    pub async fn is_upgraded(&self) -> Result<bool, EngineError> {
         self.0.context.is_upgraded().await
     }
 }

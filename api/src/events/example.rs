@@ -1,5 +1,6 @@
 //! Example events with made-up data, with which users test their webhooks.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -176,6 +177,7 @@ fn instance(now: Timestamp) -> Instance {
         held: false,
         wanted: DesiredSession::Connected,
         link: PhoneLink::default(),
+        confirmed_ids: BTreeSet::new(),
         phone: None,
         created_at: now,
     }

@@ -19,7 +19,7 @@ use crate::state::ApiState;
 
 /// Adds the fields to options that already have the purpose and the time to live of the content.
 /// Returns whether the fields make the message a login code.
-pub(super) fn add(
+pub(super) async fn add(
     api: &ApiState,
     instance: &Instance,
     fields: Vec<Member<'_>>,
@@ -36,10 +36,7 @@ pub(super) fn add(
     }
     // Any node may come to send the message. No program depends on these fields yet, because
     // version 0.4 refuses them.
-    if api
-        .cluster()
-        .is_some_and(|cluster| cluster.has_node_of_version("0.4."))
-    {
+    if !Box::pin(api.webhooks().is_upgraded()).await? {
         return Err(problem::field_needs_upgrade(first).into());
     }
     let value_of = |wanted: &str| {

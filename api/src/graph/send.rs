@@ -99,7 +99,7 @@ async fn send_message(
         };
         let has_code_template = delivery.ttl.is_some();
         let is_direct_code =
-            extra_fields::add(call, instance, message.extra_fields, &mut delivery)?;
+            extra_fields::add(call, instance, message.extra_fields, &mut delivery).await?;
         if has_code_template || is_direct_code {
             refuse_held_code(call, instance, &payload, &delivery).await?;
         }

@@ -130,7 +130,7 @@ async fn serve(config: Config, process: ProcessHooks) -> Result<ExitCode> {
     let mut signals = Signals::take()?;
     let (data_dir, format) = (config.data_dir.clone(), config.log.format);
     let mut node = signals
-        .or_second_signal(Node::start_in(config, process))
+        .or_second_signal(Box::pin(Node::start_in(config, process)))
         .await?;
     if let Some(report) = node.take_first_run_report() {
         announce(

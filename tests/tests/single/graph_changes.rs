@@ -252,15 +252,20 @@ async fn other_changes_go_once_to_webhooks_that_ask() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn account_gets_only_its_numbers_under_its_secret() -> Result<()> {
+async fn account_gets_only_its_verified_numbers_under_its_secret() -> Result<()> {
     let scenario = start().await?;
     let own = Bot::register(&scenario.customer, all_changes()).await?;
     let mut others = Vec::new();
-    // The neighbour has another number of the app. The stranger only claims the first number.
-    for (name, place, secret) in [("neighbour", 1, APP_SECRET), ("stranger", 0, "guessed")] {
+    // The neighbour has another number of the app. The others only claim the first number and its
+    // business account, without a token for them: one shares the app, and one does not.
+    for (name, place, secret) in [
+        ("neighbour", 1, APP_SECRET),
+        ("claimant", 0, APP_SECRET),
+        ("stranger", 0, "guessed"),
+    ] {
         let account = scenario.operator.create_account(name).await;
         let mut instance = instance_request(name, &phone_number_id(place));
-        if secret != APP_SECRET {
+        if place == 0 {
             instance["secrets"] = json!({ "access_token": "other", "app_secret": secret });
         }
         scenario
@@ -290,7 +295,9 @@ async fn account_gets_only_its_numbers_under_its_secret() -> Result<()> {
     others[0]
         .assert_has(&with_template(about(1, "theirs")))
         .await;
-    others[1].assert_has(&[forged]).await;
+    for other in &others[1..] {
+        other.assert_has(&[]).await;
+    }
     Ok(())
 }
 

@@ -11,7 +11,9 @@ use zajil_model::instance::TransportSettings;
 use zajil_model::message::MediaFile;
 use zajil_model::problem::Problem;
 use zajil_model::time::Timestamp;
-use zajil_transport::{Check, Management, ManagementError, MediaBytes, Secrets, UploadedMedia};
+use zajil_transport::{
+    ChangeSubject, Check, Management, ManagementError, MediaBytes, Secrets, UploadedMedia,
+};
 
 use crate::factory::CloudFactory;
 use crate::fields::{APP_ID, Access};
@@ -40,6 +42,23 @@ impl Management for CloudFactory {
 
     async fn health(&self, settings: &TransportSettings, secrets: &Secrets) -> Option<Health> {
         health::read(&self.shared.graph, &access(settings, secrets).ok()?).await
+    }
+
+    async fn confirm_access(
+        &self,
+        settings: &TransportSettings,
+        secrets: &Secrets,
+        subject: ChangeSubject,
+    ) -> Result<(), ManagementError> {
+        let access = access(settings, secrets)?;
+        let path = match subject {
+            ChangeSubject::Business => {
+                format!("{}/message_templates?fields=id&limit=1", access.account)
+            }
+            _ => format!("{}?fields=display_phone_number", access.number),
+        };
+        let read = get(&self.shared.graph, &access, &path, MAX_ANSWER);
+        read.await.map(drop)
     }
 
     async fn register(

@@ -1,6 +1,8 @@
 //! Tests of the final check: it must detect lost messages, a wrong order, an excessive pace, and
 //! messages that were sent after a barrier.
 
+use std::collections::BTreeSet;
+
 use zajil_model::id::{AccountId, Shard, Tick};
 use zajil_model::instance::{DesiredSession, PhoneLink, TransportKind, TransportSettings};
 use zajil_model::message::Lane;
@@ -37,6 +39,7 @@ fn instance() -> Instance {
         held: false,
         wanted: DesiredSession::Connected,
         link: PhoneLink::default(),
+        confirmed_ids: BTreeSet::new(),
         phone: None,
         created_at: Timestamp::from_seconds(0),
     }

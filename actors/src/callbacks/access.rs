@@ -1,0 +1,110 @@
+//! Checks that a number or business account really belongs to an instance, before its changes are
+//! relayed.
+//!
+//! The signature of a callback proves only the app. Several accounts may share one app, and each
+//! can enter any id in its instance. So the channel has to confirm once that the token of the
+//! instance may read that id. The result is stored, because the changes must still arrive after the
+//! token has expired.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use zajil_model::id::InstanceId;
+use zajil_model::instance::Instance;
+use zajil_model::problem;
+use zajil_transport::ChangeSubject;
+
+use super::Callbacks;
+use crate::channel_management::{ChannelError, ChannelManagement};
+use crate::runtime::EngineError;
+use crate::runtime::context::NodeContext;
+use crate::runtime::read_cache::{Lifetime, ReadCache};
+
+/// A number and a business account for each of 5,000 instances, twice over.
+const CACHED_IDS: usize = 20_000;
+
+/// How long a result counts. It limits the requests to the channel while a token is wrong, and
+/// delays relaying by this time after the repair.
+const LIFETIME: Lifetime = Lifetime::of(Duration::from_secs(10));
+
+/// Whether an instance may read an id of its channel.
+pub(super) type AccessCache = ReadCache<(InstanceId, Box<str>), bool, EngineError>;
+
+pub(super) fn new_cache(node: &NodeContext) -> Arc<AccessCache> {
+    Arc::new(ReadCache::new(
+        CACHED_IDS,
+        LIFETIME,
+        &node.clock,
+        &node.tasks,
+    ))
+}
+
+impl Callbacks {
+    /// Whether the token of an instance may read the number, or the business account, that changes
+    /// with this subject are about.
+    ///
+    /// # Errors
+    /// The channel or the store does not respond.
+    pub(super) async fn has_access(
+        &self,
+        instance: &Instance,
+        subject: ChangeSubject,
+    ) -> Result<bool, EngineError> {
+        let Some(route) = self.directory.channels().route_of(instance) else {
+            // A channel without callbacks reports on the instance's own connection.
+            return Ok(true);
+        };
+        let id = match subject {
+            ChangeSubject::Business => route.account,
+            _ => route.number,
+        };
+        if instance.confirmed_ids.contains(&id) {
+            return Ok(true);
+        }
+        let key = (instance.id, id.clone());
+        let read = || self.clone().ask_channel(instance.clone(), subject, id);
+        self.access.get(&key, read).await
+    }
+
+    async fn ask_channel(
+        self,
+        named: Instance,
+        subject: ChangeSubject,
+        id: Box<str>,
+    ) -> Result<bool, EngineError> {
+        let not_stored = |_| EngineError::Unavailable(problem::events_not_stored());
+        // The copy that came with the callback may be minutes old, and have an earlier token.
+        let current = self.directory.instance_of(named.account, named.id).await;
+        let Some(mut instance) = current.map_err(not_stored)?.map(Arc::unwrap_or_clone) else {
+            return Ok(false);
+        };
+        if instance.confirmed_ids.contains(&id) {
+            return Ok(true);
+        }
+        instance.settings = named.settings;
+        let management = ChannelManagement::new(self.node.clone(), self.directory.clone());
+        match management.confirm_access(&instance, subject).await {
+            Ok(()) => {}
+            Err(ChannelError::Channel(error)) if self.templates.passes(&instance, &error) => {
+                return Err(EngineError::Unavailable(error.into()));
+            }
+            Err(error) => {
+                tracing::warn!(instance = %instance.id, %id, %error, "changes are not relayed, because the token may not read this id: run `zajil instance check`");
+                return Ok(false);
+            }
+        }
+        let channels = self.directory.channels();
+        let add = |stored: &mut Instance| {
+            stored.confirmed_ids.insert(id.clone());
+            // Forget the ids of earlier settings, so that the set never has more than two.
+            let route = channels.route_of(stored);
+            let is_current = |id: &_| route.iter().any(|to| to.account == *id || to.number == *id);
+            stored.confirmed_ids.retain(is_current);
+        };
+        let stored = self
+            .directory
+            .update_instance(instance.account, instance.id, add);
+        stored.await.map_err(not_stored)?;
+        Ok(true)
+    }
+}

@@ -72,15 +72,14 @@ impl Identity {
         account: AccountId,
         addresses: &[Address],
     ) -> Result<Vec<Address>, StoreError> {
-        let key = |address: &Address| address.duplicate_key().renumbered();
-        let mut people: Vec<_> = addresses.iter().map(key).collect();
+        let mut people: Vec<_> = addresses.iter().map(Address::duplicate_key).collect();
         for (index, linked) in self.with_other_numbers(account, addresses).await? {
             // Phone numbers sort before user ids.
-            if let Some(first) = linked.iter().map(key).min() {
+            if let Some(first) = linked.iter().map(Address::duplicate_key).min() {
                 people[index] = first;
             }
         }
-        Ok(people)
+        Ok(people.into_iter().map(Address::renumbered).collect())
     }
 
     /// Like [`Self::addresses_of`] for many.

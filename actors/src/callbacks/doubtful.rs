@@ -8,6 +8,7 @@ use zajil_model::address::Address;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::inbound::InboundMessage;
 use zajil_model::opt_out::StopWords;
+use zajil_model::phone::Phone;
 use zajil_model::suppression::{OptOutRequest, OptOutScope, PersonRequests, Wish};
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
@@ -87,7 +88,7 @@ impl Callbacks {
         account: AccountId,
         address: &Address,
     ) -> Result<Option<DoubtfulOptOut>, StoreError> {
-        let addresses = self
+        let mut addresses = self
             .opt_outs
             .identity
             .addresses_of(account, address)
@@ -95,6 +96,11 @@ impl Callbacks {
         let mut history = Vec::new();
         for linked in &addresses {
             history.extend(self.opt_outs.list().read(account, linked).await?.1);
+        }
+        // The history already covers the number before or after a change of the numbering plan.
+        let renumbered = address.phone().and_then(Phone::across_renumbering);
+        if let Some(other) = renumbered.map(Address::Phone) {
+            addresses.extend(self.opt_outs.identity.addresses_of(account, &other).await?);
         }
         let store = &*self.node.store;
         let mut replies =

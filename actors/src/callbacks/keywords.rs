@@ -1,8 +1,10 @@
 //! Finds out whether a reply is a keyword that an earlier message has offered for unsubscribing.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
+use zajil_model::address::Address;
 use zajil_model::id::{AccountId, InstanceId, MessageId};
 use zajil_model::inbound::InboundMessage;
 use zajil_model::instance::Instance;
@@ -11,10 +13,12 @@ use zajil_model::message::{Payload, Purpose};
 use zajil_model::opt_out::StopWords;
 use zajil_model::opt_out::keyword::OfferedKeywords;
 use zajil_model::suppression::Wish;
+use zajil_model::time::Timestamp;
 use zajil_storage::{ListFilter, ListRequest, MessageRecord, StoreError};
 
 use super::Callbacks;
 use super::reply::Reply;
+use crate::inbound;
 use crate::rows::read_all;
 
 /// Number of the latest messages to a person in which an offer is searched: a campaign and the
@@ -58,12 +62,24 @@ impl Callbacks {
         &self,
         answer: Answer<'_>,
     ) -> Result<Option<Wish>, StoreError> {
-        let mut sent = self.sent_before(answer).await?.into_iter();
-        let quoted = match answer.quoted {
-            Some(id) => self.node.store.message(id).await?,
-            None => None,
+        let sender = &answer.message.sender;
+        let identity = &self.opt_outs.identity;
+        let addresses = identity.of_sender(answer.account, sender).await?;
+        let sent = self.sent_before(answer, &addresses).await?;
+        let mut sent = sent.into_iter().peekable();
+        // An edit names the person's own message, which is no quote.
+        let is_edit = *answer.message.kind == *InboundMessage::EDIT;
+        let answered = if answer.message.reply_to.is_some() && !is_edit {
+            // Without a record, the person has quoted a message that Zajil did not send.
+            match answer.quoted {
+                Some(id) => self.node.store.message(id).await?,
+                None => None,
+            }
+        } else {
+            let echoed_at = self.last_echo(answer, &addresses).await?;
+            sent.next_if(|latest| left_at(latest) > echoed_at)
         };
-        if let Some(answered) = quoted.or_else(|| sent.next()) {
+        if let Some(answered) = answered {
             let keywords = self.keywords_of(answer.instance, &answered).await?;
             if let Some(wish) = keywords.read_answer(answer.message) {
                 return Ok(Some(wish));
@@ -124,13 +140,13 @@ impl Callbacks {
     }
 
     /// Returns the messages that had left for the person when they wrote, the latest first.
-    async fn sent_before(&self, answer: Answer<'_>) -> Result<Vec<MessageRecord>, StoreError> {
-        let (identity, end) = (&self.opt_outs.identity, answer.message.at + CLOCK_SLACK);
-        let mut sent = Vec::new();
-        for address in identity
-            .of_sender(answer.account, &answer.message.sender)
-            .await?
-        {
+    async fn sent_before(
+        &self,
+        answer: Answer<'_>,
+        addresses: &[Address],
+    ) -> Result<Vec<MessageRecord>, StoreError> {
+        let (end, mut sent) = (answer.message.at + CLOCK_SLACK, Vec::new());
+        for address in addresses.iter().cloned() {
             let filter = ListFilter {
                 from: Some(end - SEARCHED_TIME),
                 to: Some(end),
@@ -139,8 +155,6 @@ impl Callbacks {
             let request = ListRequest::new(filter, None, SEARCHED_MESSAGES);
             sent.extend(self.node.store.list(request).await?.messages);
         }
-        let left_at =
-            |record: &MessageRecord| record.state.sent_at.or(record.state.first_attempt_at);
         sent.retain(|record| {
             left_at(record).is_some_and(|at| at <= end)
                 && record.state.status != Status::Failed
@@ -148,6 +162,22 @@ impl Callbacks {
         });
         sent.sort_by_key(|record| Reverse(left_at(record)));
         Ok(sent)
+    }
+
+    /// Returns when staff last wrote to the person outside Zajil, before the reply. A "No" after that
+    /// answers the staff, and not a campaign that said "Reply NO to opt out".
+    async fn last_echo(
+        &self,
+        answer: Answer<'_>,
+        addresses: &[Address],
+    ) -> Result<Option<Timestamp>, StoreError> {
+        let (store, instances) = (&*self.node.store, BTreeSet::from([answer.instance]));
+        let of_number = (answer.account, Some(&instances));
+        let latest = inbound::of_person(store, of_number, addresses, None, SEARCHED_MESSAGES);
+        let messages = latest.await?.into_iter().map(|record| record.message);
+        let echoes = messages.filter(|echo| echo.is_echo() && echo.at <= answer.message.at);
+        // The channel cuts its times to whole seconds.
+        Ok(echoes.map(|echo| echo.at + Duration::from_secs(1)).max())
     }
 
     async fn keywords_of(
@@ -166,4 +196,8 @@ impl Callbacks {
         templates.retain(|template| template.language == used.language);
         Ok(OfferedKeywords::of_templates(&templates))
     }
+}
+
+fn left_at(record: &MessageRecord) -> Option<Timestamp> {
+    record.state.sent_at.or(record.state.first_attempt_at)
 }

@@ -37,7 +37,7 @@ async fn batch_writes_once_to_person_with_two_spellings() {
     let path = format!("{}/recipients", draft(&server).await);
     let rows = "phone,name\n+5215512340000,Ana\n+525512340000,Ana\n+557588250000,Rui\n\
                 +5575988250000,Rui\n+5491123450000,Eva\n+541123450000,Eva\n\
-                +22507123457,Awa\n+2250707123457,Awa\n";
+                +22997123456,Awa\n+2290197123456,Awa\n";
 
     let uploaded = upload(&server, &path, "text/csv", rows).await;
 

@@ -23,7 +23,8 @@ pub(crate) async fn receive(
     message["at"] = json!(server.engine.clock().now() - Duration::from_secs(seconds_ago));
     let digits: u64 = phone.parse().unwrap();
     message["sender"] = json!({ "phone": digits, "user": format!("SA.{}", digits % 10) });
-    message["channel_id"] = json!(format!("{phone} {seconds_ago}"));
+    let origin = message["origin"].as_str().unwrap_or_default();
+    message["channel_id"] = json!(format!("{phone} {seconds_ago}{origin}"));
     let events = vec![TransportEvent::Inbound(
         serde_json::from_value(message).unwrap(),
     )];
@@ -320,6 +321,51 @@ async fn mistaken_stop_word_can_be_undone_for_earlier_replies() {
     assert_eq!(statuses(&server, SARA).await, [201, 201]);
 }
 
+/// Sends a text that offers "SAIR" for a purpose, and waits until it has left.
+async fn offer_sair(server: &TestServer, phone: &str, purpose: &str) {
+    let mut message = text(&format!("Responda SAIR para {purpose}."));
+    message["recipient"] = json!(phone);
+    let id = server.post("/messages/send", message).await.data()["message_id"].take();
+    let path = format!("/messages/{id}/status");
+    let sent = async {
+        while server.get(&path).await.data()["sent_at"].is_null() {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(60), sent)
+        .await
+        .unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn answer_to_staff_is_no_answer_to_an_earlier_offer() {
+    let server = TestServer::new().await;
+    for phone in [SARA, OMAR] {
+        offer_sair(&server, phone, "não receber mais mensagens").await;
+    }
+    let question = json!({ "kind": "text", "text": "Ficar ou sair?", "origin": "echo" });
+    let quoting = json!({ "kind": "text", "text": "Sair", "reply_to": "wamid.of.staff" });
+
+    receive(&server, SARA, 0, question).await;
+    write(&server, SARA, "Sair", 0).await;
+    receive(&server, OMAR, 0, quoting).await;
+
+    for phone in [SARA, OMAR] {
+        assert_eq!(statuses(&server, phone).await, [403, 201], "{phone}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn doubtful_opt_out_is_lifted_under_the_new_notation() {
+    let server = TestServer::new().await;
+    change_account(&server, json!({ "ambiguous_words_stop": "all" })).await;
+    write(&server, "+22507123457", "Cancel", 9).await;
+
+    assert_eq!(lift(&server, "+2250707123457").await, 200);
+
+    assert_eq!(statuses(&server, "+2250707123457").await, [201, 201]);
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn doubtful_word_is_clear_if_it_was_offered_for_unsubscribing() {
     let server = TestServer::new().await;
@@ -327,18 +373,7 @@ async fn doubtful_word_is_clear_if_it_was_offered_for_unsubscribing() {
         (SARA, "não receber mais mensagens"),
         (OMAR, "voltar ao menu"),
     ] {
-        let mut message = text(&format!("Responda SAIR para {purpose}."));
-        message["recipient"] = json!(phone);
-        let id = server.post("/messages/send", message).await.data()["message_id"].take();
-        let path = format!("/messages/{id}/status");
-        let sent = async {
-            while server.get(&path).await.data()["sent_at"].is_null() {
-                tokio::time::sleep(Duration::from_millis(10)).await;
-            }
-        };
-        tokio::time::timeout(Duration::from_secs(60), sent)
-            .await
-            .unwrap();
+        offer_sair(&server, phone, purpose).await;
 
         write(&server, phone, "Sair", 0).await;
     }

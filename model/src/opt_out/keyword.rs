@@ -2,6 +2,7 @@
 //!
 //! A reply with such a keyword is a clear stop, which only the person can lift. So an offer counts
 //! only if its purpose has a form in `purposes.txt`. "Reply CANCEL to cancel your visit" is none.
+//! If the purpose goes on, as in "to opt out of the insurance", the reply is only a possible opt-out.
 
 use std::sync::LazyLock;
 
@@ -50,11 +51,23 @@ static OFFERS: LazyLock<String> = LazyLock::new(|| {
     )
 });
 
+/// Words that may follow a form, because they only name the messages or say when.
+static ABOUT_MESSAGES: LazyLock<String> = LazyLock::new(|| {
+    folded(
+        ".|at|any|time|anytime|from|of|our|these|this|the|all|future|further|us|message*|msgs|texts|\
+         sms|whatsapp|updates|notifications|alerts|mailing|list|please|de|da|do|a|as|nossa*|esta*|\
+         essa*|estos|lista|mensage*|qualquer|momento|en|cualquier|nuestr*|mensajes|tout|moment|nos|\
+         ces|jederzeit|dari|pesan|ini|kami|от|рассылки|من|هذه|الرسائل|في|أي|وقت",
+    )
+});
+
 /// The keywords of one or several messages, by what they stop.
 #[derive(Clone, Debug, Default)]
 pub struct OfferedKeywords {
     all: Phrases,
     marketing: Phrases,
+    /// These may end something else than the messages, such as a course or a waiting list.
+    unsure: Phrases,
 }
 
 impl OfferedKeywords {
@@ -71,6 +84,7 @@ impl OfferedKeywords {
     /// Reads a message that has its own text. That of a template is not in its payload.
     pub fn of_payload(payload: &Payload) -> Self {
         let footer = match payload {
+            Payload::Raw(raw) => return Self::of_payload(&raw.known),
             Payload::Buttons(buttons) => buttons.footer.as_deref(),
             Payload::Link(link) => link.footer.as_deref(),
             Payload::List(list) => list.footer_text.as_deref(),
@@ -93,7 +107,7 @@ impl OfferedKeywords {
             Some(Wish::Stop(OptOutScope::All))
         } else {
             let is_near = is_mistyped(&self.marketing) || is_mistyped(&self.all);
-            is_near.then_some(Wish::PossibleStop(None))
+            (is_near || is_in(&self.unsure)).then_some(Wish::PossibleStop(None))
         }
     }
 
@@ -144,10 +158,12 @@ impl OfferedKeywords {
                 .chain(others.filter(|_| is_bare_instruction(clause)));
             let keyword = joined(run);
             // "Stop2End" states its own purpose.
-            let own = fits("stop2*|stopto*", &keyword.replace(' ', "")).then_some(OptOutScope::All);
-            let list = match purposes.find_map(scope_of_purpose).or(own) {
-                Some(OptOutScope::All) => &mut self.all,
-                Some(OptOutScope::Marketing) => &mut self.marketing,
+            let own = fits("stop2*|stopto*", &keyword.replace(' ', ""))
+                .then_some(Wish::Stop(OptOutScope::All));
+            let list = match purposes.find_map(wish_of_purpose).or(own) {
+                Some(Wish::Stop(OptOutScope::All)) => &mut self.all,
+                Some(Wish::Stop(OptOutScope::Marketing)) => &mut self.marketing,
+                Some(_) => &mut self.unsure,
                 None => continue,
             };
             if !list.has(&keyword) {
@@ -171,8 +187,9 @@ enum Role {
 }
 
 fn clauses_of(sentence: &str) -> Vec<Vec<Word>> {
-    // In a text without small letters, capitals mark nothing.
-    let capitals_mark = sentence.contains(char::is_lowercase);
+    // In a text that has only capitals, they mark nothing. Scripts such as Arabic have none.
+    let capitals_mark =
+        sentence.contains(|letter: char| letter.is_alphabetic() && !letter.is_uppercase());
     let sentence = without_apostrophes(&sentence.replace('’', "'"));
     let mut clauses = Vec::new();
     for part in sentence.split([',', '?', '،', '؟']) {
@@ -212,25 +229,24 @@ fn is_bare_instruction(clause: &[Word]) -> bool {
     has(Role::Instruction) && !has(Role::Other)
 }
 
-/// Returns what the words stop, if they say that the keyword unsubscribes.
-fn scope_of_purpose(words: &[Word]) -> Option<OptOutScope> {
+/// Returns what a reply with the keyword means, if the words say that the keyword unsubscribes.
+fn wish_of_purpose(words: &[Word]) -> Option<Wish> {
     let purpose = format!("{} .", joined(words));
-    let mut ends = purpose
-        .match_indices(' ')
-        .map(|(at, _)| at)
-        .chain([purpose.len()]);
-    let is_form = |end: usize| {
+    let ends = purpose.match_indices(' ').map(|(at, _)| at);
+    let is_form = |end: &usize| {
         PURPOSES
             .lines()
-            .any(|form| demands::has_form(&purpose[..end], form))
+            .any(|form| demands::has_form(&purpose[..*end], form))
     };
-    let names_offers = words.iter().any(|word| fits(&OFFERS, &word.folded));
-    let scope = if names_offers {
-        OptOutScope::Marketing
+    let longest = ends.chain([purpose.len()]).rfind(is_form)?;
+    let mut rest = purpose[longest..].split_whitespace();
+    Some(if words.iter().any(|word| fits(&OFFERS, &word.folded)) {
+        Wish::Stop(OptOutScope::Marketing)
+    } else if rest.all(|word| fits(&ABOUT_MESSAGES, word)) {
+        Wish::Stop(OptOutScope::All)
     } else {
-        OptOutScope::All
-    };
-    ends.any(is_form).then_some(scope)
+        Wish::PossibleStop(None)
+    })
 }
 
 fn joined(words: &[Word]) -> String {
@@ -268,7 +284,13 @@ mod tests {
             ("Responde BAJA si no deseas recibir más mensajes", "baja"),
             ("لإلغاء الاشتراك أرسل إلغاء", "الغاء"),
             ("Zum Abmelden antworten Sie mit ENDE", "Ende"),
+            ("Reply OUT to be removed", "Out"),
+            (
+                "Text END to unsubscribe from our messages at any time",
+                "end",
+            ),
             ("Abonelikten çıkmak için RET yazın", "ret"),
+            ("SMS almamak için RET yazın", "ret"),
             ("अनसब्सक्राइब करने के लिए END भेजें", "end"),
             ("ان سبسکرائب کرنے کے لیے END لکھیں", "end"),
         ] {
@@ -284,6 +306,29 @@ mod tests {
             Some(Wish::Stop(OptOutScope::Marketing))
         );
         assert_eq!(read(offer, "leav"), Some(Wish::PossibleStop(None)));
+    }
+
+    #[test]
+    fn keyword_that_may_end_something_else_is_only_possible() {
+        for (offer, reply) in [
+            (
+                "Responda 1 para confirmar ou 2 para sair da lista de espera",
+                "2",
+            ),
+            ("Reply NO to opt out of the insurance", "No"),
+            ("Reply CANCEL to unsubscribe from Premium", "Cancel"),
+            (
+                "Responda CANCELAR para cancelar sua inscrição no curso",
+                "Cancelar",
+            ),
+            ("لإلغاء الاشتراك في الباقة أرسل إلغاء", "الغاء"),
+        ] {
+            assert_eq!(
+                read(offer, reply),
+                Some(Wish::PossibleStop(None)),
+                "{offer}"
+            );
+        }
     }
 
     #[test]

@@ -119,11 +119,16 @@ async fn status_alone_links_within_one_account() {
         .unwrap()
         .id;
     let (identity, all) = (world.engine.identity(), [LISTED, WA_ID, USER].map(address));
+    // Today's notation of the `wa_id` stands for its person.
+    let today = "+2250707123450";
     assert_eq!(
         identity.people(world.account, &all).await.unwrap(),
-        [WA_ID; 3].map(address)
+        [today; 3].map(address)
     );
-    assert_eq!(identity.people(other, &all).await.unwrap(), all);
+    assert_eq!(
+        identity.people(other, &all).await.unwrap(),
+        [LISTED, today, USER].map(address)
+    );
 }
 
 #[tokio::test(start_paused = true)]

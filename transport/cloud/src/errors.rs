@@ -105,7 +105,7 @@ fn known_refusal(code: u32, subcode: u32) -> Option<Refusal> {
         _ if MAINTENANCE.contains(&code) => hold(Instance, 60),
 
         _ if CALL_LIMITS.contains(&code) => hold(Account, CALL_LIMIT),
-        (131_042 | 134_011, _) => hold(Account, UNTIL_REPAIRED),
+        (131_042, _) => hold(Account, UNTIL_REPAIRED),
         (368 | 131_031, _) => hold(Account, HOUR),
 
         (130_429, _) => Refusal::Throttled { wait_ms: 0 },

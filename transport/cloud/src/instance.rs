@@ -31,7 +31,7 @@ use crate::payload;
 use crate::service_errors::{Attempt, ServiceErrors};
 use crate::shared::Shared;
 use crate::slots::Slots;
-use crate::suspects::{Exchange, Suspects};
+use crate::suspects::{Exchange, MessageKind, Suspects};
 
 mod media;
 mod reference;
@@ -211,6 +211,7 @@ impl Instance {
         let now = self.shared.clock.mono();
         let exchange = Exchange {
             message: frame.wa_id,
+            kind: MessageKind::of(frame.message.get().message()),
             began_at,
             ended_at: now,
         };

@@ -7,12 +7,18 @@
 //! - If Meta accepts a later message and refuses the suspect again, the suspect fails.
 //! - If Meta refuses several different messages and accepts none, the number is held.
 //! - After a hold, suspects cannot renew it until other messages have had their turn.
+//!
+//! Two kinds of messages are no evidence against the number, so that a steady stream of them never
+//! holds it: those with a feature that Zajil does not know, and those that are like a suspect that
+//! has failed. They fail at once, unless other messages are being refused too.
 
+use std::hash::BuildHasher;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use zajil_model::hold::HoldScope;
+use zajil_model::message::{Message, Payload};
 use zajil_model::refusal::{Reason, Refusal};
 use zajil_model::time::Mono;
 use zajil_model::wa_id::WaId;
@@ -44,12 +50,35 @@ pub(crate) struct Suspects(Mutex<Evidence>);
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Exchange {
     pub(crate) message: WaId,
+    pub(crate) kind: MessageKind,
     pub(crate) began_at: Mono,
     pub(crate) ended_at: Mono,
 }
 
+/// What messages have in common that need the same permission.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum MessageKind {
+    /// A hash of the type, and of the name if it is a template.
+    Usual(u64),
+    /// The message has a type or a field that Zajil only passes on.
+    Relayed,
+}
+
+impl MessageKind {
+    pub(crate) fn of(message: &Message) -> Self {
+        let kind = message.payload.kind();
+        match &message.payload {
+            _ if kind == "raw" || message.extra_fields.is_some() => Self::Relayed,
+            Payload::Template(template) => Self::Usual(FxBuildHasher.hash_one(&template.name)),
+            _ => Self::Usual(FxBuildHasher.hash_one(kind)),
+        }
+    }
+}
+
 #[derive(Debug, Default)]
 struct Evidence {
+    /// The kinds of the suspects that have failed, until Meta accepts such a message.
+    faulty: FxHashSet<MessageKind>,
     /// When each suspect was first refused.
     refused_at: FxHashMap<WaId, Mono>,
     /// When the latest accepted request began. A request that was already on its way at a refusal
@@ -70,14 +99,15 @@ impl Suspects {
                         seconds,
                     },
                 code,
-            } if may_be_about_message(code) => {
-                let refusal = self.0.lock().on_refused(exchange, seconds);
+            } if may_be_about_message(code) || names_other_account(code, exchange) => {
+                let refusal = self.0.lock().on_refused(exchange, code, seconds);
                 Outcome::Refused { refusal, code }
             }
             Outcome::Acked => {
                 let mut evidence = self.0.lock();
                 evidence.passed_at = evidence.passed_at.max(exchange.began_at);
                 evidence.refused_at.remove(&exchange.message);
+                evidence.faulty.remove(&exchange.kind);
                 outcome
             }
             _ => outcome,
@@ -85,12 +115,26 @@ impl Suspects {
     }
 }
 
+/// Code 100 holds a number that the token cannot see. A relayed field may name such an id, too.
+fn names_other_account(code: u32, exchange: Exchange) -> bool {
+    code == 100 && exchange.kind == MessageKind::Relayed
+}
+
 impl Evidence {
-    fn on_refused(&mut self, exchange: Exchange, longest_hold: u32) -> Refusal {
+    fn on_refused(&mut self, exchange: Exchange, code: u32, longest_hold: u32) -> Refusal {
         let (message, now, passed_at) = (exchange.message, exchange.ended_at, self.passed_at);
         let earlier = self.refused_at.get(&message).copied();
         if earlier.is_some_and(|at| at < passed_at) {
             self.refused_at.remove(&message);
+            if self.faulty.len() < MAX_SUSPECTS {
+                self.faulty.insert(exchange.kind);
+            }
+            return Refusal::Permanent(Reason::InvalidContent);
+        }
+        // A proxy, which has no code, knows nothing of Meta's features.
+        let is_own_fault = code != 0
+            && (exchange.kind == MessageKind::Relayed || self.faulty.contains(&exchange.kind));
+        if is_own_fault && self.refused_at.values().all(|at| *at < passed_at) {
             return Refusal::Permanent(Reason::InvalidContent);
         }
         let is_new = earlier.is_none() && self.add(message, now);
@@ -143,15 +187,20 @@ mod tests {
         let began_at = Mono::from_nanos(0) + Duration::from_secs(second);
         Exchange {
             message: WaIdKey::new([7; 32]).wa_id(MessageId::new(message).unwrap()),
+            kind: MessageKind::Usual(0),
             began_at,
             ended_at: began_at + Duration::from_secs(1),
         }
     }
 
     fn refuse_with(suspects: &Suspects, code: u32, message: u64, second: u64) -> Refusal {
-        let refusal = errors::refusal(code, 0);
+        refuse_exchange(suspects, code, exchange(message, second))
+    }
+
+    fn refuse_exchange(suspects: &Suspects, code: u32, exchange: Exchange) -> Refusal {
+        let refusal = errors::refusal(code, 33);
         let refused = Outcome::Refused { refusal, code };
-        match suspects.note(refused, exchange(message, second)) {
+        match suspects.note(refused, exchange) {
             Outcome::Refused { refusal, .. } => refusal,
             other => panic!("{other:?}"),
         }
@@ -189,6 +238,40 @@ mod tests {
         suspects.note(Outcome::Acked, exchange(2, 5));
 
         assert_eq!(refuse(&suspects, 1, 31), FAILED);
+    }
+
+    #[test]
+    fn stream_of_relayed_features_never_holds_the_number() {
+        let suspects = Suspects::default();
+        let relayed = |second| Exchange {
+            kind: MessageKind::Relayed,
+            ..exchange(second, second)
+        };
+
+        for (second, code) in (1..100).zip([10, 100, 131_005].into_iter().cycle()) {
+            assert_eq!(refuse_exchange(&suspects, code, relayed(second)), FAILED);
+        }
+
+        // Now the permission may really be missing, so the message is kept.
+        refuse(&suspects, 100, 100);
+        assert_eq!(refuse_exchange(&suspects, 10, relayed(101)), POSTPONED);
+    }
+
+    #[test]
+    fn messages_like_a_failed_suspect_fail_until_one_is_accepted() {
+        let suspects = Suspects::default();
+        refuse(&suspects, 1, 0);
+        let other = Exchange {
+            kind: MessageKind::Usual(1),
+            ..exchange(2, 5)
+        };
+        suspects.note(Outcome::Acked, other);
+
+        let refusals = [1, 3, 4, 5].map(|message| refuse(&suspects, message, 31));
+
+        assert_eq!(refusals, [FAILED; 4]);
+        suspects.note(Outcome::Acked, exchange(6, 40));
+        assert_eq!(refuse(&suspects, 7, 45), POSTPONED);
     }
 
     #[test]

@@ -93,7 +93,7 @@ impl FaultWatch {
             return None;
         }
         if let Some(gap) = downtime.filter(|gap| self.silence.was_idle_at(gap.since)) {
-            self.repeats.skip(gap.since);
+            self.repeats.skip(gap.since + repeats::MIN_GAP);
         }
         self.repeats.until(downtime, now)
     }

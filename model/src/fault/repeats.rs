@@ -21,7 +21,7 @@ pub const UPTIME_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Shortest gap that makes marketing wait. A restart or a takeover takes less than 15 seconds, to
 /// which [`UPTIME_INTERVAL`] may be added.
-const MIN_GAP: Duration = Duration::from_secs(20);
+pub(super) const MIN_GAP: Duration = Duration::from_secs(20);
 
 /// Length of the wait as a multiple of the gap. If the intervals double, the last repeat comes one
 /// length of the gap after its end. Meta does not publish its intervals, so half of that is added.
@@ -51,7 +51,7 @@ pub struct Uptime {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RepeatWait {
     gap: Option<Gap>,
-    /// Gaps that began up to this time cause no wait.
+    /// The gaps that existed at this time cause no wait.
     skipped_at: Option<Timestamp>,
     /// The first of the callbacks that were refused in a row.
     #[serde(skip)]
@@ -111,7 +111,8 @@ impl RepeatWait {
         self.gap = Gap::add(self.gap, since, now);
     }
 
-    /// Ends the wait for the gaps that began up to this time.
+    /// Ends the wait for the gaps that exist at this time. A stop just afterwards is not among them,
+    /// although its gap is counted from the record of uptime before.
     pub(super) const fn skip(&mut self, up_to: Timestamp) {
         self.skipped_at = Some(up_to);
     }
@@ -120,7 +121,7 @@ impl RepeatWait {
     pub(super) fn until(&self, of_all: Option<Gap>, now: Timestamp) -> Option<Timestamp> {
         let skipped_at = self.skipped_at.filter(|at| !is_ahead(*at, now));
         let gaps = self.gap.into_iter().chain(of_all);
-        gaps.filter(|gap| gap.is_awaited(now) && Some(gap.since) > skipped_at)
+        gaps.filter(|gap| gap.is_awaited(now) && Some(gap.since + MIN_GAP) > skipped_at)
             .map(|gap| gap.repeated_by)
             .max()
     }
@@ -229,5 +230,6 @@ mod tests {
         let until = |uptime: Uptime, now| wait.until(uptime.gap(at(now)), at(now));
         assert_eq!(until(seen_at([70, 75]), 75), None);
         assert_eq!(until(seen_at([70, 75, 100]), 100), Some(at(250)));
+        assert_eq!(until(seen_at([70, 100]), 100), Some(at(250)));
     }
 }

@@ -1,7 +1,7 @@
 //! Notices that a channel accepts messages and posts few or no callbacks, so that STOPs are missed.
 //!
-//! The acks of a number are counted in *rounds*. A round ends as soon as there are receipts for a
-//! quarter of its acks, which normally takes a second. A round that is still open at its deadline is
+//! The acks of a number are counted in *rounds*. A round ends as soon as there are receipts for
+//! half of its acks, which normally takes a second. A round that is still open at its deadline is
 //! a fault. Receipts count whichever message they are about, so a channel that reports everything
 //! late has no fault, and neither has a campaign to phones that are off: Meta still reports `sent`.
 
@@ -20,9 +20,13 @@ const RECEIPT_WITHIN: Duration = Duration::from_secs(90);
 /// longer, because single statuses can be missing. Both times end before an idle actor does.
 const DEADLINES: [(u8, Duration); 2] = [(5, Duration::from_secs(240)), (20, RECEIPT_WITHIN)];
 
-/// Acks for each receipt at which a round ends. With a higher share, a campaign whose receipts are
-/// a minute late would not reach it before the deadline.
-const ACKS_PER_RECEIPT: u32 = 4;
+/// Acks for each receipt at which a round ends. A lower share would miss a path that loses 95 % of
+/// the callbacks, because the channel's repeats bring a third of them through within two minutes.
+const ACKS_PER_RECEIPT: u32 = 2;
+
+/// Acks from before the first receipt of a round that still count. Receipts that are only late then
+/// keep up with the further acks and end the round, while receipts that get lost do not.
+const ACKS_BEFORE_FIRST_RECEIPT: u32 = 20;
 
 /// New messages in a row whose receipts end a fault, even if the missed ones are never repeated. On
 /// a path that loses 95 % of the callbacks, three in a thousand such runs succeed by chance.
@@ -178,6 +182,9 @@ impl Silence {
         now: Timestamp,
     ) -> Option<Timestamp> {
         let round = self.round.as_mut()?;
+        if round.receipts == [0; 3] && !round.is_overdue(now) {
+            round.acks = round.acks.min(ACKS_BEFORE_FIRST_RECEIPT);
+        }
         let count = &mut round.receipts[receipt as usize];
         *count = count.saturating_add(1);
         let has_its_share = *count >= round.acks.div_ceil(ACKS_PER_RECEIPT);

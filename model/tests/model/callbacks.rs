@@ -92,7 +92,8 @@ fn few_messages_get_longer_for_their_callback() {
 
 #[test]
 fn losing_most_callbacks_is_a_fault() {
-    for nth in [5, 10, 20] {
+    // With the repeats of the channel, one in three of the callbacks arrives if 95 % are lost.
+    for nth in [3, 5, 10, 20] {
         let stops_at = campaign_stops_at(ALL_RECEIPTS, nth, 1);
 
         assert_eq!(stops_at, Some(90), "one in {nth}");
@@ -104,7 +105,7 @@ fn slow_receipts_and_phones_that_are_off_are_no_fault() {
     let only_sent = &[Receipt::SentOrFailed];
 
     assert_eq!(campaign_stops_at(only_sent, 1, 60), None);
-    assert_eq!(campaign_stops_at(&[Receipt::Delivered], 2, 30), None);
+    assert_eq!(campaign_stops_at(&[Receipt::Delivered], 1, 30), None);
 }
 
 #[test]
@@ -117,12 +118,12 @@ fn three_reported_trials_in_a_row_end_the_fault() {
 #[test]
 fn repeated_receipts_end_the_fault_and_begin_the_wait() {
     let mut watch = after_acks(2_000);
-    for number in 0..499 {
+    for number in 0..999 {
         watch.on_receipt(Receipt::SentOrFailed, message(number), at(200));
     }
     assert!(has_stopped(&watch, 200));
 
-    watch.on_receipt(Receipt::SentOrFailed, message(499), at(200));
+    watch.on_receipt(Receipt::SentOrFailed, message(999), at(200));
 
     assert!(!has_stopped(&watch, 200));
     assert_eq!(watch.repeats_until(None, at(499)), Some(at(500)));

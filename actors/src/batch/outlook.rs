@@ -120,8 +120,8 @@ impl Outlooks {
     }
 }
 
-/// The verdict of the instance comes first, because the rows would wait for it after a start or a
-/// resume.
+/// A pause or a schedule of the batch comes first, as in the verdict on each of its messages. A draft
+/// shows what its rows would wait for after the start.
 fn wait_of(
     record: &BatchRecord,
     outlook: Option<&PartOutlook>,
@@ -143,7 +143,9 @@ fn wait_of(
         (BatchState::Draft, Some(at)) => Position::NotDue(Some(at)),
         _ => Position::BatchPaused,
     };
-    outlook.wait.clone().or_else(|| wait_at(record, position))
+    let is_own = record.life.state == BatchState::Paused || matches!(position, Position::NotDue(_));
+    let of_instance = outlook.wait.clone().filter(|_| !is_own);
+    of_instance.or_else(|| wait_at(record, position))
 }
 
 /// Returns the verdict on rows that nothing but their own batch keeps back.

@@ -2,16 +2,39 @@
 
 use std::sync::Arc;
 
-use zajil_model::batch::BatchState;
+use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::lifecycle::Status;
 use zajil_model::refusal::{ChannelError, Failure, Reason, Refusal};
-use zajil_model::wait::{STALLED_AFTER, WaitDetail};
+use zajil_model::wait::{STALLED_AFTER, WaitDetail, WaitReason};
 use zajil_transport::{SessionEvent, TransportEvent};
 
 use super::{like_meta, seconds};
 use crate::support::faulty_store::FaultyStore;
 use crate::support::{World, per_second, silent, text};
+
+#[tokio::test(start_paused = true)]
+async fn paused_batch_shows_its_pause_instead_of_a_hold() {
+    let world = like_meta().await;
+    let id = world.start_batch(world.offer_batch(), 400).await;
+    seconds(1).await;
+    let (scope, frame) = (HoldScope::Instance, &world.whatsapp.frames()[0]);
+    let hold = Refusal::Hold {
+        scope,
+        seconds: 600,
+    };
+    world.callback(vec![world.refused(frame, hold, 15)]).await;
+    seconds(10).await;
+    let reason = async || world.batch(id).await.waiting[0].wait.reason;
+    assert_eq!(reason().await, WaitReason::Restricted);
+
+    let batches = world.engine.batches();
+    let paused = batches.command(world.account, id, BatchCommand::Pause);
+    paused.await.unwrap();
+    seconds(10).await;
+
+    assert_eq!(reason().await, WaitReason::Paused);
+}
 
 #[tokio::test(start_paused = true)]
 async fn late_failure_holds_its_template_until_it_is_lifted() {

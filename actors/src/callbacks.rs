@@ -215,6 +215,9 @@ impl Callbacks {
         }
         self.add_changes(callback, &post, verified, &mut dispatched)
             .await?;
+        if !dispatched.rivals.is_empty() {
+            Box::pin(self.drop_unconfirmed_rivals(&mut dispatched)).await;
+        }
         if !dispatched.statements.is_empty() {
             Box::pin(self.add_latest_statements(&mut dispatched))
                 .await
@@ -273,7 +276,6 @@ impl Callbacks {
         let Ok(Some(instance)) = instance else {
             return false;
         };
-        self.note_arrival(id);
         let request = ReportEvents { instance, events };
         self.send_to_owner(request).await.is_ok()
     }

@@ -15,6 +15,7 @@ use zajil_model::problem;
 use zajil_transport::ChangeSubject;
 
 use super::Callbacks;
+use super::dispatch::Dispatched;
 use crate::channel_management::{ChannelError, ChannelManagement};
 use crate::runtime::EngineError;
 use crate::runtime::context::NodeContext;
@@ -64,6 +65,28 @@ impl Callbacks {
         let key = (instance.id, id.clone());
         let read = || self.clone().ask_channel(instance.clone(), subject, id);
         self.access.get(&key, read).await
+    }
+
+    /// If several accounts have entered one number, only those with access get its events. If none
+    /// has, all keep them, so that the rightful one hears a STOP while its token is expired.
+    pub(super) async fn drop_unconfirmed_rivals(&self, dispatched: &mut Dispatched) {
+        for rivals in std::mem::take(&mut dispatched.rivals) {
+            let mut unconfirmed = Vec::new();
+            for key @ (account, id) in &rivals {
+                let access = match self.directory.instance_of(*account, *id).await {
+                    Ok(Some(instance)) => self.has_access(&instance, ChangeSubject::Number).await,
+                    // Storing the events fails for the same reason, so the channel repeats them.
+                    _ => continue,
+                };
+                unconfirmed.extend((access != Ok(true)).then_some(key));
+            }
+            if unconfirmed.len() < rivals.len() {
+                for key in unconfirmed {
+                    dispatched.events.remove(key);
+                    dispatched.statements.remove(key);
+                }
+            }
+        }
     }
 
     async fn ask_channel(

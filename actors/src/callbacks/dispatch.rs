@@ -3,6 +3,7 @@
 //! An event follows only a route that is as current as other settings. While the cached app is
 //! older, a post looks up the numbers that it addresses, so it never waits for all of them.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -58,6 +59,8 @@ pub(super) struct Dispatched {
     /// Whether echoes, calls or changes were left out, because the version of a node is unknown.
     /// The other events are stored now, and the channel has to repeat the post.
     pub(super) is_incomplete: bool,
+    /// Instances of different accounts that have entered the same number, and the same app secret.
+    pub(super) rivals: BTreeSet<Vec<(AccountId, InstanceId)>>,
 }
 
 impl Callbacks {
@@ -171,7 +174,12 @@ impl Verified {
         } else if !is_known {
             dispatched.unknown += notice.events.len();
         }
-        for route in addressed.iter().filter(|route| route.signer == self.signer) {
+        let signed = addressed.iter().filter(|route| route.signer == self.signer);
+        if notice.number.is_some() && signed.clone().nth(1).is_some() {
+            let rivals = signed.clone().map(|route| (route.account, route.instance));
+            dispatched.rivals.insert(rivals.collect());
+        }
+        for route in signed {
             let (key, events) = (
                 (route.account, route.instance),
                 notice.events.iter().cloned(),

@@ -119,6 +119,7 @@ impl Callbacks {
     /// Those of [`Self::store`], or the owner does not respond.
     pub async fn send_to_owner(&self, request: ReportEvents) -> Result<(), EngineError> {
         let (router, shard) = (&self.node.shard_router, request.instance.id.shard());
+        self.note_arrival(request.instance.id);
         let standby = self.stand_by(&request.instance, &request.events);
         router
             .execute(shard, request, self)

@@ -255,7 +255,7 @@ async fn other_changes_go_once_to_webhooks_that_ask() -> Result<()> {
 async fn account_gets_only_its_verified_numbers_under_its_secret() -> Result<()> {
     let scenario = start().await?;
     let own = Bot::register(&scenario.customer, all_changes()).await?;
-    let mut others = Vec::new();
+    let (mut others, mut customers) = (Vec::new(), Vec::new());
     // The neighbour has another number of the app. The others only claim the first number and its
     // business account, without a token for them: one shares the app, and one does not.
     for (name, place, secret) in [
@@ -273,7 +273,9 @@ async fn account_gets_only_its_verified_numbers_under_its_secret() -> Result<()>
             .create_instance(account.id, &instance)
             .await
             .expect_status(201);
-        others.push(Bot::register(&scenario.operator.customer(&account.key), all_changes()).await?);
+        let customer = scenario.operator.customer(&account.key);
+        others.push(Bot::register(&customer, all_changes()).await?);
+        customers.push(customer);
     }
     let about = |place: u32, words: &str| change(place, "holograms", json!({ "words": words }));
     let mut mixed = callback_of(&[about(0, "mine"), about(1, "theirs"), template_approved()]);
@@ -295,6 +297,10 @@ async fn account_gets_only_its_verified_numbers_under_its_secret() -> Result<()>
     others[0]
         .assert_has(&with_template(about(1, "theirs")))
         .await;
+    let hello = inbound(&text("wamid.hello", SARA, "Hello"));
+    post_twice(&scenario, &hello).await;
+    own.posts(3).await;
+    assert_eq!(customers[1].inbound().await, [] as [Value; 0]);
     for other in &others[1..] {
         other.assert_has(&[]).await;
     }

@@ -5,8 +5,6 @@
 //! business in the United States can mean a number on Long Island or one in the Philippines. Zajil
 //! does not guess, because it has to check the opt-outs of the person who gets the message.
 
-use std::slice::from_ref;
-
 use zajil_actors::engine::{ListFilter, ListRequest};
 use zajil_actors::inbound;
 use zajil_contract::graph::NewMessage;
@@ -65,7 +63,9 @@ pub(super) async fn read(
 /// the instance has a message to them, and the latest one has not failed.
 async fn is_known(api: &ApiState, instance: &Instance, wa_id: &Address) -> Answer<bool> {
     let account = instance.account;
-    let written = inbound::of_person(api.rows(), (account, None), from_ref(wa_id), None, 1);
+    // Inbound messages are listed under the user id of their sender, if Meta has named one.
+    let addresses = api.identity().addresses_of(account, wa_id).await?;
+    let written = inbound::of_person(api.rows(), (account, None), &addresses, None, 1);
     if !written.await?.is_empty() {
         return Ok(true);
     }

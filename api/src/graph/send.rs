@@ -77,7 +77,7 @@ async fn send_message(
     };
     let is_relayed = instance.transport == numbers::CLOUD;
     let (input, client_ref) = (message.input.clone(), message.callback_data.clone());
-    let (mut target, mut file) = (None, None);
+    let (mut target, mut file, mut lane) = (None, None, Lane::Normal);
     // An error is kept in the draft, because a repeated request must get its first response.
     let payload = async {
         let address = recipient::read(call, instance, &message).await?;
@@ -102,6 +102,8 @@ async fn send_message(
             extra_fields::add(call, instance, message.extra_fields, &mut delivery).await?;
         if has_code_template || is_direct_code {
             refuse_held_code(call, instance, &payload, &delivery).await?;
+            // Meta's format has no priority, and a code must not expire behind other messages.
+            lane = Lane::High;
         }
         target = Some(RecipientRef::Address(address));
         Ok(payload)
@@ -113,7 +115,7 @@ async fn send_message(
         target,
         body: payload.map_or_else(DraftBody::Refused, DraftBody::Other),
         file,
-        lane: Lane::Normal,
+        lane,
         delivery,
         client_ref: client_ref.map(Box::from),
         is_relayed,

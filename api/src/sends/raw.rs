@@ -37,13 +37,14 @@ const MAX_NAME: usize = 64;
 
 /// The content goes into a field that is named after its type. As one of these, it could replace
 /// the recipient whose opt-outs were checked, the id by which statuses are found, or the whole
-/// request.
-const ENVELOPE: [&str; 14] = [
+/// request. `hsm` is Meta's former name for a template, whose purpose Zajil would not check.
+const ENVELOPE: [&str; 15] = [
     "access_token",
     "batch",
     "biz_opaque_callback_data",
     "context",
     "group_id",
+    "hsm",
     "message_id",
     "messaging_product",
     "method",

@@ -54,6 +54,8 @@ async fn login_code_lives_ten_minutes_unless_the_request_differs() -> Result<()>
     let longer = scenario.send_template(&to, &longer).await;
 
     assert_eq!(ttl_of(&scenario, by_graph).await, 600);
+    let queued = customer.must_get(&format!("/messages/{by_graph}")).await;
+    assert_eq!(queued["priority"], "high");
     assert_eq!(
         ttl_of(&scenario, ids(&plain.expect_status(201))[0]).await,
         600

@@ -83,7 +83,10 @@ async fn known_wa_id_works_although_it_has_two_readings() -> Result<()> {
         write_to(&scenario, to).await.expect_status(400);
     }
 
-    scenario.cloud_api.receive_text(writer, "Hello").await;
+    scenario
+        .cloud_api
+        .receive_text("+6592345678", "Hello")
+        .await;
     eventually(seconds(30), 1, async || {
         scenario.customer.inbound().await.len()
     })

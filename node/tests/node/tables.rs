@@ -204,7 +204,9 @@ async fn sweep_empties_every_table_that_has_a_lifetime() {
     for activity in Activity::ALL {
         let (node, _) = rows_of_sara(activity).await;
         let mut expiring = node.keys();
-        expiring.retain(|key| expires(&table_of(key)));
+        // The progress of a webhook stays with its endpoint. Only the error page in it expires.
+        let is_progress = |table: &Declaration| name(table).starts_with("progress of a webhook");
+        expiring.retain(|key| expires(&table_of(key)) && !is_progress(&table_of(key)));
         checked += expiring.len();
 
         node.sweep_after(DAYS_UNTIL_ALL_EXPIRES).await;

@@ -23,7 +23,7 @@ use zajil_tests::released::{VERSIONS, interface_folder, meta_format, read_text};
 use zajil_tests::test_run::temp_folder;
 
 /// The versions for which the two lists below excuse differences. Later versions have all of these
-/// changes already, so no difference from them is excused.
+/// changes already, so only [`WORDS_AFTER_0_4`] are excused for them.
 const EXCUSED_VERSIONS: [&str; 3] = ["0.1", "0.2", "0.3"];
 
 /// Differences from 0.1 that break no client. The change feed has new types of entries, which can
@@ -64,6 +64,10 @@ const NEW_WORDS: &[&str] = &[
     // Only messages in Meta's format, which no program for 0.3 or earlier sends.
     "raw",
 ];
+
+/// Causes of waits that version 0.4 does not have. It shows another cause for the first three, which
+/// is wrong, or none. For the last, it does not wait, and sends to people who have written STOP.
+const WORDS_AFTER_0_4: &[&str] = &["database", "node", "retry", "callback_repeats"];
 
 /// Prefix of the files, and path, of each OpenAPI document.
 const DOCUMENTS: [(&str, &str); 3] = [
@@ -185,13 +189,13 @@ fn operator_requests(account_id: &Value, backup: &Path) -> [(Method, &'static st
     ]
 }
 
-fn adds_only_new_words(change: &str) -> bool {
+fn adds_only(new_words: &[&str], change: &str) -> bool {
     let types = change.split_once(": ").map(|(_, types)| types);
     let sides = types.and_then(|types| types.split_once(" → "));
     sides.is_some_and(|(old, new)| {
         let old: Vec<_> = old.split(" | ").collect();
         let is_new =
-            |word: &&str| NEW_WORDS.contains(&word.trim_matches('"')) && !old.contains(word);
+            |word: &&str| new_words.contains(&word.trim_matches('"')) && !old.contains(word);
         let kept = new.split(" | ").filter(|word| !is_new(word));
         kept.eq(old.iter().copied())
     })
@@ -219,8 +223,9 @@ fn breaking_changes(version: &str, file: &str, today: &Interface) -> Result<Vec<
     };
     if EXCUSED_VERSIONS.contains(&version) {
         changes.retain(|change| !INTENDED_CHANGES.contains(&change.as_str()));
-        changes.retain(|change| !adds_only_new_words(change));
+        changes.retain(|change| !adds_only(NEW_WORDS, change));
     }
+    changes.retain(|change| !adds_only(WORDS_AFTER_0_4, change));
     // The quick build has no linked phones, so only the full build checks their metrics.
     changes.retain(|change| cfg!(feature = "full") || !change.starts_with("zajil_web_"));
     let named = |change: &String| format!("{version}/{file}: {change}");

@@ -267,6 +267,8 @@ export interface ReceivedEventData {
     content?: string | null;
     /** Value of `after` for `GET /messages/changes`, to read the later events. */
     cursor?: string | null;
+    /** `true` if your business wrote the message without Zajil, for example in the WhatsApp Business app. `sender` is then the person who got it. Lists and events have no echoes. */
+    echo?: boolean;
     /** The group in which the person wrote. */
     group_id?: string | null;
     /** Id of the message. */
@@ -293,6 +295,8 @@ export interface ReceivedEventData {
     selected?: InboundChoice | null;
     /** The person who wrote the message. */
     sender?: InboundSender;
+    /** `true` if another app or Meta's agent answers in this conversation. Do not answer such a message: Meta would refuse that, or take the conversation from its owner. */
+    standby?: boolean;
     /** Id of the inbound message that an `edit` or a `delete` changes. */
     target?: number | null;
     /** `true` if the end of `content` was cut off. */

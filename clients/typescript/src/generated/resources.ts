@@ -46,6 +46,11 @@ export class PeopleResource extends api.PeopleApi {
 }
 
 export class SuppressionsResource extends api.SuppressionsApi {
+    /** Yields the entries of all pages of `listDoubtfulOptOuts`. */
+    iterDoubtfulOptOuts(request: Omit<api.ListDoubtfulOptOutsRequest, 'page'> = {}, init?: RequestInit | api.InitOverrideFunction): AsyncGenerator<api.DoubtfulOptOut, void> {
+        return entries((cursor) => this.listDoubtfulOptOuts({ ...request, cursor }, init), (page) => page.data, request.cursor);
+    }
+
     /** Yields the entries of all pages of `listPossibleOptOuts`. */
     iterPossibleOptOuts(request: Omit<api.ListPossibleOptOutsRequest, 'page'> = {}, init?: RequestInit | api.InitOverrideFunction): AsyncGenerator<api.PossibleOptOut, void> {
         return entries((cursor) => this.listPossibleOptOuts({ ...request, cursor }, init), (page) => page.data, request.cursor);

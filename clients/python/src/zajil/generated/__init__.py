@@ -92,6 +92,9 @@ __all__ = [
     "DisabledReason",
     "DismissedOptOut",
     "Done",
+    "DoubtfulOptOut",
+    "DoubtfulOptOuts",
+    "DoubtfulOptOutsResponse",
     "Duplicates",
     "EarlierRows",
     "EditChannelTemplate",
@@ -135,6 +138,7 @@ __all__ = [
     "InstanceStats",
     "InstanceStatus",
     "InstanceStatusResponse",
+    "LiftedOptOut",
     "ListFormat",
     "ListRow",
     "ListSection",
@@ -373,6 +377,9 @@ from zajil.generated.models.direction import Direction as Direction
 from zajil.generated.models.disabled_reason import DisabledReason as DisabledReason
 from zajil.generated.models.dismissed_opt_out import DismissedOptOut as DismissedOptOut
 from zajil.generated.models.done import Done as Done
+from zajil.generated.models.doubtful_opt_out import DoubtfulOptOut as DoubtfulOptOut
+from zajil.generated.models.doubtful_opt_outs import DoubtfulOptOuts as DoubtfulOptOuts
+from zajil.generated.models.doubtful_opt_outs_response import DoubtfulOptOutsResponse as DoubtfulOptOutsResponse
 from zajil.generated.models.duplicates import Duplicates as Duplicates
 from zajil.generated.models.earlier_rows import EarlierRows as EarlierRows
 from zajil.generated.models.edit_channel_template import EditChannelTemplate as EditChannelTemplate
@@ -416,6 +423,7 @@ from zajil.generated.models.instance_name import InstanceName as InstanceName
 from zajil.generated.models.instance_stats import InstanceStats as InstanceStats
 from zajil.generated.models.instance_status import InstanceStatus as InstanceStatus
 from zajil.generated.models.instance_status_response import InstanceStatusResponse as InstanceStatusResponse
+from zajil.generated.models.lifted_opt_out import LiftedOptOut as LiftedOptOut
 from zajil.generated.models.list_format import ListFormat as ListFormat
 from zajil.generated.models.list_row import ListRow as ListRow
 from zajil.generated.models.list_section import ListSection as ListSection

@@ -271,6 +271,8 @@ ReceivedEventData = TypedDict("ReceivedEventData", {
     "content": NotRequired[str | None],
     # Value of `after` for `GET /messages/changes`, to read the later events.
     "cursor": NotRequired[str | None],
+    # `true` if your business wrote the message without Zajil, for example in the WhatsApp Business app. `sender` is then the person who got it. Lists and events have no echoes.
+    "echo": NotRequired[bool],
     # The group in which the person wrote.
     "group_id": NotRequired[str | None],
     # Id of the message.
@@ -297,6 +299,8 @@ ReceivedEventData = TypedDict("ReceivedEventData", {
     "selected": NotRequired[InboundChoice | None],
     # The person who wrote the message.
     "sender": NotRequired[InboundSender],
+    # `true` if another app or Meta's agent answers in this conversation. Do not answer such a message: Meta would refuse that, or take the conversation from its owner.
+    "standby": NotRequired[bool],
     # Id of the inbound message that an `edit` or a `delete` changes.
     "target": NotRequired[int | None],
     # `true` if the end of `content` was cut off.

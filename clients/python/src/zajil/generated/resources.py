@@ -3164,6 +3164,52 @@ class SuppressionsResource(SuppressionsApi):
         'Dismisses a possible opt-out.'
         return call_with_fields(super().dismiss_possible_opt_out, DismissedOptOut, args, kwargs)
 
+    @overload
+    def lift_doubtful_opt_out(
+        self,
+        *,
+        country: Optional[str] = ...,
+        phone_number: str,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> OptOutDecisionResponse:
+        'Lifts a doubtful opt-out.'
+
+    @overload
+    def lift_doubtful_opt_out(
+        self,
+        body: LiftedOptOut,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> OptOutDecisionResponse:
+        'Lifts a doubtful opt-out.'
+
+    def lift_doubtful_opt_out(self, *args: Any, **kwargs: Any) -> OptOutDecisionResponse:
+        'Lifts a doubtful opt-out.'
+        return call_with_fields(super().lift_doubtful_opt_out, LiftedOptOut, args, kwargs)
+
+    def iter_doubtful_opt_outs(
+        self,
+        *,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> Iterator[DoubtfulOptOut]:
+        """Yields the entries of all pages of `list_doubtful_opt_outs`."""
+        return entries(self.list_doubtful_opt_outs, 'data', per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
     def iter_possible_opt_outs(
         self,
         *,
@@ -3327,6 +3373,65 @@ class AsyncSuppressionsResource:
     ) -> ImportedResponse:
         'Opts out all recipients of a list.'
         return await self._threads.wrap(self._resource.import_suppressions)(body=body, scope=scope, reason=reason, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    @overload
+    async def lift_doubtful_opt_out(
+        self,
+        *,
+        country: Optional[str] = ...,
+        phone_number: str,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> OptOutDecisionResponse:
+        'Lifts a doubtful opt-out.'
+
+    @overload
+    async def lift_doubtful_opt_out(
+        self,
+        body: LiftedOptOut,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> OptOutDecisionResponse:
+        'Lifts a doubtful opt-out.'
+
+    async def lift_doubtful_opt_out(self, *args: Any, **kwargs: Any) -> OptOutDecisionResponse:
+        'Lifts a doubtful opt-out.'
+        return await self._threads.wrap(self._resource.lift_doubtful_opt_out)(*args, **kwargs)
+
+    async def list_doubtful_opt_outs(
+        self,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> DoubtfulOptOutsResponse:
+        'Lists opt-outs that only a word such as "Cancel" has caused.'
+        return await self._threads.wrap(self._resource.list_doubtful_opt_outs)(per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    def iter_doubtful_opt_outs(
+        self,
+        *,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> AsyncIterator[DoubtfulOptOut]:
+        """Yields the entries of all pages of `list_doubtful_opt_outs`."""
+        return entries_async(self.list_doubtful_opt_outs, 'data', per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
     async def list_possible_opt_outs(
         self,
@@ -4024,6 +4129,7 @@ class WebhooksResource(WebhooksApi):
         self,
         *,
         accept_redirects: Optional[bool] = ...,
+        all_changes: Optional[bool] = ...,
         enabled: Optional[bool] = ...,
         events: Optional[List[Union[EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
         events_per_post: Optional[int] = ...,
@@ -4163,6 +4269,7 @@ class WebhooksResource(WebhooksApi):
         id: int,
         *,
         accept_redirects: Optional[bool] = ...,
+        all_changes: Optional[bool] = ...,
         enabled: Optional[bool] = ...,
         events: Optional[List[Union[EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
         events_per_post: Optional[int] = ...,
@@ -4208,6 +4315,7 @@ class AsyncWebhooksResource:
         self,
         *,
         accept_redirects: Optional[bool] = ...,
+        all_changes: Optional[bool] = ...,
         enabled: Optional[bool] = ...,
         events: Optional[List[Union[EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
         events_per_post: Optional[int] = ...,
@@ -4414,6 +4522,7 @@ class AsyncWebhooksResource:
         id: int,
         *,
         accept_redirects: Optional[bool] = ...,
+        all_changes: Optional[bool] = ...,
         enabled: Optional[bool] = ...,
         events: Optional[List[Union[EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap', 'template.changed']]]] = ...,
         events_per_post: Optional[int] = ...,

@@ -7,9 +7,11 @@ import type {
     ConfirmedOptOut,
     DismissedOptOut,
     Done,
+    DoubtfulOptOutsResponse,
     Failure,
     HiddenRows,
     ImportedResponse,
+    LiftedOptOut,
     NewSuppression,
     OptOutDecisionResponse,
     OptOutScope,
@@ -91,6 +93,28 @@ export interface ImportSuppressionsRequest {
      * What happens to hidden and filtered rows of a workbook. Default: include
      */
     hidden_rows?: HiddenRows;
+}
+
+export interface LiftDoubtfulOptOutRequest {
+    /**
+     * 
+     */
+    body: LiftedOptOut;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
+}
+
+export interface ListDoubtfulOptOutsRequest {
+    /**
+     * Entries on a page: 50 by default, at most 200
+     */
+    per_page?: number;
+    /**
+     * The next_cursor of the previous page
+     */
+    cursor?: string;
 }
 
 export interface ListPossibleOptOutsRequest {
@@ -428,6 +452,114 @@ export class SuppressionsApi extends runtime.BaseAPI {
      */
     async importSuppressions(requestParameters: ImportSuppressionsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ImportedResponse> {
         const response = await this.importSuppressionsRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for liftDoubtfulOptOut without sending the request
+     */
+    async liftDoubtfulOptOutRequestOpts(requestParameters: LiftDoubtfulOptOutRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling liftDoubtfulOptOut().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/doubtful-opt-outs/lift`;
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * It ends under all addresses of the person. Your own entry stays, and so does whatever the person has clearly stopped. The response is 409 if they have no doubtful opt-out.
+     * Lifts a doubtful opt-out.
+     */
+    async liftDoubtfulOptOutRaw(requestParameters: LiftDoubtfulOptOutRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<OptOutDecisionResponse>> {
+        const requestOptions = await this.liftDoubtfulOptOutRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * It ends under all addresses of the person. Your own entry stays, and so does whatever the person has clearly stopped. The response is 409 if they have no doubtful opt-out.
+     * Lifts a doubtful opt-out.
+     */
+    async liftDoubtfulOptOut(requestParameters: LiftDoubtfulOptOutRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<OptOutDecisionResponse> {
+        const response = await this.liftDoubtfulOptOutRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for listDoubtfulOptOuts without sending the request
+     */
+    async listDoubtfulOptOutsRequestOpts(requestParameters: ListDoubtfulOptOutsRequest): Promise<runtime.RequestOpts> {
+        const queryParameters: any = {};
+
+        if (requestParameters['per_page'] != null) {
+            queryParameters['per_page'] = requestParameters['per_page'];
+        }
+
+        if (requestParameters['cursor'] != null) {
+            queryParameters['cursor'] = requestParameters['cursor'];
+        }
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/doubtful-opt-outs`;
+
+        return {
+            path: urlPath,
+            method: 'GET',
+            headers: headerParameters,
+            query: queryParameters,
+        };
+    }
+
+    /**
+     * It also has the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.
+     * Lists opt-outs that only a word such as \"Cancel\" has caused.
+     */
+    async listDoubtfulOptOutsRaw(requestParameters: ListDoubtfulOptOutsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<DoubtfulOptOutsResponse>> {
+        const requestOptions = await this.listDoubtfulOptOutsRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * It also has the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.
+     * Lists opt-outs that only a word such as \"Cancel\" has caused.
+     */
+    async listDoubtfulOptOuts(requestParameters: ListDoubtfulOptOutsRequest = {}, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<DoubtfulOptOutsResponse> {
+        const response = await this.listDoubtfulOptOutsRaw(requestParameters, initOverrides);
         return await response.value();
     }
 

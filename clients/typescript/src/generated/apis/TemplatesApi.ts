@@ -281,7 +281,7 @@ export class TemplatesApi extends runtime.BaseAPI {
     }
 
     /**
-     * Nothing changes at Meta. It holds for all instances of the account, all languages of the template that have the label, and later taps in messages that are already sent.
+     * Nothing changes at Meta. It holds for all instances of the account, all languages of the template that have the label, and messages that are already sent. Earlier taps count, too, unless the person has written START since. A warning says how many people that opts out.
      * Declares that a quick reply of a template opts out.
      */
     async declareStopButtonRaw(requestParameters: DeclareStopButtonRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<DeclaredStopButtonResponse>> {
@@ -292,7 +292,7 @@ export class TemplatesApi extends runtime.BaseAPI {
     }
 
     /**
-     * Nothing changes at Meta. It holds for all instances of the account, all languages of the template that have the label, and later taps in messages that are already sent.
+     * Nothing changes at Meta. It holds for all instances of the account, all languages of the template that have the label, and messages that are already sent. Earlier taps count, too, unless the person has written START since. A warning says how many people that opts out.
      * Declares that a quick reply of a template opts out.
      */
     async declareStopButton(requestParameters: DeclareStopButtonRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<DeclaredStopButtonResponse> {

@@ -2040,6 +2040,77 @@ export interface Done {
      */
     success: boolean;
 }
+/**
+ * An opt-out whose reply may have meant something else.
+ * @export
+ * @interface DoubtfulOptOut
+ */
+export interface DoubtfulOptOut {
+    /**
+     * Id of the inbound message. `null` if you may not use its instance.
+     */
+    message_id?: number | null;
+    /**
+     * Phone number or user id.
+     */
+    phone_number: string;
+    /**
+     * What the reply has stopped: `all` messages or `marketing` only.
+     */
+    scope: OptOutScope;
+    /**
+     * What the person wrote. `null` like `message_id`.
+     */
+    text?: string | null;
+    /**
+     * Time of the reply.
+     */
+    written_at: string;
+}
+
+
+/**
+ * A page of doubtful opt-outs.
+ * @export
+ * @interface DoubtfulOptOuts
+ */
+export interface DoubtfulOptOuts {
+    /**
+     * Entries of this page.
+     */
+    data: Array<DoubtfulOptOut>;
+    /**
+     * Pass this as `cursor` to get the next page. `null` on the last page.
+     */
+    next_cursor?: string | null;
+}
+/**
+ * A successful response.
+ * @export
+ * @interface DoubtfulOptOutsResponse
+ */
+export interface DoubtfulOptOutsResponse {
+    /**
+     * The first 50 warnings, with codes.
+     */
+    causes?: Array<ErrorCause>;
+    /**
+     * 
+     */
+    data: DoubtfulOptOuts;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
+}
 
 /**
  * 
@@ -2780,6 +2851,11 @@ export interface Inbound {
      */
     content?: string | null;
     /**
+     * `true` if your business wrote the message without Zajil, for example in the WhatsApp
+     * Business app. `sender` is then the person who got it. Lists and events have no echoes.
+     */
+    echo?: boolean;
+    /**
      * The group in which the person wrote.
      */
     group_id?: string | null;
@@ -2837,6 +2913,11 @@ export interface Inbound {
      * The person who wrote the message.
      */
     sender: InboundSender;
+    /**
+     * `true` if another app or Meta's agent answers in this conversation. Do not answer such a
+     * message: Meta would refuse that, or take the conversation from its owner.
+     */
+    standby?: boolean;
     /**
      * Id of the inbound message that an `edit` or a `delete` changes.
      */
@@ -3051,7 +3132,7 @@ export interface Instance {
      */
     created_at: string;
     /**
-     * The restriction, if the first of the `problems` is one.
+     * The restriction, if `waiting_for` is one.
      */
     hold?: Hold | null;
     /**
@@ -3068,9 +3149,13 @@ export interface Instance {
     phone_number?: string | null;
     /**
      * What stops messages: the `pause_cause`, `paused`, `suspended`, the `reason` of a closed
-     * connection and of each hold, and the `cause` of each fault.
+     * connection and of each hold, the `cause` of each fault, and `callback_repeats`.
      */
     problems?: Array<string>;
+    /**
+     * What keeps all or some messages back: one of the `problems`, or the `cause` of a wait.
+     */
+    waiting_for?: string | null;
     /**
      * Each `kind` among the `channel_warnings` of the instance.
      */
@@ -3136,6 +3221,10 @@ export interface InstanceDetail {
      * Name of the instance.
      */
     instance_name: string;
+    /**
+     * The wait of marketing for callbacks that the channel has to repeat, such as after an outage.
+     */
+    marketing_waiting?: Wait | null;
     /**
      * Number of people to whom the number may write first within a day, in the channel's own
      * words.
@@ -3355,6 +3444,22 @@ export interface InstanceStatusResponse {
      * Fields that were ignored, and other warnings.
      */
     warnings?: Array<string> | null;
+}
+/**
+ * A person whose reply did not ask to stop.
+ * @export
+ * @interface LiftedOptOut
+ */
+export interface LiftedOptOut {
+    /**
+     * Country (ISO 3166) of a `phone_number` without a country code. Default: the account's
+     * country.
+     */
+    country?: string | null;
+    /**
+     * Phone number or user id.
+     */
+    phone_number: string;
 }
 
 /**
@@ -4478,6 +4583,11 @@ export interface NewWebhook {
      */
     accept_redirects?: boolean | null;
     /**
+     * For the format `meta`: whether Meta's other changes are sent too, such as echoes, calls,
+     * the statuses of templates, and those of messages that Zajil did not send.
+     */
+    all_changes?: boolean | null;
+    /**
      * Whether events are sent now. Default: `true`. A webhook that is enabled later also gets
      * what has happened since its creation, up to 7 days.
      */
@@ -4564,7 +4674,7 @@ export const OnInvalid = {
 export type OnInvalid = typeof OnInvalid[keyof typeof OnInvalid];
 
 /**
- * A stored decision about a possible opt-out.
+ * A stored decision about a possible or a doubtful opt-out.
  * @export
  * @interface OptOutDecision
  */
@@ -4856,11 +4966,16 @@ export interface PersonExport {
      */
     addresses: Array<string>;
     /**
+     * What Meta posted about the person, as far as it is stored for webhooks in Meta's format.
+     */
+    callbacks?: Array<object>;
+    /**
      * Contacts with their phone number.
      */
     contacts: Array<Contact>;
     /**
-     * Messages from the person, newest first. Their files are at `media.url`.
+     * Messages from the person and echoes of those to them, newest first. Their files are at
+     * `media.url`.
      */
     inbound: Array<Inbound>;
     /**
@@ -4929,6 +5044,11 @@ export interface PersonMessage {
      * `outbound` for a message to the person, `inbound` for one from them.
      */
     direction: Direction;
+    /**
+     * `true` for an outbound message that your business wrote without Zajil, for example in the
+     * WhatsApp Business app. It has no status, and its details are at `/messages/inbound/{id}`.
+     */
+    echo?: boolean;
     /**
      * Id of the message. Its details are at `/messages/{id}` or `/messages/inbound/{id}`.
      */
@@ -7483,6 +7603,7 @@ export const WaitCause = {
     Database: 'database',
     Node: 'node',
     Retry: 'retry',
+    CallbackRepeats: 'callback_repeats',
 } as const;
 export type WaitCause = typeof WaitCause[keyof typeof WaitCause];
 
@@ -7532,6 +7653,10 @@ export interface Webhook {
      * Whether 302 and 303 count as delivered, as Google Apps Script answers. They are not followed.
      */
     accept_redirects?: boolean;
+    /**
+     * For the format `meta`: whether the URL also gets Meta's other changes, such as echoes.
+     */
+    all_changes?: boolean;
     /**
      * Age in seconds of the oldest event that waits for its first answer. 0 if there is none.
      */
@@ -7643,6 +7768,11 @@ export interface WebhookChange {
      * followed.
      */
     accept_redirects?: boolean | null;
+    /**
+     * For the format `meta`: whether Meta's other changes are sent too, such as echoes, calls,
+     * the statuses of templates, and those of messages that Zajil did not send.
+     */
+    all_changes?: boolean | null;
     /**
      * `false` stops the events. `true` sends what has happened meanwhile, up to 7 days, and all
      * later events.

@@ -12,8 +12,10 @@ from typing_extensions import Annotated
 from zajil.generated.models.confirmed_opt_out import ConfirmedOptOut
 from zajil.generated.models.dismissed_opt_out import DismissedOptOut
 from zajil.generated.models.done import Done
+from zajil.generated.models.doubtful_opt_outs_response import DoubtfulOptOutsResponse
 from zajil.generated.models.hidden_rows import HiddenRows
 from zajil.generated.models.imported_response import ImportedResponse
+from zajil.generated.models.lifted_opt_out import LiftedOptOut
 from zajil.generated.models.new_suppression import NewSuppression
 from zajil.generated.models.opt_out_decision_response import OptOutDecisionResponse
 from zajil.generated.models.opt_out_scope import OptOutScope
@@ -1723,6 +1725,635 @@ class SuppressionsApi:
         return self.api_client.param_serialize(
             method='POST',
             resource_path='/suppressions/import',
+            path_params=_path_params,
+            query_params=_query_params,
+            header_params=_header_params,
+            body=_body_params,
+            post_params=_form_params,
+            files=_files,
+            auth_settings=_auth_settings,
+            collection_formats=_collection_formats,
+            _host=_host,
+            _request_auth=_request_auth
+        )
+
+
+
+
+    @validate_call
+    def lift_doubtful_opt_out(
+        self,
+        body: LiftedOptOut,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> OptOutDecisionResponse:
+        """Lifts a doubtful opt-out.
+
+        It ends under all addresses of the person. Your own entry stays, and so does whatever the person has clearly stopped. The response is 409 if they have no doubtful opt-out.
+
+        :param body: (required)
+        :type body: LiftedOptOut
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._lift_doubtful_opt_out_serialize(
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "OptOutDecisionResponse",
+            '202': "OptOutDecisionResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        ).data
+
+
+    @validate_call
+    def lift_doubtful_opt_out_with_http_info(
+        self,
+        body: LiftedOptOut,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ApiResponse[OptOutDecisionResponse]:
+        """Lifts a doubtful opt-out.
+
+        It ends under all addresses of the person. Your own entry stays, and so does whatever the person has clearly stopped. The response is 409 if they have no doubtful opt-out.
+
+        :param body: (required)
+        :type body: LiftedOptOut
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._lift_doubtful_opt_out_serialize(
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "OptOutDecisionResponse",
+            '202': "OptOutDecisionResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        )
+
+
+    @validate_call
+    def lift_doubtful_opt_out_without_preload_content(
+        self,
+        body: LiftedOptOut,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> RESTResponseType:
+        """Lifts a doubtful opt-out.
+
+        It ends under all addresses of the person. Your own entry stays, and so does whatever the person has clearly stopped. The response is 409 if they have no doubtful opt-out.
+
+        :param body: (required)
+        :type body: LiftedOptOut
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._lift_doubtful_opt_out_serialize(
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "OptOutDecisionResponse",
+            '202': "OptOutDecisionResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        return response_data.response
+
+
+    def _lift_doubtful_opt_out_serialize(
+        self,
+        body,
+        idempotency_key,
+        _request_auth,
+        _content_type,
+        _headers,
+        _host_index,
+    ) -> RequestSerialized:
+
+        _host = None
+
+        _collection_formats: Dict[str, str] = {
+        }
+
+        _path_params: Dict[str, str] = {}
+        _query_params: List[Tuple[str, str]] = []
+        _header_params: Dict[str, Optional[str]] = _headers or {}
+        _form_params: List[Tuple[str, str]] = []
+        _files: Dict[
+            str, Union[str, bytes, List[str], List[bytes], List[Tuple[str, bytes]]]
+        ] = {}
+        _body_params: Optional[bytes] = None
+
+        # process the path parameters
+        # process the query parameters
+        # process the header parameters
+        if idempotency_key is not None:
+            _header_params['Idempotency-Key'] = idempotency_key
+        # process the form parameters
+        # process the body parameter
+        if body is not None:
+            _body_params = body
+
+
+        # set the HTTP header `Accept`
+        if 'Accept' not in _header_params:
+            _header_params['Accept'] = self.api_client.select_header_accept(
+                [
+                    'application/json'
+                ]
+            )
+
+        # set the HTTP header `Content-Type`
+        if _content_type:
+            _header_params['Content-Type'] = _content_type
+        else:
+            _default_content_type = (
+                self.api_client.select_header_content_type(
+                    [
+                        'application/json'
+                    ]
+                )
+            )
+            if _default_content_type is not None:
+                _header_params['Content-Type'] = _default_content_type
+
+        # authentication setting
+        _auth_settings: List[str] = [
+            'api_key'
+        ]
+
+        return self.api_client.param_serialize(
+            method='POST',
+            resource_path='/doubtful-opt-outs/lift',
+            path_params=_path_params,
+            query_params=_query_params,
+            header_params=_header_params,
+            body=_body_params,
+            post_params=_form_params,
+            files=_files,
+            auth_settings=_auth_settings,
+            collection_formats=_collection_formats,
+            _host=_host,
+            _request_auth=_request_auth
+        )
+
+
+
+
+    @validate_call
+    def list_doubtful_opt_outs(
+        self,
+        per_page: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Entries on a page: 50 by default, at most 200")] = None,
+        cursor: Annotated[Optional[StrictStr], Field(description="The next_cursor of the previous page")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> DoubtfulOptOutsResponse:
+        """Lists opt-outs that only a word such as \"Cancel\" has caused.
+
+        It also has the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.
+
+        :param per_page: Entries on a page: 50 by default, at most 200
+        :type per_page: int
+        :param cursor: The next_cursor of the previous page
+        :type cursor: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._list_doubtful_opt_outs_serialize(
+            per_page=per_page,
+            cursor=cursor,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "DoubtfulOptOutsResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        ).data
+
+
+    @validate_call
+    def list_doubtful_opt_outs_with_http_info(
+        self,
+        per_page: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Entries on a page: 50 by default, at most 200")] = None,
+        cursor: Annotated[Optional[StrictStr], Field(description="The next_cursor of the previous page")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ApiResponse[DoubtfulOptOutsResponse]:
+        """Lists opt-outs that only a word such as \"Cancel\" has caused.
+
+        It also has the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.
+
+        :param per_page: Entries on a page: 50 by default, at most 200
+        :type per_page: int
+        :param cursor: The next_cursor of the previous page
+        :type cursor: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._list_doubtful_opt_outs_serialize(
+            per_page=per_page,
+            cursor=cursor,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "DoubtfulOptOutsResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        )
+
+
+    @validate_call
+    def list_doubtful_opt_outs_without_preload_content(
+        self,
+        per_page: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Entries on a page: 50 by default, at most 200")] = None,
+        cursor: Annotated[Optional[StrictStr], Field(description="The next_cursor of the previous page")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> RESTResponseType:
+        """Lists opt-outs that only a word such as \"Cancel\" has caused.
+
+        It also has the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.
+
+        :param per_page: Entries on a page: 50 by default, at most 200
+        :type per_page: int
+        :param cursor: The next_cursor of the previous page
+        :type cursor: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._list_doubtful_opt_outs_serialize(
+            per_page=per_page,
+            cursor=cursor,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "DoubtfulOptOutsResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        return response_data.response
+
+
+    def _list_doubtful_opt_outs_serialize(
+        self,
+        per_page,
+        cursor,
+        _request_auth,
+        _content_type,
+        _headers,
+        _host_index,
+    ) -> RequestSerialized:
+
+        _host = None
+
+        _collection_formats: Dict[str, str] = {
+        }
+
+        _path_params: Dict[str, str] = {}
+        _query_params: List[Tuple[str, str]] = []
+        _header_params: Dict[str, Optional[str]] = _headers or {}
+        _form_params: List[Tuple[str, str]] = []
+        _files: Dict[
+            str, Union[str, bytes, List[str], List[bytes], List[Tuple[str, bytes]]]
+        ] = {}
+        _body_params: Optional[bytes] = None
+
+        # process the path parameters
+        # process the query parameters
+        if per_page is not None:
+            
+            _query_params.append(('per_page', per_page))
+            
+        if cursor is not None:
+            
+            _query_params.append(('cursor', cursor))
+            
+        # process the header parameters
+        # process the form parameters
+        # process the body parameter
+
+
+        # set the HTTP header `Accept`
+        if 'Accept' not in _header_params:
+            _header_params['Accept'] = self.api_client.select_header_accept(
+                [
+                    'application/json'
+                ]
+            )
+
+
+        # authentication setting
+        _auth_settings: List[str] = [
+            'api_key'
+        ]
+
+        return self.api_client.param_serialize(
+            method='GET',
+            resource_path='/doubtful-opt-outs',
             path_params=_path_params,
             query_params=_query_params,
             header_params=_header_params,

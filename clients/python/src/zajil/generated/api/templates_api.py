@@ -702,7 +702,7 @@ class TemplatesApi:
     ) -> DeclaredStopButtonResponse:
         """Declares that a quick reply of a template opts out.
 
-        Nothing changes at Meta. It holds for all instances of the account, all languages of the template that have the label, and later taps in messages that are already sent.
+        Nothing changes at Meta. It holds for all instances of the account, all languages of the template that have the label, and messages that are already sent. Earlier taps count, too, unless the person has written START since. A warning says how many people that opts out.
 
         :param body: (required)
         :type body: NewStopButton
@@ -780,7 +780,7 @@ class TemplatesApi:
     ) -> ApiResponse[DeclaredStopButtonResponse]:
         """Declares that a quick reply of a template opts out.
 
-        Nothing changes at Meta. It holds for all instances of the account, all languages of the template that have the label, and later taps in messages that are already sent.
+        Nothing changes at Meta. It holds for all instances of the account, all languages of the template that have the label, and messages that are already sent. Earlier taps count, too, unless the person has written START since. A warning says how many people that opts out.
 
         :param body: (required)
         :type body: NewStopButton
@@ -858,7 +858,7 @@ class TemplatesApi:
     ) -> RESTResponseType:
         """Declares that a quick reply of a template opts out.
 
-        Nothing changes at Meta. It holds for all instances of the account, all languages of the template that have the label, and later taps in messages that are already sent.
+        Nothing changes at Meta. It holds for all instances of the account, all languages of the template that have the label, and messages that are already sent. Earlier taps count, too, unless the person has written START since. A warning says how many people that opts out.
 
         :param body: (required)
         :type body: NewStopButton

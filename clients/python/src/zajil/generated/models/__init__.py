@@ -68,6 +68,9 @@ from zajil.generated.models.direction import Direction
 from zajil.generated.models.disabled_reason import DisabledReason
 from zajil.generated.models.dismissed_opt_out import DismissedOptOut
 from zajil.generated.models.done import Done
+from zajil.generated.models.doubtful_opt_out import DoubtfulOptOut
+from zajil.generated.models.doubtful_opt_outs import DoubtfulOptOuts
+from zajil.generated.models.doubtful_opt_outs_response import DoubtfulOptOutsResponse
 from zajil.generated.models.duplicates import Duplicates
 from zajil.generated.models.earlier_rows import EarlierRows
 from zajil.generated.models.edit_channel_template import EditChannelTemplate
@@ -111,6 +114,7 @@ from zajil.generated.models.instance_name import InstanceName
 from zajil.generated.models.instance_stats import InstanceStats
 from zajil.generated.models.instance_status import InstanceStatus
 from zajil.generated.models.instance_status_response import InstanceStatusResponse
+from zajil.generated.models.lifted_opt_out import LiftedOptOut
 from zajil.generated.models.list_format import ListFormat
 from zajil.generated.models.list_row import ListRow
 from zajil.generated.models.list_section import ListSection

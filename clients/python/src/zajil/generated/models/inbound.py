@@ -9,7 +9,7 @@ import re  # noqa: F401
 import json
 
 from datetime import datetime
-from pydantic import BaseModel, ConfigDict, Field, StrictStr
+from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.inbound_choice import InboundChoice
@@ -28,6 +28,7 @@ class Inbound(BaseModel):
     batch_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the batch for which this message counts as a reply.")
     channel_object: Optional[Dict[str, Any]] = Field(default=None, description="The message as the channel reported it. `null` if it is larger than 32 KiB. A linked phone has only `order` and `referral` here.")
     content: Optional[StrictStr] = Field(default=None, description="Text, caption, emoji or label.")
+    echo: Optional[StrictBool] = Field(default=None, description="`true` if your business wrote the message without Zajil, for example in the WhatsApp Business app. `sender` is then the person who got it. Lists and events have no echoes.")
     group_id: Optional[StrictStr] = Field(default=None, description="The group in which the person wrote.")
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the message.")
     instance: InstanceName = Field(description="Instance that received the message.")
@@ -42,10 +43,11 @@ class Inbound(BaseModel):
     reply_to: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of your message that this one replies to, or of the poll of a `poll_vote`.")
     selected: Optional[InboundChoice] = Field(default=None, description="Button or list row that the person chose.")
     sender: InboundSender = Field(description="The person who wrote the message.")
+    standby: Optional[StrictBool] = Field(default=None, description="`true` if another app or Meta's agent answers in this conversation. Do not answer such a message: Meta would refuse that, or take the conversation from its owner.")
     target: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the inbound message that an `edit` or a `delete` changes.")
     written_at: Optional[datetime] = Field(default=None, description="Time at which the person sent the message, in whole seconds. After an outage, messages arrive late and in another order.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["batch_id", "channel_object", "content", "group_id", "id", "instance", "media", "message_key", "message_type", "options", "order", "received_at", "referral", "referred_product", "reply_to", "selected", "sender", "target", "written_at"]
+    __properties: ClassVar[List[str]] = ["batch_id", "channel_object", "content", "echo", "group_id", "id", "instance", "media", "message_key", "message_type", "options", "order", "received_at", "referral", "referred_product", "reply_to", "selected", "sender", "standby", "target", "written_at"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -184,6 +186,7 @@ class Inbound(BaseModel):
             "batch_id": obj.get("batch_id"),
             "channel_object": obj.get("channel_object"),
             "content": obj.get("content"),
+            "echo": obj.get("echo"),
             "group_id": obj.get("group_id"),
             "id": obj.get("id"),
             "instance": InstanceName.from_dict(obj["instance"]) if obj.get("instance") is not None else None,
@@ -198,6 +201,7 @@ class Inbound(BaseModel):
             "reply_to": obj.get("reply_to"),
             "selected": InboundChoice.from_dict(obj["selected"]) if obj.get("selected") is not None else None,
             "sender": InboundSender.from_dict(obj["sender"]) if obj.get("sender") is not None else None,
+            "standby": obj.get("standby"),
             "target": obj.get("target"),
             "written_at": obj.get("written_at")
         })

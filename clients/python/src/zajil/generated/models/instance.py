@@ -24,14 +24,15 @@ class Instance(BaseModel):
     """ # noqa: E501
     connection_status: ConnectionStatus = Field(description="`open`, `connecting` or `close`.")
     created_at: datetime = Field(description="Time at which the instance was created.")
-    hold: Optional[Hold] = Field(default=None, description="The restriction, if the first of the `problems` is one.")
+    hold: Optional[Hold] = Field(default=None, description="The restriction, if `waiting_for` is one.")
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the instance.")
     instance_name: StrictStr = Field(description="Name of the instance.")
     phone_number: Optional[StrictStr] = Field(default=None, description="Phone number in E.164 format, once it is known.")
-    problems: Optional[List[StrictStr]] = Field(default=None, description="What stops messages: the `pause_cause`, `paused`, `suspended`, the `reason` of a closed connection and of each hold, and the `cause` of each fault.")
+    problems: Optional[List[StrictStr]] = Field(default=None, description="What stops messages: the `pause_cause`, `paused`, `suspended`, the `reason` of a closed connection and of each hold, the `cause` of each fault, and `callback_repeats`.")
+    waiting_for: Optional[StrictStr] = Field(default=None, description="What keeps all or some messages back: one of the `problems`, or the `cause` of a wait.")
     warning_kinds: Optional[List[StrictStr]] = Field(default=None, description="Each `kind` among the `channel_warnings` of the instance.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["connection_status", "created_at", "hold", "id", "instance_name", "phone_number", "problems", "warning_kinds"]
+    __properties: ClassVar[List[str]] = ["connection_status", "created_at", "hold", "id", "instance_name", "phone_number", "problems", "waiting_for", "warning_kinds"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -93,6 +94,11 @@ class Instance(BaseModel):
         if self.phone_number is None and "phone_number" in self.model_fields_set:
             _dict['phone_number'] = None
 
+        # set to None if waiting_for (nullable) is None
+        # and model_fields_set contains the field
+        if self.waiting_for is None and "waiting_for" in self.model_fields_set:
+            _dict['waiting_for'] = None
+
         return _dict
 
     @classmethod
@@ -112,6 +118,7 @@ class Instance(BaseModel):
             "instance_name": obj.get("instance_name"),
             "phone_number": obj.get("phone_number"),
             "problems": obj.get("problems"),
+            "waiting_for": obj.get("waiting_for"),
             "warning_kinds": obj.get("warning_kinds")
         })
         # store additional fields in additional_properties

@@ -46,6 +46,7 @@ class InstanceDetail(BaseModel):
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the instance.")
     in_flight: Annotated[int, Field(strict=True, ge=0)] = Field(description="Messages that were passed to the channel, which has not confirmed or refused them yet.")
     instance_name: StrictStr = Field(description="Name of the instance.")
+    marketing_waiting: Optional[Wait] = Field(default=None, description="The wait of marketing for callbacks that the channel has to repeat, such as after an outage.")
     messaging_limit: Optional[StrictStr] = Field(default=None, description="Number of people to whom the number may write first within a day, in the channel's own words.")
     missing: Optional[List[StrictStr]] = Field(default=None, description="With status 202: the instances that have not confirmed the change yet.")
     pacing: Pacing = Field(description="How fast the instance may send.")
@@ -63,7 +64,7 @@ class InstanceDetail(BaseModel):
     waiting: Optional[Wait] = Field(default=None, description="What keeps the instance from sending any message.")
     webhook_url: Optional[StrictStr] = Field(default=None, description="URL to which the channel must send its events.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["ban", "channel_warnings", "connection_status", "created_at", "depth", "faults", "first_contacts", "first_sync", "held", "holds", "id", "in_flight", "instance_name", "messaging_limit", "missing", "pacing", "pause_cause", "paused", "phone_number", "quality", "queue_while_disconnected", "rate_now", "reason", "restricted_until", "session_detail", "transport", "transport_settings", "waiting", "webhook_url"]
+    __properties: ClassVar[List[str]] = ["ban", "channel_warnings", "connection_status", "created_at", "depth", "faults", "first_contacts", "first_sync", "held", "holds", "id", "in_flight", "instance_name", "marketing_waiting", "messaging_limit", "missing", "pacing", "pause_cause", "paused", "phone_number", "quality", "queue_while_disconnected", "rate_now", "reason", "restricted_until", "session_detail", "transport", "transport_settings", "waiting", "webhook_url"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -137,6 +138,9 @@ class InstanceDetail(BaseModel):
             for _item_holds in self.holds:
                 _items.append(_item_holds.to_dict() if _item_holds is not None else None)
             _dict['holds'] = _items
+        # override the default output from pydantic by calling `to_dict()` of marketing_waiting
+        if self.marketing_waiting:
+            _dict['marketing_waiting'] = self.marketing_waiting.to_dict()
         # override the default output from pydantic by calling `to_dict()` of pacing
         if self.pacing:
             _dict['pacing'] = self.pacing.to_dict()
@@ -170,6 +174,11 @@ class InstanceDetail(BaseModel):
         # and model_fields_set contains the field
         if self.first_sync is None and "first_sync" in self.model_fields_set:
             _dict['first_sync'] = None
+
+        # set to None if marketing_waiting (nullable) is None
+        # and model_fields_set contains the field
+        if self.marketing_waiting is None and "marketing_waiting" in self.model_fields_set:
+            _dict['marketing_waiting'] = None
 
         # set to None if messaging_limit (nullable) is None
         # and model_fields_set contains the field
@@ -241,6 +250,7 @@ class InstanceDetail(BaseModel):
             "id": obj.get("id"),
             "in_flight": obj.get("in_flight"),
             "instance_name": obj.get("instance_name"),
+            "marketing_waiting": Wait.from_dict(obj["marketing_waiting"]) if obj.get("marketing_waiting") is not None else None,
             "messaging_limit": obj.get("messaging_limit"),
             "missing": obj.get("missing"),
             "pacing": Pacing.from_dict(obj["pacing"]) if obj.get("pacing") is not None else None,

@@ -24,14 +24,15 @@ class PersonExport(BaseModel):
     All that the account holds about a person.
     """ # noqa: E501
     addresses: List[StrictStr] = Field(description="The address that you asked for, and those that WhatsApp has reported together with it.")
+    callbacks: Optional[List[Dict[str, Any]]] = Field(default=None, description="What Meta posted about the person, as far as it is stored for webhooks in Meta's format.")
     contacts: List[Contact] = Field(description="Contacts with their phone number.")
-    inbound: List[Inbound] = Field(description="Messages from the person, newest first. Their files are at `media.url`.")
+    inbound: List[Inbound] = Field(description="Messages from the person and echoes of those to them, newest first. Their files are at `media.url`.")
     list_rows: Optional[List[PersonRow]] = Field(default=None, description="Rows of lists that became messages.")
     outbound: List[MessageDetail] = Field(description="Messages to each address, newest first.")
     refused_rows: List[PersonRow] = Field(description="Rows of lists that became no message.")
     requests: List[PersonRequest] = Field(description="Opt-outs, opt-ins and erasures.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["addresses", "contacts", "inbound", "list_rows", "outbound", "refused_rows", "requests"]
+    __properties: ClassVar[List[str]] = ["addresses", "callbacks", "contacts", "inbound", "list_rows", "outbound", "refused_rows", "requests"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -129,6 +130,7 @@ class PersonExport(BaseModel):
 
         _obj = cls.model_validate({
             "addresses": obj.get("addresses"),
+            "callbacks": obj.get("callbacks"),
             "contacts": [Contact.from_dict(_item) for _item in obj["contacts"]] if obj.get("contacts") is not None else None,
             "inbound": [Inbound.from_dict(_item) for _item in obj["inbound"]] if obj.get("inbound") is not None else None,
             "list_rows": [PersonRow.from_dict(_item) for _item in obj["list_rows"]] if obj.get("list_rows") is not None else None,

@@ -9,7 +9,7 @@ import re  # noqa: F401
 import json
 
 from datetime import datetime
-from pydantic import BaseModel, ConfigDict, Field, StrictStr
+from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.direction import Direction
@@ -27,6 +27,7 @@ class PersonMessage(BaseModel):
     content: Optional[StrictStr] = Field(default=None, description="Text of the message. For other types, the caption, title, label or emoji.")
     created_at: datetime = Field(description="Time at which the message was accepted or received.")
     direction: Direction = Field(description="`outbound` for a message to the person, `inbound` for one from them.")
+    echo: Optional[StrictBool] = Field(default=None, description="`true` for an outbound message that your business wrote without Zajil, for example in the WhatsApp Business app. It has no status, and its details are at `/messages/inbound/{id}`.")
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the message. Its details are at `/messages/{id}` or `/messages/inbound/{id}`.")
     instance: InstanceName = Field(description="Instance that sends or received the message.")
     left_at: Optional[datetime] = Field(default=None, description="Time at which the message was sent, or else at which it failed.")
@@ -35,7 +36,7 @@ class PersonMessage(BaseModel):
     status: Optional[Status] = Field(default=None, description="Status of an outbound message.")
     written_at: Optional[datetime] = Field(default=None, description="Time at which the person sent an inbound message, in whole seconds.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["batch_id", "content", "created_at", "direction", "id", "instance", "left_at", "message_type", "reply_to", "status", "written_at"]
+    __properties: ClassVar[List[str]] = ["batch_id", "content", "created_at", "direction", "echo", "id", "instance", "left_at", "message_type", "reply_to", "status", "written_at"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -133,6 +134,7 @@ class PersonMessage(BaseModel):
             "content": obj.get("content"),
             "created_at": obj.get("created_at"),
             "direction": obj.get("direction"),
+            "echo": obj.get("echo"),
             "id": obj.get("id"),
             "instance": InstanceName.from_dict(obj["instance"]) if obj.get("instance") is not None else None,
             "left_at": obj.get("left_at"),

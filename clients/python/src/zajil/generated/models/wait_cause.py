@@ -34,6 +34,7 @@ class WaitCause(str, Enum):
     DATABASE = 'database'
     NODE = 'node'
     RETRY = 'retry'
+    CALLBACK_REPEATS = 'callback_repeats'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

@@ -27,6 +27,7 @@ class Webhook(BaseModel):
     A URL that gets the events of the account.
     """ # noqa: E501
     accept_redirects: Optional[StrictBool] = Field(default=None, description="Whether 302 and 303 count as delivered, as Google Apps Script answers. They are not followed.")
+    all_changes: Optional[StrictBool] = Field(default=None, description="For the format `meta`: whether the URL also gets Meta's other changes, such as echoes.")
     behind_seconds: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Age in seconds of the oldest event that waits for its first answer. 0 if there is none.")
     concurrency: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Number of posts that the URL may get at the same time now. It follows the response time. `null` if the webhook is not running.")
     created_at: datetime = Field(description="Time at which the webhook was created.")
@@ -51,7 +52,7 @@ class Webhook(BaseModel):
     url: StrictStr = Field(description="URL to which events are posted.")
     waiting: Annotated[int, Field(strict=True, ge=0)] = Field(description="Number of events that failed and wait to be sent again.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["accept_redirects", "behind_seconds", "concurrency", "created_at", "disabled_reason", "enabled", "events", "events_per_post", "failing_since", "format", "headers", "id", "instances", "last_failure", "last_gap", "next_attempt_at", "oldest_undelivered_at", "secret", "skip_batch_statuses", "statuses", "undelivered", "undelivered_capped", "url", "waiting"]
+    __properties: ClassVar[List[str]] = ["accept_redirects", "all_changes", "behind_seconds", "concurrency", "created_at", "disabled_reason", "enabled", "events", "events_per_post", "failing_since", "format", "headers", "id", "instances", "last_failure", "last_gap", "next_attempt_at", "oldest_undelivered_at", "secret", "skip_batch_statuses", "statuses", "undelivered", "undelivered_capped", "url", "waiting"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -159,6 +160,7 @@ class Webhook(BaseModel):
 
         _obj = cls.model_validate({
             "accept_redirects": obj.get("accept_redirects"),
+            "all_changes": obj.get("all_changes"),
             "behind_seconds": obj.get("behind_seconds"),
             "concurrency": obj.get("concurrency"),
             "created_at": obj.get("created_at"),

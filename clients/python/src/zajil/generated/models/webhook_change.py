@@ -22,6 +22,7 @@ class WebhookChange(BaseModel):
     Fields of a webhook to change.
     """ # noqa: E501
     accept_redirects: Optional[StrictBool] = Field(default=None, description="Whether 302 and 303 count as delivered, as Google Apps Script answers. They are not followed.")
+    all_changes: Optional[StrictBool] = Field(default=None, description="For the format `meta`: whether Meta's other changes are sent too, such as echoes, calls, the statuses of templates, and those of messages that Zajil did not send.")
     enabled: Optional[StrictBool] = Field(default=None, description="`false` stops the events. `true` sends what has happened meanwhile, up to 7 days, and all later events.")
     events: Optional[List[EventType]] = Field(default=None, description="Types of the events. An empty list means all.")
     events_per_post: Optional[Annotated[int, Field(le=100, strict=True, ge=1)]] = Field(default=None, description="Maximum number of events in a post, from 1 to 100. With more than 1, every body has the type `events`, and `data.events` is a list of events.")
@@ -32,7 +33,7 @@ class WebhookChange(BaseModel):
     url: Optional[StrictStr] = Field(default=None, description="URL to which events are posted.")
     verify_token: Optional[StrictStr] = Field(default=None, description="For the format `meta`: the URL must now answer Meta's challenge with this token. It is not stored.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["accept_redirects", "enabled", "events", "events_per_post", "headers", "instances", "skip_batch_statuses", "statuses", "url", "verify_token"]
+    __properties: ClassVar[List[str]] = ["accept_redirects", "all_changes", "enabled", "events", "events_per_post", "headers", "instances", "skip_batch_statuses", "statuses", "url", "verify_token"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -85,6 +86,11 @@ class WebhookChange(BaseModel):
         # and model_fields_set contains the field
         if self.accept_redirects is None and "accept_redirects" in self.model_fields_set:
             _dict['accept_redirects'] = None
+
+        # set to None if all_changes (nullable) is None
+        # and model_fields_set contains the field
+        if self.all_changes is None and "all_changes" in self.model_fields_set:
+            _dict['all_changes'] = None
 
         # set to None if enabled (nullable) is None
         # and model_fields_set contains the field
@@ -144,6 +150,7 @@ class WebhookChange(BaseModel):
 
         _obj = cls.model_validate({
             "accept_redirects": obj.get("accept_redirects"),
+            "all_changes": obj.get("all_changes"),
             "enabled": obj.get("enabled"),
             "events": obj.get("events"),
             "events_per_post": obj.get("events_per_post"),

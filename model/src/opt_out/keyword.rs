@@ -207,7 +207,8 @@ fn with_roles(written: &[&str], capitals_mark: bool) -> Vec<Word> {
     for word in written {
         let (folded, previous) = (folded(word), words.last().map(|word| word.role));
         let is_asked_for = previous == Some(Role::Instruction);
-        let is_marked = capitals_mark && word.chars().skip(1).any(char::is_uppercase);
+        let has_capitals = word.chars().skip(1).any(char::is_uppercase);
+        let is_marked = capitals_mark && has_capitals && !fits("sms|whatsapp", &folded);
         let is_number = previous.is_none() && word.chars().all(char::is_numeric);
         let role = if is_marked || is_number {
             Role::Keyword
@@ -285,6 +286,7 @@ mod tests {
             ("لإلغاء الاشتراك أرسل إلغاء", "الغاء"),
             ("Zum Abmelden antworten Sie mit ENDE", "Ende"),
             ("Reply OUT to be removed", "Out"),
+            ("Reply END to unsubscribe from WhatsApp updates", "end"),
             (
                 "Text END to unsubscribe from our messages at any time",
                 "end",

@@ -71,16 +71,20 @@ impl Callbacks {
     /// has, all keep them, so that the rightful one hears a STOP while its token is expired.
     pub(super) async fn drop_unconfirmed_rivals(&self, dispatched: &mut Dispatched) {
         for rivals in std::mem::take(&mut dispatched.rivals) {
-            let mut unconfirmed = Vec::new();
+            let (mut unconfirmed, mut is_unsure) = (Vec::new(), false);
             for key @ (account, id) in &rivals {
                 let access = match self.directory.instance_of(*account, *id).await {
-                    Ok(Some(instance)) => self.has_access(&instance, ChangeSubject::Number).await,
-                    // Storing the events fails for the same reason, so the channel repeats them.
-                    _ => continue,
+                    Ok(Some(instance)) => {
+                        self.has_access(&instance, ChangeSubject::Number).await.ok()
+                    }
+                    Ok(None) | Err(_) => None,
                 };
-                unconfirmed.extend((access != Ok(true)).then_some(key));
+                is_unsure |= access.is_none();
+                unconfirmed.extend((access != Some(true)).then_some(key));
             }
             if unconfirmed.len() < rivals.len() {
+                // An instance whose check has failed may have access, and must not miss a STOP.
+                dispatched.is_incomplete |= is_unsure;
                 for key in unconfirmed {
                     dispatched.events.remove(key);
                     dispatched.statements.remove(key);
@@ -89,6 +93,7 @@ impl Callbacks {
         }
     }
 
+    /// Asks the channel whether the token may read `id`, and stores a confirmation in the instance.
     async fn ask_channel(
         self,
         named: Instance,

@@ -56,8 +56,8 @@ pub(super) struct Dispatched {
     pub(super) unknown: usize,
     /// Whether there are events for instances that still have an old secret.
     pub(super) has_old_secrets: bool,
-    /// Whether echoes, calls or changes were left out, because the version of a node is unknown.
-    /// The other events are stored now, and the channel has to repeat the post.
+    /// Whether events were left out, because the version of a node or the access of an instance
+    /// could not be checked. The other events are stored now, and the channel has to repeat the post.
     pub(super) is_incomplete: bool,
     /// Instances of different accounts that have entered the same number, and the same app secret.
     pub(super) rivals: BTreeSet<Vec<(AccountId, InstanceId)>>,

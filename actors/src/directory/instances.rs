@@ -459,33 +459,6 @@ impl Directory {
     }
 }
 
-impl NewInstance {
-    pub(super) fn into_instance(
-        self,
-        id: InstanceId,
-        account: AccountId,
-        now: zajil_model::time::Timestamp,
-    ) -> Instance {
-        Instance {
-            id,
-            account,
-            name: self.name,
-            transport: self.transport,
-            settings: self.settings,
-            secrets: SealedSecrets::default(),
-            pace: self.pace,
-            queue_while_disconnected: self.queue_while_disconnected,
-            paused: false,
-            held: false,
-            wanted: DesiredSession::Connected,
-            link: PhoneLink::default(),
-            phone: None,
-            confirmed_ids: BTreeSet::new(),
-            created_at: now,
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -4,8 +4,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use zajil_model::address_range::AddressRange;
-use zajil_model::id::{InstanceId, UserId};
-use zajil_model::instance::{Instance, TransportKind, TransportSettings};
+use zajil_model::id::{AccountId, InstanceId, UserId};
+use zajil_model::instance::{
+    DesiredSession, Instance, PhoneLink, SealedSecrets, TransportKind, TransportSettings,
+};
 use zajil_model::pace::PaceSpec;
 use zajil_model::phone::Phone;
 use zajil_model::time::Timestamp;
@@ -68,6 +70,33 @@ pub struct NewInstance {
     pub pace: PaceSpec,
     /// Whether to accept messages while the instance is logged out or banned.
     pub queue_while_disconnected: bool,
+}
+
+impl NewInstance {
+    pub(super) fn into_instance(
+        self,
+        id: InstanceId,
+        account: AccountId,
+        now: Timestamp,
+    ) -> Instance {
+        Instance {
+            id,
+            account,
+            name: self.name,
+            transport: self.transport,
+            settings: self.settings,
+            secrets: SealedSecrets::default(),
+            pace: self.pace,
+            queue_while_disconnected: self.queue_while_disconnected,
+            paused: false,
+            held: false,
+            wanted: DesiredSession::Connected,
+            link: PhoneLink::default(),
+            phone: None,
+            confirmed_ids: BTreeSet::new(),
+            created_at: now,
+        }
+    }
 }
 
 #[derive(Clone, Debug)]

@@ -15,8 +15,8 @@ use crate::rows::{
     Age, ExpiringTable, Export, OnErasure, PersonKey, Personal, RowGroup, TypedRow, decode, encode,
 };
 
-/// By the day of their message. A number that sends 1,000 messages a second all day adds 40 MB to
-/// each partition.
+/// The stored changes, partitioned by the day of their message and a hash. A number that sends 1,000
+/// messages a second all day adds 40 MB to each partition.
 pub(crate) const CHANGES: ExpiringTable<ChangeKey, Vec<u8>> = ExpiringTable::new(
     Table::Inbound,
     "changes",
@@ -35,7 +35,7 @@ pub(crate) const BY_PERSON: ExpiringTable<((AccountId, PersonKey), ChangeKey), (
         Personal::Yes(Export::Includes, OnErasure::Deleted),
     );
 
-/// Made by [`key`].
+/// The id under which a change is stored, and the number of its status. See [`key`].
 pub type ChangeKey = (MessageId, u16);
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -45,16 +45,19 @@ impl Advice {
             Reason::MissingPermission => (Yes, problem::grant_permission()),
             Reason::PaymentRequired => (Yes, problem::correct_payment()),
             Reason::MarketingCap => (OnRequest, problem::wait_for_cap()),
+            Reason::AlreadySent => (Never, problem::see_other_attempt()),
+            Reason::ContactDeleted
+            | Reason::LeftGroup
+            | Reason::Excluded
+            | Reason::OutcomeChanged => (Never, problem::keep_fixed_list()),
             Reason::Dropped => (Yes, problem::wait_for_account_review()),
         };
         Self {
             reason,
             remedy,
             resend,
-            is_about_person: matches!(
-                reason,
-                Reason::NoSuchRecipient | Reason::NotAllowed | Reason::MarketingCap
-            ),
+            is_about_person: reason.is_skip()
+                || matches!(reason, Reason::NoSuchRecipient | Reason::NotAllowed),
         }
     }
 }

@@ -15,16 +15,15 @@ pub struct Failure {
 
 impl Failure {
     /// Not a fault: the account has asked to skip such messages.
-    pub const CAPPED: Self = Self {
-        reason: Reason::MarketingCap,
-        code: 0,
-    };
+    pub const CAPPED: Self = Self::of(Reason::MarketingCap);
 
     /// The message has crashed its actor at each attempt.
-    pub const POISON: Self = Self {
-        reason: Reason::Poison,
-        code: 0,
-    };
+    pub const POISON: Self = Self::of(Reason::Poison);
+
+    /// Returns a failure that Zajil has decided itself, so that it has no code of the channel.
+    pub const fn of(reason: Reason) -> Self {
+        Self { reason, code: 0 }
+    }
 }
 
 crate::listed_enum! {
@@ -65,6 +64,17 @@ crate::listed_enum! {
         Dropped = 14 => "dropped",
         /// The person has had as much marketing as the account allows. Stored from format 4 on.
         MarketingCap = 15 => "marketing_cap",
+        /// Another attempt of the same campaign has sent the row. This and the following reasons
+        /// are stored from format 5 on.
+        AlreadySent = 16 => "already_sent",
+        /// The contact was deleted, or got another number, after the row was copied.
+        ContactDeleted = 17 => "contact_deleted",
+        /// The person is no longer in a group of the audience.
+        LeftGroup = 18 => "left_group",
+        /// The person has joined those whom the batch excludes.
+        Excluded = 19 => "excluded",
+        /// The row of the earlier batch no longer has the outcome that the audience asks for.
+        OutcomeChanged = 20 => "outcome_changed",
     }
 }
 
@@ -103,7 +113,29 @@ impl Reason {
             Self::MarketingCap => {
                 "Skipped: the person has reached the marketing cap of the account."
             }
+            Self::AlreadySent => "Skipped: another attempt of the campaign has sent this row.",
+            Self::ContactDeleted => "Skipped: the contact was deleted, or has another number now.",
+            Self::LeftGroup => "Skipped: the person has left the group.",
+            Self::Excluded => "Skipped: the person is now among those whom the batch excludes.",
+            Self::OutcomeChanged => {
+                "Skipped: the person no longer has the outcome that the audience asks for."
+            }
         }
+    }
+
+    /// Whether Zajil has left the message out on purpose. Such a message has the status `failed`,
+    /// but nothing is wrong: it has not reached the channel, and no alert or automatic pause counts
+    /// it.
+    pub const fn is_skip(self) -> bool {
+        matches!(
+            self,
+            Self::MarketingCap
+                | Self::AlreadySent
+                | Self::ContactDeleted
+                | Self::LeftGroup
+                | Self::Excluded
+                | Self::OutcomeChanged
+        )
     }
 
     /// Whether a message that is refused for this reason waits for a hold, which may end early.

@@ -12,7 +12,6 @@ use zajil_model::id::InstanceId;
 use zajil_model::instance::{Instance, SessionState};
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::pace::CapUsage;
-use zajil_model::refusal::Failure;
 
 use crate::instance::InstanceFigures;
 
@@ -80,7 +79,7 @@ impl InstanceTotals {
     pub(crate) fn count(&self, event: &MessageEvent) {
         let total = match event {
             MessageEvent::Acked | MessageEvent::HeldBack => &self.sent,
-            MessageEvent::Failed(Failure::CAPPED) => return,
+            MessageEvent::Failed(failure) if failure.reason.is_skip() => return,
             MessageEvent::Failed(_)
             | MessageEvent::Rejected(_)
             | MessageEvent::Expired

@@ -131,7 +131,13 @@ pub(super) fn code_of(reason: Reason, channel_code: u32) -> u32 {
     match reason {
         Reason::Throttled => RATE_LIMIT,
         Reason::Temporary | Reason::AttemptsExhausted => UNAVAILABLE,
-        Reason::NoSuchRecipient | Reason::NotAllowed => UNDELIVERABLE,
+        Reason::NoSuchRecipient
+        | Reason::NotAllowed
+        | Reason::AlreadySent
+        | Reason::ContactDeleted
+        | Reason::LeftGroup
+        | Reason::Excluded
+        | Reason::OutcomeChanged => UNDELIVERABLE,
         Reason::InvalidContent => INVALID_PARAMETER,
         Reason::Session => NOT_REGISTERED,
         Reason::Poison | Reason::Dropped => UNKNOWN_ERROR,

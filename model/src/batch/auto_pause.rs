@@ -105,7 +105,7 @@ impl Window {
             failures: later
                 .failures
                 .iter()
-                .filter(|counted| counted.failure != Failure::CAPPED)
+                .filter(|counted| !counted.failure.reason.is_skip())
                 .map(added)
                 .collect(),
         }

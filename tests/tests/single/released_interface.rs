@@ -67,7 +67,19 @@ const NEW_WORDS: &[&str] = &[
 
 /// Causes of waits that version 0.4 does not have. It shows another cause for the first three, which
 /// is wrong, or none. For the last, it does not wait, and sends to people who have written STOP.
-const WORDS_AFTER_0_4: &[&str] = &["database", "node", "retry", "callback_repeats"];
+///
+/// The reasons for skipping a row follow. Version 0.4 sends these rows, which is wrong.
+const WORDS_AFTER_0_4: &[&str] = &[
+    "database",
+    "node",
+    "retry",
+    "callback_repeats",
+    "already_sent",
+    "contact_deleted",
+    "left_group",
+    "excluded",
+    "outcome_changed",
+];
 
 /// Prefix of the files, and path, of each OpenAPI document.
 const DOCUMENTS: [(&str, &str); 3] = [

@@ -15,7 +15,6 @@ use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::message::MessageRef;
-use zajil_model::refusal::Failure;
 use zajil_model::send_window::WindowEntry;
 use zajil_model::time::Timestamp;
 use zajil_model::verdict::{Count, Place};
@@ -304,7 +303,7 @@ impl InstanceState {
             // WhatsApp judges a linked phone by what it tries, also with numbers that do not exist.
             MessageEvent::Refused { .. } | MessageEvent::Rejected(_) | MessageEvent::Failed(_)
                 if self.session.budget().is_some()
-                    && event != MessageEvent::Failed(Failure::CAPPED) =>
+                    && !matches!(event, MessageEvent::Failed(failure) if failure.reason.is_skip()) =>
             {
                 people.on_delivered(id)
             }

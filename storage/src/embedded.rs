@@ -186,7 +186,9 @@ impl EmbeddedStore {
         let watcher = {
             let shared = Arc::clone(&opened.shared);
             spawn("store-space", move || {
-                shared.space_monitor.watch(|| shared.projection.demand());
+                shared
+                    .space_monitor
+                    .watch(|| shared.projection.least_demand());
             })?
         };
         let (before, written) = (opened.ceiling, opened.ceiling);

@@ -44,6 +44,7 @@ mod queue;
 mod queue_head;
 mod read;
 mod retention;
+mod rows_ahead;
 mod schedule;
 pub(crate) mod search;
 mod sending_days;

@@ -139,6 +139,8 @@ pub(super) struct SpaceMonitor {
     space: Arc<dyn DiskSpace>,
     dir: PathBuf,
     watermarks: Watermarks,
+    /// Size of the file system.
+    size: u64,
     reading: RwLock<Reading>,
     /// Space that the running flush counts on.
     claimed: AtomicU64,
@@ -161,6 +163,7 @@ impl SpaceMonitor {
             space,
             dir,
             watermarks: Watermarks::new(min_free, size),
+            size,
             reading: RwLock::new(Reading {
                 free,
                 level,
@@ -177,6 +180,13 @@ impl SpaceMonitor {
     /// Level at the last check.
     pub(super) fn level(&self) -> SpaceLevel {
         self.reading.read().level
+    }
+
+    /// Whether flushes wait, and the next one needs a twentieth of the disk already. If further
+    /// messages were sent, their states could grow until no cleanup makes room for them.
+    pub(super) fn is_next_flush_too_large(&self) -> bool {
+        let Reading { level, demand, .. } = *self.reading.read();
+        level == SpaceLevel::Critical && demand.next_flush > self.size / MIN_FREE_SHARE
     }
 
     /// Checks the free space now.

@@ -94,7 +94,7 @@ pub(super) fn open(config: &EmbeddedConfig) -> Result<OpenedStore, OpenError> {
     )?;
     let projection = Projection::open(kv, LogChunkSource::default(), config.budgets)?;
     let log = Arc::new(replay(config, &space_monitor, &projection)?);
-    space_monitor.check(projection.demand());
+    space_monitor.check(projection.least_demand());
     projection.source().open(Arc::clone(&log));
     projection.advance(log.end().0);
 

@@ -12,7 +12,7 @@ use super::commit_stage::DurableGroup;
 use super::disk_space::SpaceLevel;
 use super::fjall_kv::FjallKv;
 use super::log::{CommitItem, Committer, Failpoints, LogState, PushError};
-use super::shared::LogChunkSource;
+use super::shared::{LogChunkSource, PIECE_BYTES};
 use crate::codec::{Record, encode_single};
 use crate::projection::Projection;
 use crate::{StoreError, metrics};
@@ -204,6 +204,9 @@ fn flush_with(
     // Do not flush while the disk is full. Meanwhile, changes accumulate in memory, but not more
     // than fit into the segments that the log has ready.
     let begun = shared.clock.mono();
+    if !write_rows_ahead(shared)? {
+        return Ok(false);
+    }
     let flush = || {
         shared.step(Failpoints::FLUSH)?;
         flush(&shared.projection)?;
@@ -216,6 +219,26 @@ fn flush_with(
     flushed.inspect_err(|error| shared.fail("flush the projection", error))?;
     let took = shared.clock.mono().since(begun);
     metrics::flushed(took, log.bytes(), shared.projection.lag());
+    Ok(true)
+}
+
+/// Writes rows in pieces until the disk has room to flush the rest at once. Returns false if not
+/// even a piece fits.
+fn write_rows_ahead(shared: &StoreInner) -> Result<bool, StoreError> {
+    let (projection, monitor) = (&shared.projection, &shared.space_monitor);
+    while projection.unflushed_row_bytes() > PIECE_BYTES
+        && !monitor.can_spare(projection.demand().next_flush)
+    {
+        let write = || {
+            shared
+                .check()
+                .and_then(|()| projection.write_rows_ahead(PIECE_BYTES))
+        };
+        let Some(written) = monitor.with_room(|| projection.least_demand(), write) else {
+            return Ok(false);
+        };
+        written.inspect_err(|error| shared.fail("flush the projection", error))?;
+    }
     Ok(true)
 }
 

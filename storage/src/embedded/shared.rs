@@ -18,6 +18,10 @@ use crate::projection::Projection;
 use crate::projection::chunk_cache::ChunkSource;
 use crate::{StoreError, metrics};
 
+/// Size of the rows that are written at once while the disk has no room for a whole flush. The
+/// smallest disks can spare this, and it takes few syncs to write the whole reserve of the log.
+pub(super) const PIECE_BYTES: usize = 1 << 20;
+
 /// Reads chunks from the log.
 #[derive(Debug, Default)]
 pub(super) struct LogChunkSource {
@@ -46,8 +50,16 @@ impl ChunkSource for LogChunkSource {
 }
 
 impl Projection<FjallKv, LogChunkSource> {
+    /// Returns the space that a flush of everything at once needs.
     pub(super) fn demand(&self) -> Demand {
         self.kv().demand(self.unflushed_bytes() as u64)
+    }
+
+    /// Returns the space that is needed if the rows are written ahead, piece by piece.
+    pub(super) fn least_demand(&self) -> Demand {
+        let later_rows = self.unflushed_row_bytes().saturating_sub(PIECE_BYTES);
+        let at_once = self.unflushed_bytes().saturating_sub(later_rows);
+        self.kv().demand(at_once as u64)
     }
 }
 

@@ -123,6 +123,7 @@ impl RowStore for EmbeddedStore {
 
     fn disk_pressure(&self) -> DiskPressure {
         match self.log.bytes_left() {
+            _ if self.shared.space_monitor.is_next_flush_too_large() => DiskPressure::Exhausted,
             Some(left) if left < self.log.segment_bytes() / LAST_SHARE => DiskPressure::Exhausted,
             Some(_) => DiskPressure::Reserve,
             None if self.shared.space_monitor.level() > SpaceLevel::Normal => DiskPressure::Low,

@@ -369,10 +369,13 @@ pub(crate) fn row(key: &RowKey) -> Vec<u8> {
     out
 }
 
+/// First byte of the key of every row.
+pub(crate) const ROW: u8 = b'R';
+
 /// Common prefix of all rows of a partition.
 pub(crate) fn partition(table: Table, partition: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(4 + partition.len() + 16);
-    out.extend([b'R', table as u8]);
+    out.extend([ROW, table as u8]);
     out.extend((partition.len() as u16).to_be_bytes());
     out.extend_from_slice(partition);
     out

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::Arc;
 
+use super::key::ROW;
 use crate::kv::{Direction, KeyRange};
 
 /// Changed keys; `None` means deleted.
@@ -19,7 +20,10 @@ const CHANGE_OVERHEAD: usize = 96;
 pub(crate) struct Overlay {
     fresh: KeyChanges,
     frozen: Arc<KeyChanges>,
-    bytes: usize,
+    /// Size of the fresh changes of rows.
+    row_bytes: usize,
+    /// Size of the other fresh changes.
+    other_bytes: usize,
 }
 
 /// The first changes of a key range, in scan order.
@@ -41,18 +45,53 @@ impl Overlay {
     }
 
     pub(crate) fn put(&mut self, key: Vec<u8>, value: Option<Vec<u8>>) {
-        self.bytes += key.len() + value.as_ref().map_or(0, Vec::len) + CHANGE_OVERHEAD;
-        self.fresh.insert(key, value);
+        let bytes = if key.first() == Some(&ROW) {
+            &mut self.row_bytes
+        } else {
+            &mut self.other_bytes
+        };
+        let key_len = key.len();
+        *bytes += size_of_change(key_len, value.as_ref());
+        if let Some(replaced) = self.fresh.insert(key, value) {
+            *bytes -= size_of_change(key_len, replaced.as_ref());
+        }
     }
 
     /// Approximate memory for the changes since the last flush.
     pub(crate) const fn bytes(&self) -> usize {
-        self.bytes
+        self.row_bytes + self.other_bytes
+    }
+
+    pub(crate) const fn row_bytes(&self) -> usize {
+        self.row_bytes
+    }
+
+    /// Returns fresh changes of rows that add up to `bytes`, or all of them.
+    pub(crate) fn first_rows(&self, bytes: usize) -> KeyChanges {
+        let (mut rows, mut size) = (KeyChanges::new(), 0);
+        for (key, value) in self.fresh.range(vec![ROW]..vec![ROW + 1]) {
+            rows.insert(key.clone(), value.clone());
+            size += size_of_change(key.len(), value.as_ref());
+            if size >= bytes {
+                break;
+            }
+        }
+        rows
+    }
+
+    /// Removes rows that are now in the key-value store, unless they have changed again.
+    pub(crate) fn forget(&mut self, written: &KeyChanges) {
+        for (key, value) in written {
+            if self.fresh.get(key) == Some(value) {
+                self.fresh.remove(key);
+                self.row_bytes -= size_of_change(key.len(), value.as_ref());
+            }
+        }
     }
 
     /// Starts a flush of all changes.
     pub(crate) fn freeze(&mut self) -> Arc<KeyChanges> {
-        self.bytes = 0;
+        (self.row_bytes, self.other_bytes) = (0, 0);
         self.frozen = Arc::new(std::mem::take(&mut self.fresh));
         Arc::clone(&self.frozen)
     }
@@ -92,4 +131,8 @@ impl Overlay {
         }
         OverlayPage { changes, cut }
     }
+}
+
+fn size_of_change(key_len: usize, value: Option<&Vec<u8>>) -> usize {
+    key_len + value.map_or(0, Vec::len) + CHANGE_OVERHEAD
 }

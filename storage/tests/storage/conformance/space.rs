@@ -34,6 +34,7 @@ const MIN_FREE: u64 = 100 * MIB;
 struct FakeSpace {
     free: AtomicU64,
     checks: AtomicU64,
+    size: u64,
 }
 
 impl DiskSpace for FakeSpace {
@@ -44,14 +45,19 @@ impl DiskSpace for FakeSpace {
         }
         Ok(FreeSpace {
             free: self.free.load(Ordering::SeqCst),
-            size: 1 << 40,
+            size: self.size,
         })
     }
 }
 
 impl FakeSpace {
     fn new() -> Arc<Self> {
+        Self::of_size(1 << 40)
+    }
+
+    fn of_size(size: u64) -> Arc<Self> {
         Arc::new(Self {
+            size,
             free: AtomicU64::new(1_000 * MIB),
             checks: AtomicU64::new(0),
         })
@@ -78,6 +84,16 @@ fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
     panic!("timed out waiting for: {what}");
 }
 
+fn counting(flushes: &Arc<AtomicU64>) -> Failpoints {
+    let counted = Arc::clone(flushes);
+    Failpoints::new(move |step| {
+        if step == Failpoints::FLUSH {
+            counted.fetch_add(1, Ordering::SeqCst);
+        }
+        Ok(())
+    })
+}
+
 /// Opens a store on this disk and counts its flushes.
 fn open(dir: &Path, space: &Arc<FakeSpace>, flushes: &Arc<AtomicU64>) -> EmbeddedStore {
     open_with(dir, space, flushes, MIN_FREE)
@@ -89,20 +105,13 @@ fn open_with(
     flushes: &Arc<AtomicU64>,
     min_free: u64,
 ) -> EmbeddedStore {
-    let counted = Arc::clone(flushes);
-    let failpoints = Failpoints::new(move |step| {
-        if step == Failpoints::FLUSH {
-            counted.fetch_add(1, Ordering::SeqCst);
-        }
-        Ok(())
-    });
     let fatal = Arc::new(|reason: &str| panic!("the store failed: {reason}"));
     let config = EmbeddedConfig {
         segment_bytes: MIB,
         budgets: SMALL,
         min_free: Some(min_free),
         space: Arc::clone(space) as Arc<dyn DiskSpace>,
-        failpoints,
+        failpoints: counting(flushes),
         ..EmbeddedConfig::new(dir, Arc::new(Still), fatal)
     };
     EmbeddedStore::open(config).unwrap()
@@ -304,6 +313,73 @@ fn flush_waits_until_all_of_it_fits() {
         space.set_free(100 * MIB);
         world.apply_retention(Duration::ZERO).await;
         assert!(flushes.load(Ordering::SeqCst) > before);
+    });
+}
+
+/// Writes 100 rows of 100 kB while the disk is full, and then frees too little space to flush
+/// them at once. The rows have `keys` different keys.
+async fn recovers_from(keys: u32) {
+    let (space, dir) = (FakeSpace::new(), tempfile::tempdir().unwrap());
+    let flushes = Arc::<AtomicU64>::default();
+    let open = || {
+        let fatal = Arc::new(|reason: &str| panic!("the store failed: {reason}"));
+        EmbeddedStore::open(EmbeddedConfig {
+            segment_bytes: 16 * MIB,
+            zero_fill: false,
+            min_free: Some(MIB),
+            space: Arc::clone(&space) as Arc<dyn DiskSpace>,
+            failpoints: counting(&flushes),
+            ..EmbeddedConfig::new(dir.path(), Arc::new(Still), fatal)
+        })
+    };
+    let store = open().unwrap();
+    let reserve = dir.path().join("log/000000000003.seg");
+    eventually("the reserve is ready", || reserve.exists());
+    space.set_free(0);
+    for number in 0..100 {
+        let row = row_of(number % keys, 100_000 + number as usize);
+        store.write(vec![row]).await.unwrap();
+    }
+
+    let before = flushes.load(Ordering::SeqCst);
+    space.set_free(25 * MIB);
+    eventually("it flushes", || flushes.load(Ordering::SeqCst) > before);
+    eventually("it is ready again", || store.health() == Health::Ready);
+    store.close().await.unwrap();
+    drop(store);
+
+    let store = open().unwrap();
+    let rows = store.rows(Table::Contacts, b"account", None, 1_000, false);
+    let sizes = Vec::from_iter(rows.await.unwrap().iter().map(|row| row.value.len()));
+    assert_eq!(sizes, Vec::from_iter(100_100 - keys as usize..100_100));
+}
+
+#[test]
+fn rows_that_replace_each_other_need_their_space_once() {
+    runtime().block_on(recovers_from(1));
+}
+
+#[test]
+fn rows_from_a_full_disk_are_flushed_in_pieces() {
+    runtime().block_on(recovers_from(100));
+}
+
+#[test]
+fn sending_waits_before_the_next_flush_outgrows_the_disk() {
+    runtime().block_on(async {
+        let (space, flushes) = (FakeSpace::of_size(MIB), Arc::default());
+        let (mut world, mut naive) = (world_on(&space, &flushes), Naive::default());
+        try_accept(&mut world, &mut naive, 500).await.unwrap();
+        space.set_free(0);
+        assert!(world.store.disk_pressure() < DiskPressure::Exhausted);
+
+        let acks = naive.messages.keys().map(|id| (*id, MessageEvent::Acked));
+        world.record_events(1, acks.collect()).await;
+
+        let has = |pressure| world.store.disk_pressure() == pressure;
+        eventually("sending waits", || has(DiskPressure::Exhausted));
+        space.set_free(1_000 * MIB);
+        eventually("sending goes on", || has(DiskPressure::None));
     });
 }
 

@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use zajil_model::access::login::client_of;
 use zajil_model::admission::RefusalDelay;
-use zajil_model::problem;
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::{Clock, Mono};
 
 use crate::error::ApiError;
@@ -93,7 +93,7 @@ impl BodyBudget {
     }
 
     /// Extends the permit of a body that has grown to `bytes`. Fails if the budget is used up.
-    pub(crate) fn cover(&self, permit: &mut BodyPermit, bytes: usize) -> Result<(), ApiError> {
+    pub(crate) fn cover(&self, permit: &mut BodyPermit, bytes: usize) -> Result<(), Problem> {
         if bytes <= SMALL_BODY {
             return Ok(());
         }

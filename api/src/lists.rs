@@ -13,6 +13,7 @@ pub(crate) mod columns;
 pub(crate) mod consent;
 pub(crate) mod import;
 mod media_type;
+pub(crate) mod reads;
 mod recipient;
 pub(crate) mod rows;
 pub(crate) mod source;

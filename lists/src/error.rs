@@ -39,6 +39,8 @@ pub enum ListError {
     },
     /// The file is damaged, too large, or not a list.
     Unreadable(Problem),
+    /// The caller has no memory for the workbook at the moment, and has given this reason.
+    NoMemory(Problem),
 }
 
 impl ListError {
@@ -61,6 +63,7 @@ impl ListError {
             Self::UnknownWorksheet { name, worksheets } => {
                 problem::unknown_worksheet(name, quoted(worksheets)).at("worksheet")
             }
+            Self::NoMemory(problem) => problem.clone(),
             Self::Unreadable(problem) => problem.clone().at(problem.field().unwrap_or("file")),
         }
     }

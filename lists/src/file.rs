@@ -3,7 +3,7 @@
 use std::io::{ErrorKind, Read};
 use std::ops::ControlFlow;
 
-use zajil_model::problem;
+use zajil_model::problem::{self, Problem};
 
 use crate::error::ListError;
 use crate::limits::MAX_WORKBOOK_BYTES;
@@ -38,8 +38,23 @@ const PIECE: usize = 64 * 1_024;
 /// Returns an error if the list cannot be read to its end. Rows that were passed to `each` before
 /// are valid.
 pub fn read_list(
+    input: impl Read,
+    options: &ListOptions,
+    each: impl FnMut(Row) -> ControlFlow<()>,
+) -> Result<Summary, ListError> {
+    read_list_within(input, options, &mut |_| Ok(()), each)
+}
+
+/// Like [`read_list`], but asks `reserve` before it unpacks a part of a workbook into memory. The
+/// argument is the number of bytes that the workbook needs in all, without its file.
+///
+/// # Errors
+///
+/// Also [`ListError::NoMemory`], before the first row, if `reserve` refuses.
+pub fn read_list_within(
     mut input: impl Read,
     options: &ListOptions,
+    reserve: &mut dyn FnMut(u64) -> Result<(), Problem>,
     mut each: impl FnMut(Row) -> ControlFlow<()>,
 ) -> Result<Summary, ListError> {
     let mut piece = vec![0; PIECE];
@@ -51,7 +66,7 @@ pub fn read_list(
             .take(rest)
             .read_to_end(&mut piece)
             .map_err(problem::list_unreadable)?;
-        return workbook::read(piece, options, &mut each);
+        return workbook::read(piece, options, reserve, &mut each);
     }
     let mut list = ListReader::new(options.clone());
     loop {

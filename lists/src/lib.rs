@@ -34,7 +34,7 @@ pub use cell_fault::CellFault;
 pub use corrections::{FIELD_COLUMNS, LINE_COLUMN};
 pub use error::ListError;
 pub use excel::ExcelCsv;
-pub use file::read_list;
+pub use file::{read_list, read_list_within};
 pub use header::{ColumnReason, RecipientColumn};
 pub use names::{CallingCodeName, is_time_of_sending};
 pub use number_format::Language;

@@ -33,7 +33,7 @@ use rows::SheetRows;
 use sheet::Workbook;
 use xls::Xls;
 use xlsx::Xlsx;
-use zajil_model::problem;
+use zajil_model::problem::{self, Problem};
 
 /// First bytes of a ZIP archive: .xlsx and .ods files are ZIP archives.
 const ZIP: &[u8] = b"PK\x03\x04";
@@ -43,6 +43,13 @@ const COMPOUND: &[u8] = b"\xD0\xCF\x11\xE0\xA1\xB1\x1A\xE1";
 
 /// Callback that gets each row, and can end the reading.
 type Each<'e> = &'e mut dyn FnMut(Row) -> ControlFlow<()>;
+
+/// Callback that grants the memory for a workbook, in bytes.
+type Reserve<'r> = &'r mut dyn FnMut(u64) -> Result<(), Problem>;
+
+/// Memory for each byte of an .xls file, which is not packed: its records, and their texts, in
+/// which a letter can take three bytes instead of one.
+const XLS_GROWTH: u64 = 4;
 
 /// Returns whether a file may be a workbook, judged by its first bytes.
 #[must_use]
@@ -54,6 +61,7 @@ pub fn is_workbook(bytes: &[u8]) -> bool {
 pub(crate) fn read(
     bytes: Vec<u8>,
     options: &ListOptions,
+    reserve: Reserve<'_>,
     each: Each<'_>,
 ) -> Result<Summary, ListError> {
     if bytes.len() as u64 > MAX_WORKBOOK_BYTES {
@@ -67,13 +75,17 @@ pub(crate) fn read(
         rows.finish()
     };
     if bytes.starts_with(COMPOUND) {
+        reserve(XLS_GROWTH * size as u64).map_err(ListError::NoMemory)?;
         return read(Format::Xls, &Xls::open(bytes, options.language)?);
     }
     let archive = Archive::new(&bytes)?;
     if archive.has(ods::CONTENT) {
         return read(Format::Ods, &Ods(&archive));
     }
-    read(Format::Xlsx, &Xlsx::open(&archive, options.language)?)
+    read(
+        Format::Xlsx,
+        &Xlsx::open(&archive, options.language, reserve)?,
+    )
 }
 
 /// For `map_err`: the workbook cannot be opened, for the reason that its reader gives.

@@ -52,7 +52,7 @@ pub(super) async fn try_audience(
         warnings: &mut warnings,
     };
     let audience = lookup.find(named).await?;
-    let _permit = caller.acquire_read_permit().await?;
+    let _permit = caller.list_reads.acquire().await?;
     let mut preview = caller
         .batches()
         .preview(caller.account, new, caller.marketing_caps())

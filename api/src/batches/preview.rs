@@ -10,7 +10,7 @@ use zajil_contract::channel_templates::StopButton;
 use zajil_contract::route::BodyRoute;
 use zajil_contract::time::ApiTime;
 use zajil_contract::words::ListFormat;
-use zajil_lists::{Language, ListOptions, Row, Summary, read_list};
+use zajil_lists::{Language, ListOptions, Row, Summary};
 use zajil_model::batch::Forecast;
 use zajil_model::message::Message;
 use zajil_model::problem::{self, Problem};
@@ -28,6 +28,7 @@ use crate::channel_templates::stop_buttons;
 use crate::error::{Answer, ApiError};
 use crate::lists::block::RowBlock;
 use crate::lists::consent::ConsentCheck;
+use crate::lists::reads::ReadPermit;
 use crate::lists::rows::{ListOrigin, RowReader, refused_list};
 use crate::lists::{show_refusals, show_refused_row};
 use form::PreviewForm;
@@ -174,7 +175,7 @@ pub(super) async fn try_list(
     let options = &mut reading.options;
     options.recipient_column.clone_from(&new.recipient_column);
     options.language = Language::stored(new.text.list_language.as_deref());
-    let permit = caller.acquire_read_permit().await?;
+    let permit = caller.list_reads.acquire().await?;
     let (batches, caps) = (caller.batches(), caller.marketing_caps());
     let preview = batches.preview(caller.account, new, caps).await?;
     let mut trial = try_out(permit, preview, file, reading).await?;
@@ -231,7 +232,7 @@ fn charges(preview: &BatchPreview) -> Vec<(Charge, u64)> {
 
 /// Reads the rows outside the event loop. Ends early if the client disconnects.
 async fn try_out(
-    permit: impl Send + 'static,
+    permit: ReadPermit,
     mut preview: BatchPreview,
     file: impl Deref<Target = [u8]> + Send + 'static,
     reading: Reading,
@@ -240,7 +241,6 @@ async fn try_out(
     let disconnected = client.clone();
     let _present = client.drop_guard();
     let converting = tokio::task::spawn_blocking(move || {
-        let _permit = permit;
         let (mut block, batch) = (RowBlock::default(), preview.record());
         let mut reader = RowReader::for_batch(batch.country, &batch.text);
         reader.origin = reading.origin;
@@ -250,7 +250,7 @@ async fn try_out(
             added.map(|()| reading.extent.is_reached(&preview))
         };
         let mut has_enough = Ok(false);
-        let list = read_list(&*file, &reading.options, |row| {
+        let list = permit.read_list(&file, &reading.options, |row| {
             if let Some(rows) = block.push(row) {
                 has_enough = add(rows);
             }

@@ -281,7 +281,10 @@ fn cells(content: RowContent) -> (Cells, Cells) {
 
 /// Returns the response to a list that cannot be read, or only in part.
 pub(crate) fn refused_list(error: &ListError) -> ApiError {
-    error.problem().into_sentence().into()
+    match error {
+        ListError::NoMemory(problem) => problem.clone().into(),
+        _ => error.problem().into_sentence().into(),
+    }
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
-use zajil_lists::{ListError, ListOptions, Row, Summary, read_list};
+use zajil_lists::{ListError, ListOptions, Row, Summary};
 
 use super::block::RowBlock;
 use super::rows::refused_list;
@@ -28,12 +28,11 @@ impl WorkbookRows {
         file: BufferedBody,
         options: ListOptions,
     ) -> Result<Self, ApiError> {
-        let permit = api.acquire_read_permit().await?;
+        let permit = api.list_reads.acquire().await?;
         let (sender, blocks) = mpsc::channel(WAITING_BLOCKS);
         let reading = tokio::task::spawn_blocking(move || {
-            let _permit = permit;
             let mut block = RowBlock::default();
-            let summary = read_list(&*file, &options, |row| {
+            let summary = permit.read_list(&file, &options, |row| {
                 let Some(rows) = block.push(row) else {
                     return ControlFlow::Continue(());
                 };

@@ -6,7 +6,7 @@ use std::io::Read;
 use flate2::bufread::DeflateDecoder;
 use rawzip::{CompressionMethod, ZipArchive, ZipArchiveEntryWayfinder, ZipSliceArchive};
 
-use super::damaged;
+use super::{Reserve, damaged};
 use crate::error::ListError;
 use crate::limits::{MAX_SHARED_TEXT_BYTES, MAX_UNPACKED_BYTES};
 
@@ -20,27 +20,45 @@ pub(super) struct Archive<'b> {
 }
 
 /// Bytes that several parts may unpack to. A part counts each time that it is opened.
-#[derive(Debug)]
-pub(super) struct Allowance {
+pub(super) struct Allowance<'r> {
     what: &'static str,
     limit: u64,
     used: u64,
+    /// Set for parts that stay in memory.
+    reserve: Option<Reserve<'r>>,
 }
 
-impl Allowance {
+impl<'r> Allowance<'r> {
     pub(super) const fn for_worksheets() -> Self {
         Self {
             what: "the unpacked workbook",
             limit: MAX_UNPACKED_BYTES,
             used: 0,
+            reserve: None,
         }
     }
 
-    pub(super) const fn for_memory() -> Self {
+    pub(super) const fn for_memory(reserve: Reserve<'r>) -> Self {
         Self {
             what: "the workbook without its worksheets",
             limit: MAX_SHARED_TEXT_BYTES,
             used: 0,
+            reserve: Some(reserve),
+        }
+    }
+
+    pub(super) const fn used(&self) -> u64 {
+        self.used
+    }
+
+    fn take(&mut self, bytes: u64) -> Result<(), ListError> {
+        self.used = self.used.saturating_add(bytes);
+        if self.used > self.limit {
+            return Err(ListError::too_large(self.what, self.limit));
+        }
+        match &mut self.reserve {
+            Some(reserve) => reserve(self.used).map_err(ListError::NoMemory),
+            None => Ok(()),
         }
     }
 }
@@ -63,7 +81,7 @@ impl<'b> Archive<'b> {
     pub(super) fn open(
         &self,
         name: &str,
-        allowance: &mut Allowance,
+        allowance: &mut Allowance<'_>,
     ) -> Result<Part<'_>, ListError> {
         let part = self.parts.get(&normal_name(name));
         let &(place, method) = part.ok_or_else(|| damaged("one of its parts is missing"))?;
@@ -71,11 +89,7 @@ impl<'b> Archive<'b> {
         let size = place
             .uncompressed_size_hint()
             .max(place.compressed_size_hint());
-        allowance.used = allowance.used.saturating_add(size);
-        let Allowance { what, limit, used } = *allowance;
-        if used > limit {
-            return Err(ListError::too_large(what, limit));
-        }
+        allowance.take(size)?;
         let entry = self.zip.get_entry(place).map_err(damaged)?;
         let unpacked: Part<'_> = match method {
             CompressionMethod::STORE => Box::new(entry.data()),

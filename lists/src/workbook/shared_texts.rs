@@ -12,6 +12,14 @@ pub(super) struct SharedTexts {
 }
 
 impl SharedTexts {
+    /// A text that grew by doubling would need three times its size for a moment.
+    pub(super) fn with_capacity(bytes: usize) -> Self {
+        Self {
+            texts: String::with_capacity(bytes),
+            ends: Vec::new(),
+        }
+    }
+
     pub(super) fn push(&mut self, text: &str) -> Result<(), ListError> {
         let end = self.texts.len() + text.len();
         if (end + size_of_val(&self.ends[..])) as u64 > MAX_SHARED_TEXT_BYTES {

@@ -1,5 +1,6 @@
 //! Opens .xlsx workbooks: finds their worksheets, and loads the texts and styles that these share.
 
+use super::Reserve;
 use super::archive::{Allowance, Archive, Part};
 use super::shared_texts::SharedTexts;
 use super::sheet::{Sheet, SheetReceiver, Workbook};
@@ -29,8 +30,12 @@ pub(super) struct Xlsx<'a> {
 }
 
 impl<'a> Xlsx<'a> {
-    pub(super) fn open(archive: &'a Archive<'a>, language: Language) -> Result<Self, ListError> {
-        let memory = &mut Allowance::for_memory();
+    pub(super) fn open(
+        archive: &'a Archive<'a>,
+        language: Language,
+        reserve: Reserve<'_>,
+    ) -> Result<Self, ListError> {
+        let memory = &mut Allowance::for_memory(reserve);
         let main = Links::of(archive, "", memory)?.target("officeDocument", "xl/workbook.xml");
         if !archive.has(&main) || main.ends_with(".bin") {
             return Err(other_archive());
@@ -52,7 +57,9 @@ impl<'a> Xlsx<'a> {
         }
         let texts = links.target("sharedStrings", "sharedStrings.xml");
         if archive.has(&texts) {
-            workbook.load_texts(archive.open(&texts, memory)?)?;
+            let part = archive.open(&texts, memory)?;
+            workbook.texts = SharedTexts::with_capacity(memory.used() as usize);
+            workbook.load_texts(part)?;
         }
         Ok(workbook)
     }

@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 use std::process::Command;
 
 use zajil_lists::limits::{MAX_MERGED_RANGES, MAX_NUMBER_FORMATS, MAX_ROW_BYTES, MAX_WORKSHEETS};
-use zajil_lists::{ListError, ListOptions, read_list};
+use zajil_lists::{ListError, ListOptions, read_list, read_list_within};
 use zajil_model::problem;
 
 use crate::support::{error, rows};
@@ -264,4 +264,21 @@ fn limits_hold_under_caps() {
 
     assert!(output.status.success(), "{output:?}");
     assert!(String::from_utf8_lossy(&output.stdout).contains("merged_ranges_are_limited"));
+}
+
+#[test]
+fn shared_texts_are_loaded_only_if_memory_is_granted() {
+    let workbook = repeating_xlsx(&"a".repeat(20_000), 1, 1);
+    let read = |granted: u64| {
+        let mut reserve = |bytes: u64| {
+            (bytes <= granted)
+                .then_some(())
+                .ok_or_else(problem::disk_full)
+        };
+        let each = |_| ControlFlow::Continue(());
+        read_list_within(&workbook[..], &ListOptions::default(), &mut reserve, each).map(drop)
+    };
+
+    assert_eq!(read(20_000), Err(ListError::NoMemory(problem::disk_full())));
+    assert_eq!(read(30_000), Ok(()));
 }

@@ -13,7 +13,7 @@ use zajil_contract::batches::drafts::{
     AddDraftRows, Draft, DraftColumns, GetDraftColumns, TargetBatch, UploadDraftList,
 };
 use zajil_contract::lists::UploadResult;
-use zajil_lists::{ListError, ListOptions, is_workbook, read_list};
+use zajil_lists::{ListError, ListOptions, is_workbook};
 use zajil_model::problem;
 
 use super::{find, show_draft};
@@ -23,6 +23,7 @@ use crate::body::{self, BodyReader, BufferedBody, MAX_UPLOAD, UPLOAD_RATE};
 use crate::call::Call;
 use crate::error::{Answer, ApiError};
 use crate::lists::list_options;
+use crate::lists::reads::ReadPermit;
 use crate::lists::rows::ListOrigin;
 
 /// With this type, the content decides the format, as in a preview.
@@ -62,12 +63,9 @@ pub(super) async fn get_draft_columns(call: &Call<GetDraftColumns>) -> Answer<Dr
         query.hidden_rows.is_none_or(|included| included.0),
     );
     let file = read(call, &find(call, call.id).await?).await?;
-    let permit = call.acquire_read_permit().await?;
-    let names = tokio::task::spawn_blocking(move || {
-        let _permit = permit;
-        names_in(&file, &options)
-    });
-    names.await.map_err(|_| ApiError::INTERNAL)
+    let permit = call.list_reads.acquire().await?;
+    let names = tokio::task::spawn_blocking(move || names_in(&permit, &file, &options));
+    names.await.map_err(|_| ApiError::INTERNAL)?
 }
 
 pub(super) async fn add_draft_rows(call: &Call<AddDraftRows>) -> Answer<UploadResult> {
@@ -122,8 +120,8 @@ async fn open(caller: &Caller, draft: &DraftRecord) -> Answer<Body> {
 }
 
 /// A preview reports why a list has no names.
-fn names_in(file: &[u8], options: &ListOptions) -> DraftColumns {
-    let head = |options: &ListOptions| read_list(file, options, |_| ControlFlow::Break(()));
+fn names_in(permit: &ReadPermit, file: &[u8], options: &ListOptions) -> Answer<DraftColumns> {
+    let head = |options: &ListOptions| permit.read_list(file, options, |_| ControlFlow::Break(()));
     let columns = match head(options) {
         Ok(list) => list.columns,
         Err(
@@ -133,6 +131,7 @@ fn names_in(file: &[u8], options: &ListOptions) -> DraftColumns {
                 candidates: columns,
             },
         ) => columns,
+        Err(ListError::NoMemory(problem)) => return Err(problem.into()),
         Err(_) => Vec::new(),
     };
     // No worksheet can have this name, so the error lists all.
@@ -142,10 +141,11 @@ fn names_in(file: &[u8], options: &ListOptions) -> DraftColumns {
     };
     let worksheets = match is_workbook(file).then(|| head(&none)) {
         Some(Err(ListError::UnknownWorksheet { worksheets, .. })) => worksheets,
+        Some(Err(ListError::NoMemory(problem))) => return Err(problem.into()),
         _ => Vec::new(),
     };
-    DraftColumns {
+    Ok(DraftColumns {
         worksheets,
         columns,
-    }
+    })
 }

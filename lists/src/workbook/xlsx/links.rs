@@ -22,7 +22,7 @@ impl Links {
     pub(super) fn of(
         archive: &Archive<'_>,
         part: &str,
-        allowance: &mut Allowance,
+        allowance: &mut Allowance<'_>,
     ) -> Result<Self, ListError> {
         let (folder, file) = part.rsplit_once(['/', '\\']).unwrap_or(("", part));
         let name = format!("{folder}/_rels/{file}.rels");

@@ -157,6 +157,9 @@ pub struct Settings {
         help_heading = "Settings"
     )]
     pub set: Vec<String>,
+    /// What the command has changed so far. Every command that calls a node gets the settings.
+    #[arg(skip)]
+    pub changes: crate::client::Changes,
 }
 
 impl Settings {

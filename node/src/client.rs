@@ -1,6 +1,6 @@
 //! HTTP client of the commands. By default, it calls the node that runs with the data folder.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -13,19 +13,23 @@ use hyper_util::rt::TokioExecutor;
 use serde_json::Value;
 use zajil_client::{Outgoing, Reply, ReplyError};
 use zajil_contract::operations::{Readiness, Readyz};
-use zajil_contract::route::{Content, DASHBOARD, INTEGRATION, Route, RouteClass, RouteInfo};
+use zajil_contract::route::{Audit, Content, DASHBOARD, INTEGRATION, Route, RouteClass, RouteInfo};
+use zajil_contract::words::ErrorCode;
 
 use crate::config::Config;
 use crate::exit::Failure;
 use options::Address;
 use owner::Owner;
 
+mod changes;
 mod file_body;
 mod options;
 mod owner;
+mod polling;
 mod response;
 mod tls;
 
+pub use changes::{Changes, Unfinished};
 pub use file_body::{FileBody, FileError};
 pub use options::{KeyOption, NoNode, NodeOptions};
 pub use response::{RequestError, with_options};
@@ -44,6 +48,7 @@ const LONG_TIMEOUT: Duration = Duration::from_secs(12 * 3_600);
 
 const API_KEY: HeaderName = HeaderName::from_static("x-api-key");
 const ACCOUNT: HeaderName = HeaderName::from_static("x-account");
+const QUOTA: HeaderName = HeaderName::from_static("x-ratelimit-limit");
 
 #[derive(Clone, Debug)]
 pub struct NodeClient {
@@ -57,8 +62,9 @@ pub struct NodeClient {
     account: OnceLock<String>,
     /// The one address that was not given. The other stands in for it.
     missing: Option<Address>,
-    /// Whether the command has sent more than reads, so that repeating it could do harm.
-    has_written: Arc<AtomicBool>,
+    pub changes: Changes,
+    /// Requests that the API key may make in an hour, or 0 if no response has named a quota.
+    quota: Arc<AtomicU64>,
 }
 
 /// An entry of a list, with its JSON as the node has sent it.
@@ -102,7 +108,8 @@ impl NodeClient {
                 .map(OnceLock::from)
                 .unwrap_or_default(),
             missing,
-            has_written: Arc::default(),
+            changes: Changes::default(),
+            quota: Arc::default(),
         })
     }
 
@@ -152,6 +159,20 @@ impl NodeClient {
         }
         let key = key.or_else(options::key_of_environment);
         Self::open_with_key(config, target, key)
+    }
+
+    /// Returns a client that notes its changes where the end of the command finds them.
+    #[must_use]
+    pub fn noting(self, changes: &Changes) -> Self {
+        let changes = changes.clone();
+        Self { changes, ..self }
+    }
+
+    /// Returns how long a command that has watched something for `elapsed` waits until it looks
+    /// again.
+    pub fn poll_delay(&self, elapsed: Duration) -> Duration {
+        let quota = self.quota.load(Ordering::Relaxed);
+        polling::delay((quota > 0).then_some(quota), elapsed)
     }
 
     /// Returns a client that acts for another account.
@@ -221,17 +242,26 @@ impl NodeClient {
     }
 
     async fn send(&self, outgoing: Outgoing) -> Result<Response<Body>, RequestError> {
-        let only_looks = ["/preview", "/check"]
-            .iter()
-            .any(|end| outgoing.route.path.ends_with(end));
-        let writes = !outgoing.route.method.is_safe() && !only_looks;
-        let has_written = self.has_written.fetch_or(writes, Ordering::Relaxed) || writes;
+        let route = outgoing.route;
         let time_limit = self.time_limit(&outgoing);
         let request = self.http_request(outgoing)?;
         let at = request.uri().authority().map(ToString::to_string);
         let at = at.unwrap_or_default();
+        let lost = || {
+            let error = RequestError::lost(at.clone(), self.may_have_written(route));
+            self.noted(route, error)
+        };
         match tokio::time::timeout(time_limit, self.http.request(request)).await {
-            Ok(Ok(response)) => Ok(response.map(Body::new)),
+            Ok(Ok(response)) => {
+                if writes(route) && response.status().is_success() {
+                    self.changes.add(route, true);
+                }
+                let quota = response.headers().get(QUOTA);
+                if let Some(quota) = quota.and_then(|quota| quota.to_str().ok()?.parse().ok()) {
+                    self.quota.store(quota, Ordering::Relaxed);
+                }
+                Ok(response.map(Body::new))
+            }
             Ok(Err(source)) if source.is_connect() => Err(match tls::explain(&source) {
                 Some(reason) => RequestError::Tls { at, reason },
                 None => RequestError::Unreachable { at, source },
@@ -239,11 +269,22 @@ impl NodeClient {
             Ok(Err(error)) => {
                 let error = anyhow::Error::new(error);
                 let file: Option<&FileError> = error.chain().find_map(|cause| cause.downcast_ref());
-                let lost = RequestError::lost(at, has_written);
-                Err(file.cloned().map_or(lost, RequestError::File))
+                Err(file.cloned().map_or_else(lost, RequestError::File))
             }
-            Err(_) => Err(RequestError::lost(at, has_written)),
+            Err(_) => Err(lost()),
         }
+    }
+
+    fn may_have_written(&self, route: &RouteInfo) -> bool {
+        writes(route) || !self.changes.is_empty()
+    }
+
+    /// Notes a request that may have been carried out in spite of its error.
+    fn noted(&self, route: &RouteInfo, error: RequestError) -> RequestError {
+        if writes(route) && error.code() == ErrorCode::OutcomeUnknown {
+            self.changes.add(route, false);
+        }
+        error
     }
 }
 
@@ -265,7 +306,10 @@ impl Client for NodeClient {
 
     fn explain(&self, route: &'static RouteInfo, target: &str, error: ReplyError) -> RequestError {
         let (url, needed) = (self.url(route, target), Address::of(route));
-        let error = RequestError::of(error, url, self.has_written.load(Ordering::Relaxed));
+        let error = self.noted(
+            route,
+            RequestError::of(error, url, self.may_have_written(route)),
+        );
         // With an id in the path, a 404 can be true: a proxy may serve both APIs at one address.
         let lacks_route = error.failure() == Failure::NotFound && !route.path.contains('{');
         if lacks_route && self.missing == Some(needed) {
@@ -273,6 +317,10 @@ impl Client for NodeClient {
         }
         error
     }
+}
+
+fn writes(route: &RouteInfo) -> bool {
+    route.audit != Audit::ChangesNothing
 }
 
 /// Splits a list, for commands that print only some of its entries.

@@ -94,6 +94,11 @@ pub fn run(cli: Cli) -> ExitCode {
 }
 
 fn execute(cli: Cli) -> Result<ExitCode> {
+    let changes = cli.settings.changes.clone();
+    dispatch(cli).map_err(|error| changes.explain(error))
+}
+
+fn dispatch(cli: Cli) -> Result<ExitCode> {
     let settings = cli.settings;
     let Some(command) = cli.command else {
         return serve::run(&settings, &serve::NO_COMMAND);
@@ -193,7 +198,8 @@ fn utc_day(time: Timestamp) -> Result<String> {
 }
 
 fn connect(settings: &Settings, target: &NodeOptions) -> Result<NodeClient> {
-    NodeClient::open(&settings.read_for_client()?, target)
+    let client = NodeClient::open(&settings.read_for_client()?, target)?;
+    Ok(client.noting(&settings.changes))
 }
 
 fn connect_with_key(
@@ -201,7 +207,8 @@ fn connect_with_key(
     target: &NodeOptions,
     access: KeyOption,
 ) -> Result<NodeClient> {
-    NodeClient::open_with_key(&settings.read_for_client()?, target, access.key)
+    let client = NodeClient::open_with_key(&settings.read_for_client()?, target, access.key)?;
+    Ok(client.noting(&settings.changes))
 }
 
 /// Reads a response for a test, which leaves out its optional fields.

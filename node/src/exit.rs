@@ -8,7 +8,7 @@ use std::process::ExitCode;
 use serde_json::{Value, json};
 use zajil_contract::words::ErrorCode;
 
-use crate::client::{NoNode, RequestError};
+use crate::client::{NoNode, RequestError, Unfinished};
 use crate::config::{ConfigError, ConfigErrors};
 
 /// Part of `zajil --help`. The documentation has the same table, with the codes of a node.
@@ -41,7 +41,9 @@ pub struct UsageError(pub String);
 
 impl Failure {
     pub fn of(error: &anyhow::Error) -> Self {
-        if let Some(error) = error.downcast_ref::<RequestError>() {
+        if error.is::<Unfinished>() {
+            Self::Other
+        } else if let Some(error) = error.downcast_ref::<RequestError>() {
             error.failure()
         } else if error.is::<NoNode>() {
             Self::Unavailable
@@ -90,6 +92,10 @@ pub fn to_json(error: &anyhow::Error) -> Value {
             body["retry_after"] = wait.as_secs().into();
         }
     }
+    let unfinished = error.downcast_ref::<Unfinished>();
+    if let Some(command) = unfinished.and_then(|work| work.continue_with.as_ref()) {
+        body["continue_with"] = json!(command);
+    }
     if let Some(ConfigErrors(errors)) = error.downcast_ref::<ConfigErrors>() {
         body["errors"] = settings_errors(errors);
     }
@@ -127,7 +133,10 @@ fn cause(error: &(dyn Error + 'static)) -> String {
     }
 }
 
-fn code(error: &anyhow::Error) -> ErrorCode {
+pub fn code(error: &anyhow::Error) -> ErrorCode {
+    if error.is::<Unfinished>() {
+        return ErrorCode::OutcomeUnknown;
+    }
     if let Some(error) = error.downcast_ref::<RequestError>() {
         return error.code();
     }

@@ -92,6 +92,12 @@ impl RequestError {
         paths.any(|path| path.split('.').next() == Some(field))
     }
 
+    /// Whether the same request can succeed later: the node restarts, a shard moves, or a limit was
+    /// reached.
+    pub fn is_transient(&self) -> bool {
+        self.failure() == Failure::Unavailable || self.code() == ErrorCode::OutcomeUnknown
+    }
+
     pub fn failure(&self) -> Failure {
         match self {
             // Do not return `Unavailable`: it invites scripts to repeat the command, and a repeated
@@ -294,6 +300,15 @@ mod tests {
              messages.3.content: The content field is required.\n  \
              The url field is required."
         );
+    }
+
+    #[test]
+    fn overload_is_transient_and_a_mistake_is_not() {
+        let is_transient = |status, code| RequestError::sample(status, code, None).is_transient();
+
+        assert!(is_transient(503, ErrorCode::Unavailable));
+        assert!(is_transient(429, ErrorCode::RateLimited));
+        assert!(!is_transient(404, ErrorCode::NotFound));
     }
 
     #[test]

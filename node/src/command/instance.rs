@@ -158,11 +158,12 @@ impl InstanceAction {
 
 fn client(settings: &Settings, args: &InstanceArgs) -> Result<NodeClient> {
     if args.action.is_shared() {
-        return NodeClient::open_with_token_or_key(
+        let client = NodeClient::open_with_token_or_key(
             &settings.read_for_client()?,
             &args.target,
             args.key.clone(),
-        );
+        )?;
+        return Ok(client.noting(&settings.changes));
     }
     if args.key.is_some() {
         let error = "this command needs the operator token: leave out --key";

@@ -6,6 +6,7 @@ mod cluster_init;
 mod command_line;
 mod directory;
 mod export_import;
+mod interrupted;
 #[cfg(not(any(feature = "cluster", feature = "web")))]
 mod left_out;
 mod lists;

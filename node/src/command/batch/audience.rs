@@ -1,9 +1,8 @@
 //! `zajil batch send` with groups and earlier batches: their options, and the copy with its progress.
 
-use std::time::Duration;
-
 use anyhow::Result;
 use clap::Args;
+use tokio::time::Instant;
 use zajil_contract::batches::{AddBatchAudience, Audience, EarlierRows, GetBatch};
 use zajil_contract::route::Fields;
 use zajil_contract::words::RowOutcome;
@@ -13,8 +12,6 @@ use crate::client::{Client, NodeClient};
 use crate::command::contact::group;
 use crate::output;
 use crate::progress::Progress;
-
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Whom a batch takes instead of a file, and whom it leaves out.
 #[derive(Args, Debug)]
@@ -91,8 +88,10 @@ pub(super) async fn copy(
 ) -> Result<Refusals> {
     let mut copying = Box::pin(client.call(AddBatchAudience::call(id, audience)));
     let mut progress = Progress::new(None, "rows copied");
+    let began = Instant::now();
     let copied = loop {
-        if let Ok(copied) = tokio::time::timeout(POLL_INTERVAL, &mut copying).await {
+        let delay = client.poll_delay(began.elapsed());
+        if let Ok(copied) = tokio::time::timeout(delay, &mut copying).await {
             break copied?;
         }
         if let Ok(batch) = client.call(GetBatch::call(id)).await {

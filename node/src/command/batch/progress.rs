@@ -3,21 +3,31 @@
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
+use tokio::time::{Instant, sleep};
+use zajil_client::Reply;
 use zajil_contract::batches::{BatchDetail, GetBatch};
 use zajil_contract::stats::Counts;
+use zajil_contract::time::ApiTime;
 use zajil_contract::words::{BatchState, Status};
+use zajil_model::time::Clock;
 
 use super::screen;
 use crate::client::{Client, NodeClient, RequestError};
+use crate::clock::SystemClock;
 use crate::command::unsettled;
 use crate::output::{self, shown, shown_time};
 use crate::progress::Progress;
 use crate::signals::EXIT_AT_ONCE;
 
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// How long the node may be away. That is enough for a reboot or an upgrade, and for the quota of an
+/// API key to be renewed.
+const MAX_SILENCE: Duration = Duration::from_mins(70);
 
-/// Maximum number of failed requests in a row. While a node restarts, fewer fail.
-const MAX_FAILURES: u32 = 60;
+/// Interval between attempts to reach a node. They cost no quota.
+const RECONNECT: Duration = Duration::from_secs(1);
+
+/// Time after the expected end of a batch at which it is read, because its last answers follow.
+const AFTER_END: Duration = Duration::from_secs(2);
 
 /// Shows the progress of a batch until it has ended or paused by itself, and then the batch.
 ///
@@ -36,26 +46,28 @@ pub(super) async fn follow(client: &NodeClient, id: u64, json: bool) -> Result<(
 
 async fn watch(client: &NodeClient, id: u64, json: bool) -> Result<()> {
     let mut progress = Progress::new(Some(0), "messages settled");
-    let mut silent = 0;
+    let (began, mut was_early) = (Instant::now(), false);
+    let follow = format!("zajil batch show {id} --follow");
+    client.changes.continue_with(follow);
     let reply = loop {
-        match client.call(GetBatch::call(id)).await {
-            Ok(reply) => {
-                silent = 0;
-                let batch = &reply.data;
-                progress.set_total(batch.by_status.total());
-                progress.set(settled(&batch.by_status), &note(batch));
-                let is_ended = matches!(
-                    batch.batch.state,
-                    BatchState::Finished | BatchState::Cancelled
-                );
-                if is_ended || screen::own_pause(batch).is_some() {
-                    break reply;
-                }
-            }
-            Err(error) if is_transient(&error) && silent < MAX_FAILURES => silent += 1,
-            Err(error) => return Err(error.into()),
+        let reply = read(client, id).await?;
+        let batch = &reply.data;
+        progress.set_total(batch.by_status.total());
+        progress.set(settled(&batch.by_status), &note(batch));
+        let is_ended = matches!(
+            batch.batch.state,
+            BatchState::Finished | BatchState::Cancelled
+        );
+        if is_ended || screen::own_pause(batch).is_some() {
+            break reply;
         }
-        tokio::time::sleep(POLL_INTERVAL).await;
+        // Look at the expected end, too. That time may keep moving, so not twice in a row.
+        let usual = client.poll_delay(began.elapsed());
+        let until_end = |eta: ApiTime| eta.0.since(SystemClock::new().now()) + AFTER_END;
+        let early = batch.eta.map(until_end);
+        let early = early.filter(|early| *early < usual && !was_early);
+        was_early = early.is_some();
+        sleep(early.unwrap_or(usual)).await;
     };
     progress.finish();
     output::print_reply(&reply, json, screen::text)?;
@@ -75,12 +87,23 @@ async fn watch(client: &NodeClient, id: u64, json: bool) -> Result<()> {
     Ok(())
 }
 
-/// Returns true for temporary errors: the node restarts, a shard moves, or a limit was reached.
-fn is_transient(error: &RequestError) -> bool {
-    match error {
-        RequestError::Unreachable { .. } | RequestError::ResponseLost { .. } => true,
-        RequestError::Refused { refusal, .. } => refusal.retry_after.is_some(),
-        _ => false,
+/// Reads the batch. While the node is away or busy, says so once, and tries again.
+pub(super) async fn read(client: &NodeClient, id: u64) -> Result<Reply<BatchDetail>, RequestError> {
+    let (began, mut has_said) = (Instant::now(), false);
+    loop {
+        let error = match client.call(GetBatch::call(id)).await {
+            Err(error) if error.is_transient() && began.elapsed() < MAX_SILENCE => error,
+            result => return result,
+        };
+        let refusal = error.refusal();
+        if !std::mem::replace(&mut has_said, true) {
+            let why = refusal.map_or("The node does not respond.", |why| &why.failure.message);
+            output::warning(&format!(
+                "{why} Still following batch {id}. Ctrl-C ends this command, and not the batch."
+            ));
+        }
+        let asked = refusal.and_then(|refusal| refusal.retry_after);
+        sleep(asked.unwrap_or_default().max(RECONNECT)).await;
     }
 }
 
@@ -103,18 +126,9 @@ fn note(batch: &BatchDetail) -> String {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
-    use zajil_contract::words::ErrorCode;
 
     use super::*;
     use crate::command::sample;
-
-    #[test]
-    fn errors_with_retry_after_are_transient() {
-        let refused = |retry_after| RequestError::sample(503, ErrorCode::Unavailable, retry_after);
-
-        assert!(is_transient(&refused(Some(Duration::from_secs(1)))));
-        assert!(!is_transient(&refused(None)));
-    }
 
     #[test]
     fn waiting_messages_are_not_settled() {

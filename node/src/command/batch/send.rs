@@ -157,7 +157,14 @@ pub(super) async fn send(client: &NodeClient, mut args: SendArgs, json: bool) ->
         is_wanted,
         "nothing was sent: `zajil batch start {id}` sends the draft, `zajil batch cancel {id}` ends it"
     );
-    let reply = client.call(GetBatch::call(id)).await?;
+    client
+        .changes
+        .continue_with(format!("zajil batch show {id}"));
+    let reply = if args.no_follow {
+        client.call(GetBatch::call(id)).await?
+    } else {
+        progress::read(client, id).await?
+    };
     if args.no_follow || reply.data.batch.state == BatchState::Draft {
         return Ok(output::print_reply(&reply, json, screen::text)?);
     }
@@ -308,8 +315,8 @@ async fn create(client: &NodeClient, args: &SendArgs, body: Fields<NewBatch>) ->
         args.times.start().map(|at| format!("--start-at {at}")),
     ];
     let options = options.into_iter().flatten().collect::<Vec<_>>().join(" ");
-    eprintln!(
-        "created batch {id}; to resume an interrupted upload: zajil batch send {options} --resume {id}"
-    );
+    let resume = format!("zajil batch send {options} --resume {id}");
+    eprintln!("created batch {id}; to resume an interrupted upload: {resume}");
+    client.changes.continue_with(resume);
     Ok(id)
 }

@@ -35,6 +35,7 @@ pub struct MarketingCaps {
     identity: Identity,
     caps: Arc<KnownCaps>,
     queues: Arc<GroupQueues<AccountId, Request<ChangePlaces, Vec<bool>>>>,
+    is_simulated: bool,
 }
 
 /// A message that needs a place, or gives it back.
@@ -53,6 +54,18 @@ impl MarketingCaps {
             node,
             caps: Arc::default(),
             queues: Arc::default(),
+            is_simulated: false,
+        }
+    }
+
+    /// Returns the caps as real or as simulated numbers see them. A simulated message is skipped
+    /// wherever a real one would be, so that a rehearsal shows the effect of the cap. But the place
+    /// that it takes counts only for other simulated messages.
+    #[must_use]
+    pub fn for_numbers(&self, is_simulated: bool) -> Self {
+        Self {
+            is_simulated,
+            ..self.clone()
         }
     }
 
@@ -167,10 +180,12 @@ impl MarketingCaps {
         } else {
             self.identity.all_numbers(account, recipients).await?
         };
-        Ok(addresses
-            .iter()
-            .map(|addresses| Person::of(addresses))
-            .collect())
+        let people = addresses.iter().map(|addresses| Person::of(addresses));
+        Ok(if self.is_simulated {
+            people.map(|person| person.simulated()).collect()
+        } else {
+            people.collect()
+        })
     }
 }
 

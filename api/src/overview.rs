@@ -15,14 +15,13 @@ use zajil_contract::overview::{
 use zajil_contract::stats::Counts;
 use zajil_contract::time::ApiTime;
 use zajil_model::id::{AccountId, InstanceId};
-use zajil_model::instance::TransportKind;
 use zajil_model::lifecycle::Status;
 use zajil_model::time::Day;
 
 use crate::auth::Caller;
 use crate::call::Call;
 use crate::error::Answer;
-use crate::instances::lookup::instances_of;
+use crate::instances::lookup::{counted_ids, instances_of};
 use crate::router::Router;
 use crate::state::ApiState;
 use crate::stats::counts;
@@ -63,25 +62,27 @@ struct AccountTotals {
 }
 
 async fn get_overview(call: &Call<GetOverview>) -> Answer<Overview> {
-    let (account, caller) = (call.account, Arc::clone(&call.caller));
-    let instances = call
-        .overviews
-        .peek(&account)
-        .map_or(0, |last| last.instances);
+    let (real_only, caller) = (call.query.real_only, Arc::clone(&call.caller));
+    let key = (call.account, real_only);
+    let instances = call.overviews.peek(&key).map_or(0, |last| last.instances);
     let by_size = LIFETIME_PER_INSTANCE.mul_f64(instances as f64);
     let lifetime = Lifetime {
         fresh: LIFETIME.max(by_size),
         usable: LIFETIME.max(by_size * 3),
     };
-    let read = || async move { Box::pin(read_overview(&caller)).await.map(Arc::new) };
-    let overview = call.overviews.get_within(&account, lifetime, read);
+    let read = || async move {
+        Box::pin(read_overview(&caller, real_only))
+            .await
+            .map(Arc::new)
+    };
+    let overview = call.overviews.get_within(&key, lifetime, read);
     Ok(Overview::clone(&*overview.await?))
 }
 
-pub(crate) async fn read_overview(caller: &Caller) -> Answer<Overview> {
+async fn read_overview(caller: &Caller, real_only: Option<bool>) -> Answer<Overview> {
     let (engine, account) = (&caller.engine, caller.account);
     let states = instances::states(caller, account, &instances_of(caller).await?).await?;
-    let totals = AccountTotals::read(caller, account, &states).await?;
+    let totals = AccountTotals::read(caller, account, &states, real_only).await?;
     let timeline = engine.instances().timeline(account).await;
     let (mut newest, _) = engine.batches().page(account, None, None, SEARCHED).await?;
     let has_started_batch = newest
@@ -95,7 +96,7 @@ pub(crate) async fn read_overview(caller: &Caller) -> Answer<Overview> {
     let batches =
         batches::counted(caller, &engine.batches().under_way(account, LISTED).await?).await?;
     let name = |state: &InstanceState| InstanceName::from(&*state.instance);
-    let is_simulated = |state: &InstanceState| state.instance.transport == TransportKind::SIMULATOR;
+    let is_simulated = |state: &InstanceState| state.instance.is_simulated();
     let troubled = states.iter().filter_map(|state| {
         state.summary.trouble().map(|problem| TroubledInstance {
             instance: name(state),
@@ -133,9 +134,14 @@ pub(crate) async fn read_overview(caller: &Caller) -> Answer<Overview> {
 }
 
 impl AccountTotals {
-    async fn read(api: &ApiState, account: AccountId, states: &[InstanceState]) -> Answer<Self> {
+    async fn read(
+        api: &ApiState,
+        account: AccountId,
+        states: &[InstanceState],
+        real_only: Option<bool>,
+    ) -> Answer<Self> {
         let ever = TotalsFilter {
-            instances: states.iter().map(|state| state.instance.id).collect(),
+            instances: counted_ids(states.iter().map(|state| &state.instance), real_only),
             by_sending: true,
             ..TotalsFilter::default()
         };

@@ -87,6 +87,7 @@ async fn get_person(call: &Call<GetPerson>) -> Answer<PersonDetail> {
         possible_opt_out: possible::of_person(call, &address).await?,
         capped: call
             .marketing_caps()
+            .for_numbers(instances.iter().all(|instance| instance.is_simulated()))
             .are_reached(account, &search.addresses[..1], call.now())
             .await?
             .contains(&true),

@@ -5,18 +5,18 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use http::{Extensions, HeaderMap};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::Semaphore;
 use zajil_actors::engine::Engine;
 use zajil_actors::runtime::read_cache::{Lifetime, ReadCache};
 use zajil_actors::runtime::time_limit::TimeLimit;
 use zajil_contract::overview::Overview;
 use zajil_model::id::AccountId;
-use zajil_model::problem;
 use zajil_model::time::Timestamp;
 
 use crate::config::ApiConfig;
-use crate::error::{Answer, ApiError};
+use crate::error::ApiError;
 use crate::limits::{AuthFailureLimiter, BodyBudget, RefusalDelayer, RequestLimit};
+use crate::lists::reads::ListReads;
 use crate::metrics::HttpMetrics;
 use crate::metrics::keys::KeyMetrics;
 
@@ -26,10 +26,6 @@ const CACHED_OVERVIEWS: usize = 1_000;
 /// Maximum size of the callbacks that are stored at the same time, in KiB. A callback with one status
 /// has less than one, so this is a second of 16,000 of them, or four of the largest.
 pub(crate) const MAX_STORING_KIB: usize = 16 << 10;
-
-/// Maximum number of workbooks and previews that are read at the same time. Each uses a processor
-/// for seconds, and up to 200 MiB for the texts of a workbook.
-const MAX_WHOLE_FILES: usize = 2;
 
 /// Cheap to clone: all clones share one state.
 #[derive(Clone, Debug)]
@@ -47,8 +43,8 @@ pub struct ApiStateInner {
     pub(crate) auth_failures: AuthFailureLimiter,
     pub(crate) refusals: RefusalDelayer,
     pub(crate) callbacks: Semaphore,
-    pub(crate) overviews: ReadCache<AccountId, Arc<Overview>, ApiError>,
-    whole_files: Arc<Semaphore>,
+    pub(crate) overviews: ReadCache<(AccountId, Option<bool>), Arc<Overview>, ApiError>,
+    pub(crate) list_reads: ListReads,
 }
 
 impl ApiState {
@@ -65,19 +61,13 @@ impl ApiState {
             auth_failures: AuthFailureLimiter::new(),
             refusals: RefusalDelayer::default(),
             callbacks: Semaphore::new(MAX_STORING_KIB),
-            whole_files: Arc::new(Semaphore::new(MAX_WHOLE_FILES)),
+            list_reads: ListReads::new(),
             config,
         }))
     }
 
     pub(crate) fn now(&self) -> Timestamp {
         self.engine.clock().now()
-    }
-
-    /// Waits for a permit to read a workbook or a preview. Keep it until the file is read.
-    pub(crate) async fn acquire_read_permit(&self) -> Answer<OwnedSemaphorePermit> {
-        let permit = Arc::clone(&self.whole_files).acquire_owned().await;
-        permit.map_err(|_| ApiError::from(problem::node_stopping()))
     }
 
     /// Address of the client: that of the connection, or the one that a trusted proxy reports.

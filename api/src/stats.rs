@@ -8,7 +8,7 @@ use zajil_model::lifecycle::Status;
 
 use crate::call::Call;
 use crate::error::Answer;
-use crate::instances::lookup::{InstanceNames, selected_instances};
+use crate::instances::lookup::{InstanceNames, counted_ids, selected_instances};
 use crate::router::Router;
 
 pub(crate) fn serve(router: &mut Router) {
@@ -36,7 +36,7 @@ pub(crate) fn counts(by_status: &StatusCounts) -> Counts {
 async fn get_stats(call: &Call<GetStats>) -> Answer<Stats> {
     let instances = selected_instances(call, call.query.instance.as_deref()).await?;
     let filter = TotalsFilter {
-        instances: instances.iter().map(|instance| instance.id).collect(),
+        instances: counted_ids(&instances, call.query.real_only),
         batch: None,
         from: call.query.from,
         to: call.query.to,

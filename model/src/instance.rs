@@ -65,6 +65,13 @@ pub struct Instance {
     pub created_at: Timestamp,
 }
 
+impl Instance {
+    /// Whether the messages of this instance reach nobody.
+    pub fn is_simulated(&self) -> bool {
+        self.transport == TransportKind::SIMULATOR
+    }
+}
+
 /// Observed state of the session.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

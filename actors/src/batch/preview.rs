@@ -216,6 +216,7 @@ impl BatchPreview {
             .map(|(_, message)| message.recipient.clone())
             .collect();
         let start = self.record.sends_from(self.batches.0.ports.clock.now());
-        Ok(self.caps.are_reached(account, &recipients, start).await?)
+        let caps = self.caps.for_numbers(self.record.is_simulated());
+        Ok(caps.are_reached(account, &recipients, start).await?)
     }
 }

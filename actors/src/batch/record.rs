@@ -194,6 +194,12 @@ impl BatchRecord {
         }
     }
 
+    /// Whether the batch is a rehearsal: none of its rows reaches anybody.
+    pub fn is_simulated(&self) -> bool {
+        let mut senders = self.senders.iter();
+        senders.all(|sender| is_simulator(&sender.transport))
+    }
+
     /// Returns what a failure of a row means to the sender.
     pub fn advice(&self, channels: &Channels, failure: Failure) -> Advice {
         // Only real channels have codes of their own.

@@ -71,6 +71,13 @@ impl Person {
         Self(keys)
     }
 
+    /// Adds the keys for simulated messages: the inverted hashes. They are on the same pages, so
+    /// they cost no further read, and they come first, so new places are stored under them.
+    pub(super) fn simulated(&self) -> Self {
+        let inverted = self.0.iter().map(|&(page, hash)| (page, !hash));
+        Self(inverted.chain(self.0.iter().copied()).collect())
+    }
+
     pub(super) fn pages(&self) -> impl Iterator<Item = PageId> {
         self.0.iter().map(|(page, _)| *page)
     }

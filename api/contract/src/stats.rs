@@ -21,6 +21,7 @@ routes! {
             instance: String = (about::ONE_INSTANCE),
             from: Day = "Created on this UTC day or later",
             to: Day = "Created before this UTC day",
+            real_only: bool = (about::REAL_ONLY),
         ],
         query_rule: |query, form| form.check_period(query.from, query.to),
         returns: Stats,

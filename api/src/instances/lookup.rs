@@ -93,6 +93,16 @@ pub(crate) async fn selected_instances(
     }
 }
 
+/// Returns the ids of the instances whose messages count, by the parameter `real_only`.
+pub(crate) fn counted_ids<'a>(
+    instances: impl IntoIterator<Item = &'a Arc<Instance>>,
+    real_only: Option<bool>,
+) -> Vec<InstanceId> {
+    let counts = |instance: &&Arc<Instance>| real_only != Some(true) || !instance.is_simulated();
+    let counted = instances.into_iter().filter(counts);
+    counted.map(|instance| instance.id).collect()
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct InstanceNames(FxHashMap<InstanceId, String>);
 

@@ -60,7 +60,7 @@ pub(super) async fn list_instance_states(
     }
     let next_cursor = (found.len() > limit).then(|| found[limit - 1].instance.id.to_string());
     found.truncate(limit);
-    let totals = AccountTotals::read(call, call.account, &found).await?;
+    let totals = AccountTotals::read(call, call.account, &found, None).await?;
     let today = TotalsFilter {
         instances: found.iter().map(|state| state.instance.id).collect(),
         from: Some(call.now().day()),

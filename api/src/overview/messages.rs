@@ -19,7 +19,7 @@ use zajil_model::time::{Day, Timestamp};
 use crate::batches::results::ButtonLabels;
 use crate::call::Call;
 use crate::error::Answer;
-use crate::instances::lookup::{InstanceNames, selected_instances};
+use crate::instances::lookup::{InstanceNames, counted_ids, selected_instances};
 use crate::messages::view::show_message_summary;
 use crate::state::ApiState;
 
@@ -62,7 +62,7 @@ pub(super) async fn list_sent_messages(call: &Call<ListSentMessages>) -> Answer<
         .unwrap_or_default();
     if batch.is_none() || call.query.instance.is_some() {
         let instances = selected_instances(call, call.query.instance.as_deref()).await?;
-        filter.instances = instances.iter().map(|instance| instance.id).collect();
+        filter.instances = counted_ids(&instances, call.query.real_only);
     }
     let by_sending = TotalsFilter {
         by_sending: true,

@@ -8,6 +8,7 @@ use zajil_client::Client;
 use zajil_contract::inbound::GetInbound;
 use zajil_contract::instances::InstanceName;
 use zajil_contract::media::GetMediaContent;
+use zajil_contract::overview::GetOverview;
 use zajil_contract::people::{ErasePerson, ExportPerson, GetPerson, PersonDetail, PersonMessage};
 use zajil_contract::replies::{ListReplies, RecentReply};
 use zajil_contract::route::encoded;
@@ -139,11 +140,16 @@ async fn replaced_placeholders(
 }
 
 impl OpenWindow {
-    /// Somebody who never wrote is answered through the number that last wrote to them.
+    /// Somebody who never wrote is answered through the number that last wrote to them. Once the
+    /// account has a real number, that is never a simulated one: the answer would look delivered.
     async fn all(visit: &Visit, person: &PersonDetail) -> Result<Vec<Self>, Failure> {
         let mut numbers = Vec::from_iter(person.written_to.iter().take(MAX_NUMBERS));
         if numbers.is_empty() {
-            numbers.extend(person.messages.first().map(|line| &line.instance));
+            for number in person.messages.iter().map(|line| &line.instance) {
+                if numbers.len() < MAX_NUMBERS && numbers.iter().all(|seen| seen.id != number.id) {
+                    numbers.push(number);
+                }
+            }
         }
         let mut open = Vec::new();
         for number in numbers {
@@ -152,16 +158,25 @@ impl OpenWindow {
                 .iter()
                 .find(|window| window.instance.id == number.id);
             let until = window.map(|window| window.open_until);
-            if until.is_some()
-                || matches!(
-                    &*transport_of(visit, &number.name).await?,
-                    LINKED_PHONE | SIMULATOR
-                )
+            let transport = transport_of(visit, &number.name).await?;
+            let is_simulated = transport == SIMULATOR;
+            if is_simulated
+                && visit
+                    .api()
+                    .get(GetOverview::call())
+                    .await?
+                    .has_real_instance
             {
+                continue;
+            }
+            if until.is_some() || is_simulated || transport == LINKED_PHONE {
                 open.push(Self {
                     instance: number.clone(),
                     until,
                 });
+            }
+            if person.written_to.is_empty() {
+                break;
             }
         }
         Ok(open)

@@ -5,6 +5,7 @@ mod causes;
 mod drafts;
 mod forms;
 mod overview;
+mod rehearsal;
 mod replies;
 mod results;
 mod review;

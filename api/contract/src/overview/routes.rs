@@ -27,6 +27,9 @@ routes! {
     GetOverview {
         get_overview: GET "/overview",
         access: User(Viewer),
+        query: [
+            real_only: bool = "Leaves simulated instances out of today, total, waiting and days",
+        ],
         returns: Overview,
         reference: "General" [200 = "The overview."],
     }
@@ -63,6 +66,7 @@ routes! {
             code: Whole<u64, 0, MAX_CODE> = "With reason: the error code of the channel, if it \
                 gave one",
             instance: String = (about::ONE_INSTANCE),
+            real_only: bool = (about::REAL_ONLY),
             from: Day = "Sent on this UTC day or later",
             to: Day = "Sent before this UTC day",
             client_ref: Text<1, MAX_CALLBACK_DATA> = "Only messages with this client_ref",

@@ -42,10 +42,11 @@ impl InstanceState {
         let (caps, send) = (self.me.context.marketing_caps.clone(), self.me.sender());
         let (account, instance) = (self.me.instance.account, self.me.id());
         let was_failing = places.failed_at.is_some();
+        let is_simulated = self.me.instance.is_simulated();
         let limit = self.limit_client();
         self.me.context.node.tasks.spawn(async move {
             let taken = match count {
-                Count::MarketingCap => caps.take(account, &tickets).await,
+                Count::MarketingCap => caps.for_numbers(is_simulated).take(account, &tickets).await,
                 Count::DailyLimit => limit.take(&tickets, &terms).await.map(|counted| {
                     send(InstanceMsg::PeopleCounted(counted.usage));
                     counted.made

@@ -155,6 +155,9 @@ fn send_returns(
     use_by: Timestamp,
 ) {
     let (context, account, send) = (Arc::clone(&me.context), me.instance.account, me.sender());
+    let caps = context
+        .marketing_caps
+        .for_numbers(me.instance.is_simulated());
     me.context.node.tasks.spawn(async move {
         let returned = async {
             for record in context
@@ -174,7 +177,7 @@ fn send_returns(
             }
             match count {
                 _ if tickets.is_empty() => {}
-                Count::MarketingCap => context.marketing_caps.give_back(account, &tickets).await?,
+                Count::MarketingCap => caps.give_back(account, &tickets).await?,
                 Count::DailyLimit => {
                     send(InstanceMsg::PeopleCounted(limit.give_back(&tickets).await?))
                 }

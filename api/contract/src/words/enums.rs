@@ -36,7 +36,8 @@ words! {
     FailureReason: refusal::Reason {
         Throttled, Temporary, NoSuchRecipient, InvalidContent, NotAllowed, Session,
         AttemptsExhausted, Poison, NoOpenWindow, TemplateUnavailable, Restricted, InvalidToken,
-        MissingPermission, PaymentRequired, Dropped, MarketingCap,
+        MissingPermission, PaymentRequired, Dropped, MarketingCap, AlreadySent, ContactDeleted,
+        LeftGroup, Excluded, OutcomeChanged,
     }
     /// What is wrong with the delivery of an instance.
     FaultCause: fault::FaultCause { Outage, TemplateHeld, CallbacksStopped, NoCallbacks, Failing }

@@ -16,8 +16,8 @@ use zajil_model::message::Queue;
 use zajil_storage::embedded::disk_space::{DiskSpace, FreeSpace};
 use zajil_storage::embedded::log::Failpoints;
 use zajil_storage::{
-    Budgets, DiskPressure, EmbeddedConfig, EmbeddedStore, Entry, Health, RowKey, RowWrite,
-    StoreError, Table, WriteResult,
+    Budgets, DiskPressure, EmbeddedConfig, EmbeddedStore, Entry, Health, RowKey, RowStore,
+    RowWrite, Store, StoreError, Table, WriteResult,
 };
 
 use crate::conformance::compare::assert_matches_model;

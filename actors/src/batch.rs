@@ -26,6 +26,7 @@ use upload::UploadCache;
 use zajil_model::results::ResultCounts;
 
 mod actor;
+pub(crate) mod attempts;
 mod audience;
 pub(crate) mod cells;
 pub(crate) mod change;
@@ -69,6 +70,7 @@ mod watch;
 mod wording;
 mod zones;
 
+pub use attempts::{Campaign, Holders};
 pub use audience::{AudienceReader, Gaps};
 pub use cells::{CellReader, Cells};
 pub use change::BatchSettings;
@@ -82,7 +84,7 @@ pub use remote_upload::Upload;
 pub use reports::BatchEvents;
 pub(crate) use reports::BatchReporter;
 pub use restore::former_batches;
-pub use retry::{RetryPlan, RetryRequest};
+pub use retry::{RetryOption, RetryPlan, RetryRequest};
 pub use row_conversion::{NewRow, RowErrors};
 
 pub(crate) use recent::RecentBatches;
@@ -109,6 +111,8 @@ struct BatchesInner {
     open: OwnedActors<BatchKind>,
     uploads: Arc<Semaphore>,
     parts: part_append::PartLocks,
+    /// Set once the [mark](attempts::earlier::CONVERTED) has been read.
+    has_converted_attempts: AtomicBool,
 }
 
 struct BatchHandle {
@@ -183,6 +187,7 @@ impl Batches {
             open,
             uploads: Arc::new(Semaphore::new(MAX_CONCURRENT_UPLOADS)),
             parts: part_append::PartLocks::default(),
+            has_converted_attempts: AtomicBool::new(false),
         }))
     }
 

@@ -102,6 +102,9 @@ async fn list_batches(call: &Call<ListBatches>) -> Answer<Paged<BatchSummary>> {
 async fn get_batch(call: &Call<GetBatch>) -> Answer<BatchDetail> {
     let id = find_record(call, call.id).await?.id;
     let view = call.batches().get(call.account, id).await?;
+    if call.query.with_attempts == Some(true) {
+        return Box::pin(results::show_with_attempts(call, view)).await;
+    }
     Ok(show_batch_detail(call, &view, Vec::new()).await)
 }
 

@@ -218,6 +218,7 @@ pub(crate) fn message(
         reply_to: delivery.reply_to,
         list_position: None,
         origin_at: None,
+        copy_of: None,
         extra_fields: delivery.extra_fields,
     }
 }

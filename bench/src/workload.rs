@@ -100,6 +100,7 @@ impl MessageGenerator {
             reply_to: None,
             list_position: None,
             origin_at: None,
+            copy_of: None,
             extra_fields: None,
         }
     }

@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use crate::restore::Doubt;
 use crate::time::Timestamp;
 
+pub mod attempts;
 pub mod audience;
 pub mod auto_pause;
 mod distribution;

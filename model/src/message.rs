@@ -184,6 +184,10 @@ pub struct Message {
     /// the erasure, which may be dated ahead of the clock.
     #[serde(rename = "o", default, skip_serializing_if = "Option::is_none")]
     pub origin_at: Option<Timestamp>,
+    /// In a row of an [attempt](crate::batch::attempts): the original of which it is a copy. Copies
+    /// that version 0.4 or earlier has stored lack it.
+    #[serde(rename = "of", default, skip_serializing_if = "Option::is_none")]
+    pub copy_of: Option<MessageId>,
     /// Version 0.4 ignores these fields, so a node accepts none while its cluster has such a node.
     #[serde(rename = "x", default, skip_serializing_if = "Option::is_none")]
     pub extra_fields: Option<Box<ExtraFields>>,

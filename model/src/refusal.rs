@@ -17,6 +17,9 @@ impl Failure {
     /// Not a fault: the account has asked to skip such messages.
     pub const CAPPED: Self = Self::of(Reason::MarketingCap);
 
+    /// Not a fault: another attempt of the campaign has the row.
+    pub const ALREADY_SENT: Self = Self::of(Reason::AlreadySent);
+
     /// The message has crashed its actor at each attempt.
     pub const POISON: Self = Self::of(Reason::Poison);
 

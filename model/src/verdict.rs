@@ -93,16 +93,20 @@ pub fn verdict(number: &NumberFacts, message: &MessageFacts<'_>) -> Verdict {
     if is_next && let Some(event) = ending(message) {
         return Verdict::Settle(event);
     }
-    if let Some(wait) = hold_or_limit(message) {
-        return Verdict::Wait(wait);
-    }
-    match message.marketing_cap {
-        Place::Denied if is_next => Verdict::Settle(MessageEvent::Failed(Failure::CAPPED)),
-        Place::Unasked if is_next => Verdict::Wait(Cause::Asking(Count::MarketingCap).into()),
-        Place::Unreadable => Verdict::Wait(Cause::Unreadable(Count::MarketingCap).into()),
-        _ if is_next => Verdict::Send,
-        _ => Verdict::Wait(turn(number, message)),
-    }
+    // A copy that loses its row must use up no limit, so its original comes first.
+    let in_count = |count, place, denial| match place {
+        Place::Denied if is_next => Some(Verdict::Settle(MessageEvent::Failed(denial))),
+        Place::Unasked if is_next => Some(Verdict::Wait(Cause::Asking(count).into())),
+        Place::Unreadable => Some(Verdict::Wait(Cause::Unreadable(count).into())),
+        _ => None,
+    };
+    hold(message)
+        .map(Verdict::Wait)
+        .or_else(|| in_count(Count::Original, message.original, Failure::ALREADY_SENT))
+        .or_else(|| daily_limit(message).map(Verdict::Wait))
+        .or_else(|| in_count(Count::MarketingCap, message.marketing_cap, Failure::CAPPED))
+        .or_else(|| is_next.then_some(Verdict::Send))
+        .unwrap_or_else(|| Verdict::Wait(turn(number, message)))
 }
 
 impl NumberFacts {
@@ -180,16 +184,17 @@ fn ending(message: &MessageFacts<'_>) -> Option<MessageEvent> {
         .find_map(|(applies, event)| applies.then_some(event))
 }
 
-fn hold_or_limit(message: &MessageFacts<'_>) -> Option<Wait> {
+fn hold(message: &MessageFacts<'_>) -> Option<Wait> {
     if let Some(hold) = message.hold {
         return Some(Cause::Hold.until(Some(hold.until)));
     }
     if message.awaits_callbacks {
         return Some(Cause::Callbacks.into());
     }
-    if message.repeats_until.is_some() {
-        return Some(Cause::Repeats.until(message.repeats_until));
-    }
+    Some(Cause::Repeats.until(Some(message.repeats_until?)))
+}
+
+fn daily_limit(message: &MessageFacts<'_>) -> Option<Wait> {
     let is_next = message.position == Position::Next;
     let full_until = message.full_limit.as_ref().map(|hold| hold.until);
     match message.daily_limit {

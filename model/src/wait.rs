@@ -80,7 +80,7 @@ pub enum WaitDetail {
     Hold(Hold),
     /// See [`STALLED_AFTER`].
     Stalled,
-    /// The counts of the marketing cap or daily limit cannot be read. Known from format 4 on.
+    /// A [count](crate::verdict::Count) cannot be read. Known from format 4 on.
     CapUnread,
     /// Marketing waits until callbacks arrive again. Known from format 4 on.
     CallbacksStopped,

@@ -40,6 +40,11 @@ impl MessageRecord {
         &self.chunk.messages[self.index as usize]
     }
 
+    /// Returns the row of which this message is a copy, or else its own id.
+    pub fn original(&self) -> MessageId {
+        self.message().copy_of.unwrap_or(self.id())
+    }
+
     /// See [`MessageState::left_at`]. A channel may round its times down to before the creation.
     pub fn left_at(&self) -> Option<Timestamp> {
         Some(self.state.left_at()?.max(self.chunk.created_at))

@@ -1,16 +1,18 @@
 //! Reads an audience as the rows of a list: first its batches, then its groups.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::slice;
 
+use zajil_model::batch::attempts::Standing;
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::time::Timestamp;
+use zajil_storage::MessageRecord;
 
-use super::retry::Copies;
+use super::attempts::is_attempt;
 use super::{
-    BLOCK_BYTES, BLOCK_ROWS, BatchError, Batches, CellReader, ListOrder, NewRow, RowSource,
-    UploadRow, store,
+    BLOCK_BYTES, BLOCK_ROWS, BatchError, BatchRecord, Batches, Campaign, CellReader, ListOrder,
+    NewRow, RowSource, UploadRow, store,
 };
 use crate::directory::{Contact, GroupMembers};
 
@@ -22,19 +24,25 @@ pub struct AudienceReader<'a> {
     unread_batches: slice::Iter<'a, EarlierRows>,
     unread_groups: slice::Iter<'a, i64>,
     source: Option<Source<'a>>,
-    /// An exclusion needs no columns, and also covers rows that a retry has taken.
+    /// An exclusion needs no columns, and also covers rows that another attempt has.
     is_exclusion: bool,
+    /// The batch that takes the rows.
+    target: Option<Box<BatchRecord>>,
     rows: u64,
     pub gaps: Gaps,
 }
 
-/// What was missing in the batches that were read so far.
+/// What the sender should know about the batches that were read so far.
 #[derive(Debug, Default)]
 pub struct Gaps {
     /// Batches with rows whose columns are not stored.
     pub without_cells: BTreeSet<BatchId>,
     /// Numbers of rows that retention has deleted, whatever their outcome was.
     pub deleted: BTreeMap<BatchId, u64>,
+    /// Numbers of unsent rows that were left out, because another attempt has them.
+    pub in_other_attempts: BTreeMap<BatchId, u64>,
+    /// Numbers of rows that were taken although their people have the campaign, or are going to.
+    pub repeated: BTreeMap<BatchId, u64>,
 }
 
 #[derive(Debug)]
@@ -48,7 +56,14 @@ struct BatchSource<'a> {
     wanted: &'a EarlierRows,
     messages: ListOrder,
     cells: Option<CellReader>,
-    retried: Copies,
+    /// Rows that are read, each with the message that counts for it.
+    ahead: VecDeque<(MessageRecord, MessageRecord)>,
+    /// `None` if the other attempts make no difference.
+    campaign: Option<Campaign>,
+    /// Whether unsent rows are left out if another attempt has them.
+    skips_held_rows: bool,
+    /// Whether the rows that nobody has are taken as copies, of which only one is sent.
+    is_attempt: bool,
     accepted: u64,
 }
 
@@ -65,6 +80,7 @@ impl Batches {
             unread_groups: audience.groups.iter(),
             source: None,
             is_exclusion: false,
+            target: None,
             rows: 0,
             gaps: Gaps::default(),
         }
@@ -101,6 +117,13 @@ impl<'a> AudienceReader<'a> {
         self.rows
     }
 
+    /// Reads the rows for a batch that takes them, and that thereby may become an attempt.
+    #[must_use]
+    pub fn for_batch(mut self, record: &BatchRecord) -> Self {
+        self.target = Some(Box::new(record.clone()));
+        self
+    }
+
     pub(super) const fn for_exclusion(mut self) -> Self {
         self.is_exclusion = true;
         self
@@ -115,15 +138,21 @@ impl<'a> AudienceReader<'a> {
                 .get(batches.store())
                 .await?;
             let cells = batches.cells(&record).await?;
-            let mut retried = Copies::default();
-            if wanted.outcome == RowOutcome::Cancelled && !self.is_exclusion {
-                retried = Box::pin(batches.retried_rows(&record)).await?;
+            let taker = self.target.as_deref().filter(|_| !self.is_exclusion);
+            let has_unsent_rows = wanted.outcome.is_unsent() || wanted.outcome == RowOutcome::All;
+            let mut campaign = None;
+            if wanted.with_attempts || (taker.is_some() && has_unsent_rows) {
+                let own = self.target.as_ref().map(|target| target.id);
+                campaign = Some(Box::pin(batches.campaign(&record, own)).await?);
             }
             return Ok(Some(Source::Batch(Box::new(BatchSource {
                 wanted,
                 messages: batches.in_list_order(&record),
                 cells: (!self.is_exclusion).then_some(cells),
-                retried,
+                ahead: VecDeque::new(),
+                campaign,
+                skips_held_rows: taker.is_some() && wanted.outcome.is_unsent() && !wanted.again,
+                is_attempt: taker.is_some_and(|taker| is_attempt(taker, wanted, &record)),
                 accepted: progress.unwrap_or_default().accepted,
             }))));
         }
@@ -144,14 +173,27 @@ impl BatchSource<'_> {
     async fn next_block(&mut self, gaps: &mut Gaps) -> Result<Vec<UploadRow>, BatchError> {
         let (mut block, mut bytes, batch) = (Vec::new(), 0, self.wanted.batch);
         while block.len() < BLOCK_ROWS && bytes < BLOCK_BYTES {
-            let Some(record) = self.messages.next().await? else {
+            let Some((record, best)) = self.next_row().await? else {
                 let deleted = self.accepted.saturating_sub(self.messages.found);
                 gaps.deleted
                     .extend((deleted > 0).then_some((batch, deleted)));
                 break;
             };
-            if !self.wanted.selects(&record.state) || !self.retried.allow(record.message()) {
+            let is_free = Standing::of(&best.state).is_free();
+            if self.skips_held_rows && !is_free && self.wanted.selects(&record.state) {
+                *gaps.in_other_attempts.entry(batch).or_default() += 1;
                 continue;
+            }
+            let judged = if self.wanted.with_attempts {
+                &best
+            } else {
+                &record
+            };
+            if !self.wanted.selects(&judged.state) {
+                continue;
+            }
+            if !is_free {
+                *gaps.repeated.entry(batch).or_default() += 1;
             }
             let (message, mut variables) = (record.message(), Vec::new());
             if let Some(reader) = &mut self.cells {
@@ -170,9 +212,23 @@ impl BatchSource<'_> {
                 content: None,
                 client_ref: message.client_ref.as_deref().map(str::to_owned),
             };
-            block.push(copied(row, record.stored_since()));
+            let mut row = copied(row, record.stored_since());
+            row.source.copy_of = (self.is_attempt && is_free).then(|| record.original());
+            block.push(row);
         }
         Ok(block)
+    }
+
+    async fn next_row(&mut self) -> Result<Option<(MessageRecord, MessageRecord)>, BatchError> {
+        if self.ahead.is_empty() {
+            let rows = self.messages.next_rows(BLOCK_ROWS).await?;
+            let best = match &self.campaign {
+                Some(campaign) => campaign.best_of(&rows).await?,
+                None => rows.clone(),
+            };
+            self.ahead = rows.into_iter().zip(best).collect();
+        }
+        Ok(self.ahead.pop_front())
     }
 }
 

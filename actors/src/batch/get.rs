@@ -62,7 +62,9 @@ impl Batches {
         let forecast = prospects.forecast(&record, &totals, &zones, from);
         let waiting = prospects.outlooks.waiting(&record, &totals, &zones);
         let failures = self.failures(&totals.failures).await?;
-        let retries = self.retries_of(&record).await?;
+        let relatives = self.relatives(&record).await?;
+        // A retry is linked to its ancestors only when its rows are copied.
+        let retried = record.retry_of.map(|retry| retry.batch);
         let progress = *shared.progress.lock();
         let (counts, by_instance) = (totals.all, totals.by_instance);
         Ok(BatchView {
@@ -76,13 +78,18 @@ impl Batches {
             waiting,
             failures,
             held_back: totals.held_back,
-            retries,
+            retries: relatives.retries().map(|retry| retry.batch).collect(),
+            attempts: relatives.attempt_ids().collect(),
+            first_batch: relatives.ancestors.first().copied().or(retried),
             results: totals.results,
             zones: zones.rows,
         })
     }
 
-    async fn failures(&self, counts: &FailureCounts) -> Result<Vec<BatchFailure>, StoreError> {
+    pub(super) async fn failures(
+        &self,
+        counts: &FailureCounts,
+    ) -> Result<Vec<BatchFailure>, StoreError> {
         let explained = counts.iter().map(|counted| async move {
             Ok::<_, StoreError>(BatchFailure {
                 failure: counted.failure,

@@ -24,7 +24,7 @@ impl Batches {
         audience: &Audience,
     ) -> Result<BatchView, BatchError> {
         let view = self.mark_copy(record, audience, false).await?;
-        Box::pin(self.note_follow_up(record, audience)).await?;
+        Box::pin(self.link_follow_up(record, audience)).await?;
         Ok(view)
     }
 

@@ -56,6 +56,17 @@ impl Batches {
 }
 
 impl ListOrder {
+    /// Returns the next `limit` messages, and fewer only at the end.
+    pub async fn next_rows(&mut self, limit: usize) -> Result<Vec<MessageRecord>, StoreError> {
+        let mut rows = Vec::new();
+        while rows.len() < limit
+            && let Some(row) = self.next().await?
+        {
+            rows.push(row);
+        }
+        Ok(rows)
+    }
+
     pub async fn next(&mut self) -> Result<Option<MessageRecord>, StoreError> {
         let step = MIN_STEP.max(BLOCK_ROWS / self.parts.len().max(1));
         for part in &mut self.parts {

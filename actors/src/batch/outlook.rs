@@ -53,6 +53,7 @@ impl Outlooks {
             template: template
                 .map(|template| (template.name.to_string(), template.language.to_string())),
             purpose: record.text.purpose(),
+            batch: Some(record.id),
         };
         let asked = senders.into_iter().map(|instance| async move {
             let outlook = ports.instances.outlook(&instance, content.clone()).await?;

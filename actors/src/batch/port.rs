@@ -59,6 +59,9 @@ pub struct PartRules {
     /// The true phase of a batch that is unconfirmed after a restore. Its parts are all `Held`.
     #[serde(default)]
     pub unconfirmed: Option<PartPhase>,
+    /// Whether all rows are copies, also those that do not name their original.
+    #[serde(default)]
+    pub is_retry: bool,
 }
 
 impl PartState {
@@ -86,6 +89,9 @@ pub struct PartContent {
     /// Name and language.
     pub template: Option<(String, String)>,
     pub purpose: Purpose,
+    /// A node of version 0.4 does not name it.
+    #[serde(default)]
+    pub batch: Option<BatchId>,
 }
 
 impl PartContent {

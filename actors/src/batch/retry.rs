@@ -1,42 +1,32 @@
 //! Makes a new draft of the rows of an ended batch that can be sent again.
 //!
-//! The batch keeps a list of its retries, which changes together with the creation of each. Only one
-//! is copied at a time. If that is interrupted, the next request continues it.
+//! The batch lists its [attempts](super::attempts), and that list changes together with the
+//! creation of each retry. Only one retry is copied at a time. If that is interrupted, the next
+//! request continues it.
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
+use zajil_model::batch::attempts::MAX_ATTEMPTS;
 use zajil_model::batch::audience::Audience;
-use zajil_model::batch::retry::{Ending, MAX_RETRIES, RETRY_WITHIN, RetryOf, Selection};
+use zajil_model::batch::retry::{Ending, MAX_RETRIES, RETRY_WITHIN, RetryOf};
 use zajil_model::batch::{Batch, BatchCommand};
-use zajil_model::id::BatchId;
 use zajil_model::instance::Instance;
 use zajil_model::message::Message;
 use zajil_model::problem;
 use zajil_model::time::Timestamp;
-use zajil_storage::{MessageQueries, MessageRecord, Table, WriteResult};
+use zajil_storage::{MessageQueries, MessageRecord, WriteResult};
 
+use super::attempts::{RELATIVES, earlier};
 use super::copy::{CopiedRow, CopyRows};
 use super::create::{check_end, check_not_past};
 use super::record::{BatchRecord, Duplicates};
 use super::{BLOCK_ROWS, BatchError, BatchView, Batches, notify, store};
-use crate::rows::{Kept, Personal, TypedTable};
 
-mod copies;
-pub(crate) mod follow_ups;
+mod options;
 mod plan;
 
-pub(super) use copies::Copies;
+pub use options::RetryOption;
 pub use plan::RetryPlan;
-
-/// Oldest first. Only the last may be incomplete.
-pub(crate) const RETRIES: TypedTable<BatchId, (), Vec<Retry>> = TypedTable::new(
-    Table::Batches,
-    "retries of a batch",
-    Kept::With(&super::store::BATCHES.declaration),
-    Personal::No,
-)
-.prefixed("retries");
 
 #[derive(Debug, Default)]
 pub struct RetryRequest {
@@ -44,12 +34,6 @@ pub struct RetryRequest {
     pub start_at: Option<Timestamp>,
     /// If empty: those of the batch that still exist.
     pub instances: Vec<Arc<Instance>>,
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Retry {
-    batch: BatchId,
-    selection: Selection,
 }
 
 impl Batches {
@@ -83,12 +67,13 @@ impl Batches {
             retry_of: Some(retry_of),
             ..source.clone()
         };
-        let (batch, selection) = (record.id, plan.selection.clone());
-        let mut retries = plan.earlier.clone();
-        retries.push(Retry { batch, selection });
+        let mut relatives = plan.relatives.clone();
+        relatives.add_attempt(plan.attempt(&record));
         let mut rows = store::new_rows(&record);
-        let list = RETRIES.row(source.id, ());
-        rows.push(list.replace(plan.version.clone(), &retries));
+        let list = RELATIVES.row(source.id, ());
+        rows.push(list.replace(plan.version.clone(), &relatives));
+        let earlier_list = plan.earlier_version.clone();
+        rows.extend(earlier_list.map(|read| earlier::list_retries(source.id, read, &relatives)));
         if self.store().write(rows).await? != WriteResult::Applied {
             return Err(BatchError::Outdated);
         }
@@ -103,6 +88,7 @@ impl Batches {
         retry: &BatchRecord,
     ) -> Result<BatchView, BatchError> {
         let (account, id) = (retry.account, retry.id);
+        Box::pin(self.link(&plan.attempt(retry), plan.source.id, true)).await?;
         let progress = store::PROGRESS.row(id, ()).get(self.store()).await?;
         let copied = progress.and_then(|progress| progress.copied);
         let first = plan.rows.partition_point(|id| Some(*id) <= copied);
@@ -122,22 +108,17 @@ impl Batches {
         }
     }
 
-    pub async fn retries_of(&self, record: &BatchRecord) -> Result<Vec<BatchId>, BatchError> {
-        if !record.life.state.is_ended() {
-            return Ok(Vec::new());
-        }
-        let retries = RETRIES.row(record.id, ()).get(self.store()).await?;
-        Ok(retries.iter().flatten().map(|retry| retry.batch).collect())
-    }
-
     fn copy_of(&self, plan: &RetryPlan, record: &MessageRecord) -> Option<CopiedRow> {
         // Check again: a failed message may have been delivered meanwhile.
-        self.due_at(plan, record)?;
+        self.due_at(plan, &record.state)?;
+        // The original of an older retry's row is searched when its copy is sent.
+        let own_id = plan.source.retry_of.is_none().then(|| record.id());
         Some(CopiedRow {
             source: record.id(),
             instance: plan.sender_of(record)?,
             message: Message {
                 origin_at: Some(record.stored_since()),
+                copy_of: record.message().copy_of.or(own_id),
                 ..record.message().clone()
             },
             zone: record.chunk.queue.zone(),
@@ -161,15 +142,11 @@ fn check(plan: &RetryPlan, now: Timestamp) -> Result<RetryOf, BatchError> {
         if let Some(why) = plan.why_left_to_follow_up() {
             return Err(BatchError::NotPossible(why));
         }
-        let taken = plan
-            .earlier
-            .iter()
-            .map(|retry| format!(" {}", problem::earlier_retry(retry.batch)));
+        let retries = plan.relatives.retries();
+        let taken = retries.map(|retry| format!(" {}", problem::earlier_retry(retry.batch)));
         return Err(problem::retry_empty(String::from_iter(taken)).into());
     }
-    if plan.earlier.len() >= MAX_RETRIES {
-        return Err(problem::too_many_retries(MAX_RETRIES).into());
-    }
+    check_count(plan)?;
     let (not_before, not_after) = (plan.not_before, not_after(&plan.source));
     if not_before > not_after {
         return Err(too_old());
@@ -189,6 +166,14 @@ fn check(plan: &RetryPlan, now: Timestamp) -> Result<RetryOf, BatchError> {
         not_before,
         not_after,
     })
+}
+
+fn check_count(plan: &RetryPlan) -> Result<(), BatchError> {
+    let relatives = &plan.relatives;
+    if relatives.retries().count() >= MAX_RETRIES || relatives.attempts.len() >= MAX_ATTEMPTS {
+        return Err(problem::too_many_retries(MAX_RETRIES).into());
+    }
+    Ok(())
 }
 
 fn not_after(source: &BatchRecord) -> Timestamp {

@@ -258,6 +258,7 @@ impl RowConverter<'_> {
                 origin_at: source
                     .origin_at
                     .or_else(|| self.suppressed.after_erasure(&row.recipient)),
+                copy_of: source.copy_of,
                 extra_fields: None,
             }),
             _ => Err(errors),

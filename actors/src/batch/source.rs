@@ -2,6 +2,7 @@
 //! them again.
 
 use serde::{Deserialize, Serialize};
+use zajil_model::id::MessageId;
 use zajil_model::time::Timestamp;
 
 use super::row_conversion::{NewRow, RowErrors};
@@ -42,6 +43,9 @@ pub struct RowSource {
     /// In a row of an audience or of a kept list: when its original was stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin_at: Option<Timestamp>,
+    /// See [`Message::copy_of`](zajil_model::message::Message::copy_of).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub copy_of: Option<MessageId>,
 }
 
 impl From<Result<NewRow, RowErrors>> for UploadRow {

@@ -304,6 +304,7 @@ impl BatchRecord {
             ends_at: self.rows_expire_at(now).filter(|_| has_end && is_under_way),
             rate: self.part_rate(instance),
             unconfirmed,
+            is_retry: self.retry_of.is_some(),
         };
         PartState {
             phase,

@@ -188,6 +188,11 @@ pub struct BatchView {
     /// Oldest first.
     #[serde(default)]
     pub retries: Vec<BatchId>,
+    /// Its retries and follow-ups, and the attempts of those, oldest first.
+    #[serde(default)]
+    pub attempts: Vec<BatchId>,
+    #[serde(default)]
+    pub first_batch: Option<BatchId>,
     #[serde(default)]
     pub results: ResultCounts,
     /// Unsettled rows, if the batch has sending hours.

@@ -99,6 +99,7 @@ requests! {
     230 => batch::incomplete::MarkCopy,
     247 => runtime::ids::generator::IssueId,
     263 => instance::commands::skip_wait::SkipWait,
+    281 => batch::attempts::holders::HoldRows,
 }
 
 async fn execute_as<Q: OwnerRequest>(engine: &Engine, body: &Bytes) -> Reply

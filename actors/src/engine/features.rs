@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::Engine;
 use crate::accept::Acceptor;
 use crate::audit::AuditLog;
-use crate::batch::Batches;
+use crate::batch::{Batches, Holders};
 use crate::callbacks::Callbacks;
 use crate::channel_management::ChannelManagement;
 use crate::channel_templates::ChannelTemplates;
@@ -69,6 +69,7 @@ features! {
     directory: Directory,
     drafts: Drafts,
     feed: Feed,
+    holders: Holders,
     idempotency: Idempotency,
     identity: Identity,
     instances: Instances,

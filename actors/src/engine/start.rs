@@ -84,6 +84,7 @@ impl Features {
             marketing_caps.clone(),
         );
         let daily_limits = context.daily_limits.clone();
+        let holders = context.holders.clone();
         let instances = Instances::new(context, channel_management.clone());
         instances.read_uptime().await?;
         let audit_log = AuditLog::new(node.clone());
@@ -176,6 +177,7 @@ impl Features {
             channel_templates,
             directory,
             feed,
+            holders,
             idempotency,
             instances,
             key_quotas,

@@ -16,6 +16,7 @@ use super::fault_watches::FaultWatches;
 use super::timeline::Timelines;
 use super::totals::TotalsByInstance;
 use super::uptime::KnownUptime;
+use crate::batch::Holders;
 use crate::channel::Channels;
 use crate::daily_limit::DailyLimits;
 use crate::devices::Devices;
@@ -55,6 +56,7 @@ pub struct InstanceContext {
     pub opt_outs: OptOutList,
     pub(crate) marketing_caps: MarketingCaps,
     pub(crate) daily_limits: DailyLimits,
+    pub(crate) holders: Holders,
     pub(crate) identity: Identity,
     pub(crate) recent_links: RecentLinks,
     /// State that former owners of shards handed over.
@@ -92,6 +94,7 @@ impl InstanceContext {
             timer: start_timer(),
             append_timer: start_timer(),
             daily_limits: DailyLimits::new(node.clone(), directory.clone()),
+            holders: Holders::new(node.clone()),
             channels: directory.channels().clone(),
             directory,
             devices: Arc::new(devices),

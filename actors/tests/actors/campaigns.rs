@@ -15,6 +15,7 @@ use zajil_transport::TransportEvent;
 use crate::support::batches::{new_batch, rows};
 use crate::support::{Frame, World, per_second};
 
+mod attempts;
 mod auto_pause;
 mod clock;
 mod daily_limit;

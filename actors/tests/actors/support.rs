@@ -92,6 +92,7 @@ pub(crate) fn text(recipient: &str, content: &str) -> Message {
         reply_to: None,
         list_position: None,
         origin_at: None,
+        copy_of: None,
         extra_fields: None,
     }
 }

@@ -338,6 +338,7 @@ impl Customers {
             reply_to: None,
             list_position: None,
             origin_at: None,
+            copy_of: None,
             extra_fields: None,
         };
         Post {

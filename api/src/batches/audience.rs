@@ -173,7 +173,10 @@ impl<'a> AudienceRows<'a> {
             return Err(problem::duplicates_in_sources().into());
         }
         Ok(Self {
-            reader: api.batches().read_audience(record.account, audience),
+            reader: api
+                .batches()
+                .read_audience(record.account, audience)
+                .for_batch(record),
             cells: RowReader::for_batch(None, &record.text),
         })
     }
@@ -193,9 +196,16 @@ impl<'a> AudienceRows<'a> {
             .deleted
             .iter()
             .map(|(batch, rows)| problem::source_rows_gone(batch, rows));
+        let gaps = &self.reader.gaps;
+        let held = gaps.in_other_attempts.iter();
+        let held = held.map(|(batch, rows)| problem::rows_in_other_attempt(batch, rows));
+        let repeated = gaps.repeated.iter();
+        let repeated = repeated.map(|(batch, rows)| problem::rows_repeated(batch, rows));
         let nobody = (self.reader.rows() == 0).then_some(problem::audience_empty());
         self.missing_columns()
             .chain(deleted)
+            .chain(held)
+            .chain(repeated)
             .chain(nobody)
             .chain(self.cells.warnings())
             .collect()

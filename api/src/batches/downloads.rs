@@ -73,7 +73,7 @@ pub(super) async fn list_batch_messages(
     call.changed(batch.id, Some("messages".to_owned()));
     let begin = (
         MessageStream::new(call, &batch, status, cursor),
-        sender_names(&batch),
+        sender_names(std::slice::from_ref(&batch)),
         "",
     );
     let members = stream::try_unfold(begin, |(mut download, names, mut comma)| async move {
@@ -92,7 +92,7 @@ pub(super) async fn list_batch_messages(
     Ok(Reply::unchecked(streamed("application/json", None, body)))
 }
 
-pub(super) fn sender_names(batch: &BatchRecord) -> InstanceNames {
-    let senders = batch.senders.iter();
+pub(super) fn sender_names(batches: &[BatchRecord]) -> InstanceNames {
+    let senders = batches.iter().flat_map(|batch| &batch.senders);
     InstanceNames::from_pairs(senders.map(|sender| (sender.instance, sender.name.clone())))
 }

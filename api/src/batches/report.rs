@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use futures_util::stream;
-use zajil_actors::batch::{BatchRecord, CellReader, ListOrder};
+use zajil_actors::batch::{BatchRecord, Campaign, CellReader, ListOrder};
 use zajil_actors::engine::MessageRecord;
 use zajil_contract::batches::GetBatchReport;
 use zajil_contract::route::File;
@@ -15,6 +15,7 @@ use super::csv_text::{CsvText, broken};
 use super::downloads::{MessageStream, STEP};
 use super::find_record;
 use super::list_columns::ListColumns;
+use super::results::find_campaign;
 use crate::call::{Call, Reply};
 use crate::error::Answer;
 use crate::response::{StreamError, streamed};
@@ -40,6 +41,9 @@ pub(super) async fn get_batch_report(call: &Call<GetBatchReport>) -> Answer<Repl
 
 struct Report {
     messages: Messages,
+    /// With a campaign, each line has the best message among the attempts of its row.
+    campaign: Option<Campaign>,
+    status: Option<Status>,
     outcomes: OutcomeColumns,
     cells: Option<CellReader>,
     columns: ListColumns,
@@ -49,7 +53,7 @@ struct Report {
 
 enum Messages {
     NewestFirst(MessageStream),
-    AsListed(ListOrder, Option<Status>),
+    AsListed(ListOrder),
 }
 
 impl Report {
@@ -70,10 +74,17 @@ impl Report {
             }
             cells = Some(batches.cells(batch).await?);
         }
+        let mut campaign = None;
+        if query.with_attempts == Some(true) {
+            campaign = Some(find_campaign(call, batch).await?);
+        }
+        let members = campaign.as_ref().map(|campaign| &campaign.members[..]);
         let messages = if has_list_order {
-            Messages::AsListed(batches.in_list_order(batch), query.status)
+            Messages::AsListed(batches.in_list_order(batch))
         } else {
-            Messages::NewestFirst(MessageStream::new(call, batch, query.status, None))
+            // An attempt may have given a row another status than it has in the batch.
+            let status = query.status.filter(|_| campaign.is_none());
+            Messages::NewestFirst(MessageStream::new(call, batch, status, None))
         };
         // Programs read the times of `format=excel` alone, so these stay as they are.
         let zone = query
@@ -81,7 +92,9 @@ impl Report {
             .or((csv.is_excel() && has_list_order).then(Zone::utc));
         Ok(Self {
             messages,
-            outcomes: OutcomeColumns::new(batch, zone),
+            outcomes: OutcomeColumns::new(members.unwrap_or(std::slice::from_ref(batch)), zone),
+            campaign,
+            status: query.status,
             cells,
             columns: ListColumns::default(),
             csv,
@@ -94,16 +107,36 @@ impl Report {
         if !std::mem::replace(&mut self.has_header, true) {
             self.write_header().await?;
         }
-        for record in self.messages.next().await? {
+        for (record, best) in self.next_rows().await? {
             let cells = match &mut self.cells {
                 Some(reader) => reader.take(record.message()).await.map_err(broken)?,
                 None => None,
             };
             let cells = self.columns.arrange(cells.unwrap_or_default());
             self.csv
-                .write(self.outcomes.of(&record).into_iter().chain(cells))?;
+                .write(self.outcomes.of(&record, &best).into_iter().chain(cells))?;
         }
         self.csv.take()
+    }
+
+    /// Returns rows, each with the message that counts for it, and none only at the end.
+    async fn next_rows(&mut self) -> Result<Vec<(MessageRecord, MessageRecord)>, StreamError> {
+        loop {
+            let rows = match &mut self.messages {
+                Messages::NewestFirst(stream) => stream.next_step().await?,
+                Messages::AsListed(order) => order.next_rows(STEP).await.map_err(broken)?,
+            };
+            let best = match &self.campaign {
+                Some(campaign) => campaign.best_of(&rows).await.map_err(broken)?,
+                None => rows.clone(),
+            };
+            let has_ended = rows.is_empty();
+            let mut wanted = Vec::from_iter(rows.into_iter().zip(best));
+            wanted.retain(|(_, best)| self.status.is_none_or(|own| own == best.state.status));
+            if has_ended || !wanted.is_empty() {
+                return Ok(wanted);
+            }
+        }
     }
 
     async fn write_header(&mut self) -> Result<(), StreamError> {
@@ -117,25 +150,5 @@ impl Report {
         });
         self.csv
             .write(REPORT_HEADER.map(str::to_owned).into_iter().chain(of_list))
-    }
-}
-
-impl Messages {
-    /// Returns none only at the end.
-    async fn next(&mut self) -> Result<Vec<MessageRecord>, StreamError> {
-        match self {
-            Self::NewestFirst(stream) => stream.next_step().await,
-            Self::AsListed(order, status) => {
-                let mut records = Vec::new();
-                while records.len() < STEP
-                    && let Some(record) = order.next().await.map_err(broken)?
-                {
-                    if status.is_none_or(|status| status == record.state.status) {
-                        records.push(record);
-                    }
-                }
-                Ok(records)
-            }
-        }
     }
 }

@@ -3,18 +3,49 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use zajil_actors::batch::BatchText;
-use zajil_contract::batches::{ButtonTaps, Cost, CostItem};
+use zajil_actors::batch::{BatchRecord, BatchText, BatchView, Campaign};
+use zajil_contract::batches::{BatchDetail, ButtonTaps, Cost, CostItem};
 use zajil_model::channel_template::{Button, TemplateComponents};
 use zajil_model::id::AccountId;
 use zajil_model::problem::{self, Problem};
 use zajil_model::results::{Amount, ButtonKey, Charge, ResultCounts};
 
+use super::downloads::sender_names;
+use super::may_use;
+use super::view::show_batch_detail;
+use crate::auth::Caller;
+use crate::error::{Answer, ApiError};
 use crate::state::ApiState;
+use crate::stats::show_instance_stats;
 
 /// The buttons of the template of a batch.
 #[derive(Debug, Default)]
 pub(crate) struct ButtonLabels(BTreeMap<ButtonKey, String>);
+
+/// Shows a batch in whose figures each row counts once, with the best outcome of all its attempts.
+pub(super) async fn show_with_attempts(
+    caller: &Caller,
+    mut view: BatchView,
+) -> Answer<BatchDetail> {
+    let campaign = find_campaign(caller, &view.record).await?;
+    let batches = caller.batches();
+    batches.include_attempts(&mut view, &campaign).await?;
+    let mut detail = show_batch_detail(caller, &view, Vec::new()).await;
+    // An attempt can have other instances and buttons than the batch.
+    let (names, by_instance) = (sender_names(&campaign.members), view.by_instance.iter());
+    detail.per_instance = by_instance
+        .map(|(id, counts)| show_instance_stats(names.name(*id), counts, 0))
+        .collect();
+    detail.button_taps = ButtonLabels::of_all(&campaign.members).taps(&view.results);
+    Ok(detail)
+}
+
+/// Returns `NotFound` if an attempt has an instance that the caller may not use.
+pub(super) async fn find_campaign(caller: &Caller, record: &BatchRecord) -> Answer<Campaign> {
+    let campaign = Box::pin(caller.batches().campaign(record, None)).await?;
+    let is_allowed = campaign.members.iter().all(|batch| may_use(caller, batch));
+    is_allowed.then_some(campaign).ok_or(ApiError::NOT_FOUND)
+}
 
 /// If the prices cannot be read, the estimate is missing: the request may have had its effect.
 pub(crate) async fn estimate_cost(
@@ -66,6 +97,11 @@ impl ButtonLabels {
                 .map(|label| (ButtonKey::of(label), label.to_owned()))
                 .collect(),
         )
+    }
+
+    pub(super) fn of_all(batches: &[BatchRecord]) -> Self {
+        let labels = batches.iter().flat_map(|batch| Self::of(&batch.text).0);
+        Self(labels.collect())
     }
 
     pub(crate) fn label(&self, key: ButtonKey) -> String {

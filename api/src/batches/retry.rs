@@ -1,7 +1,9 @@
 //! Routes that send the failed rows of a batch again, or show which rows that would be.
 
-use zajil_actors::batch::{RetryPlan, RetryRequest};
-use zajil_contract::batches::{BatchDetail, NewRetry, PreviewBatchRetry, RetryBatch, RetryPreview};
+use zajil_actors::batch::{BatchView, RetryPlan, RetryRequest};
+use zajil_contract::batches::{
+    BatchDetail, NewRetry, PreviewBatchRetry, RetryBatch, RetryOption, RetryPreview,
+};
 use zajil_contract::time::{ApiTime, optional_time};
 use zajil_contract::validate::ValidationReport;
 use zajil_model::id::BatchId;
@@ -41,6 +43,18 @@ pub(super) async fn preview_batch_retry(call: &Call<PreviewBatchRetry>) -> Answe
     };
     call.warn(warnings(call, &plan, call.id));
     Ok(preview)
+}
+
+/// Empty if every retry would be refused, and after a failed read: the request that shows the batch
+/// may have had its effect.
+pub(super) async fn options(api: &ApiState, view: &BatchView) -> Vec<RetryOption> {
+    let options = Box::pin(api.batches().retry_options(view)).await;
+    let shown = options.into_iter().flatten().map(|option| RetryOption {
+        reason: option.ending.map(|ending| ending.to_string()),
+        rows: option.rows,
+        estimated: option.is_estimate,
+    });
+    shown.collect()
 }
 
 /// Finds the rows of the batch `source` that a retry would send.

@@ -86,31 +86,50 @@ impl SourceLookup<'_> {
         let button = button.transpose().map_err(|error| wrong("button", error))?;
         match record.why_unconfirmed() {
             // Taking these rows is a retry by another way.
-            Some(why) if rows.outcome == RowOutcome::Cancelled => {
+            Some(why) if rows.outcome.is_unsent() => {
                 return Err(why.into());
             }
             why => self.warnings.extend(why),
         }
-        if rows.outcome != RowOutcome::All {
-            self.warn_of_other_outcomes(&record, named).await?;
-        }
-        Ok(EarlierRows {
-            batch: record.id,
-            outcome: rows.outcome,
+        let found = EarlierRows {
             button,
-        })
+            with_attempts: rows.with_attempts == Some(true),
+            again: rows.again == Some(true),
+            ..EarlierRows::of(record.id, rows.outcome)
+        };
+        // The owner of the batch stores the outcome, and reads whom the batch excludes.
+        let is_new = matches!(found.outcome, RowOutcome::Failed | RowOutcome::Expired)
+            || (found.with_attempts && self.path.starts_with("exclude"));
+        if is_new && !Box::pin(self.caller.webhooks().is_upgraded()).await? {
+            return Err(problem::audience_needs_upgrade().into());
+        }
+        if rows.outcome != RowOutcome::All {
+            Box::pin(self.warn_of_other_outcomes(&record, &found, named)).await?;
+        }
+        Ok(found)
     }
 
-    async fn warn_of_other_outcomes(&mut self, record: &BatchRecord, named: &[u64]) -> Answer<()> {
-        let id = record.id;
+    async fn warn_of_other_outcomes(
+        &mut self,
+        record: &BatchRecord,
+        rows: &EarlierRows,
+        named: &[u64],
+    ) -> Answer<()> {
+        let (batches, id) = (self.caller.batches(), record.id);
         if !record.life.state.is_ended() {
             self.warnings.push(problem::source_running(id));
         }
-        for retry in self.caller.batches().retries_of(record).await? {
-            if named.contains(&retry.get()) {
-                continue;
+        for attempt in batches.relatives(record).await?.attempts {
+            let attempt = attempt.batch;
+            if rows.with_attempts {
+                let life = batches.record(record.account, attempt).await?.life;
+                let is_running = !life.state.is_ended();
+                self.warnings
+                    .extend(is_running.then(|| problem::source_running(attempt)));
+            } else if !rows.outcome.is_unsent() && !named.contains(&attempt.get()) {
+                self.warnings.push(problem::source_retried(attempt, id));
+                break;
             }
-            self.warnings.push(problem::source_retried(retry, id));
         }
         Ok(())
     }

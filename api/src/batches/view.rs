@@ -9,7 +9,7 @@ use zajil_contract::causes::Cause;
 use zajil_contract::instances::{InstanceName, Rate};
 use zajil_contract::time::{ApiTime, optional_time};
 use zajil_model::batch::BatchState;
-use zajil_model::id::InstanceId;
+use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::lifecycle::Status;
 use zajil_model::problem::Problem;
 use zajil_model::results::MessageResult;
@@ -65,6 +65,7 @@ pub(super) async fn show_batch_detail(
 ) -> BatchDetail {
     let cost = estimate_cost(api, view.record.account, view.results.charges().collect()).await;
     let deleted_instances = deleted_instances(api, &view.record).await;
+    let retry_options = super::retry::options(api, view).await;
     let name_of = |id| {
         let sender = view
             .record
@@ -110,6 +111,9 @@ pub(super) async fn show_batch_detail(
         opt_outs: view.results.of(MessageResult::OptedOut),
         cost: Some(cost),
         retries: view.retries.iter().map(|id| id.get()).collect(),
+        attempts: view.attempts.iter().map(|id| id.get()).collect(),
+        first_batch: view.first_batch.map(BatchId::get),
+        retry_options,
         deleted_instances,
         missing,
     }

@@ -256,6 +256,7 @@ fn message() -> Message {
         reply_to: None,
         list_position: None,
         origin_at: None,
+        copy_of: None,
         extra_fields: None,
     }
 }

@@ -7,6 +7,7 @@ use zajil_actors::directory::Permission;
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome};
 use zajil_model::id::{BatchId, Epoch, MessageId};
 use zajil_model::lifecycle::{MessageEvent, Outcome};
+use zajil_model::problem;
 use zajil_model::results::{ButtonKey, MessageResult};
 use zajil_storage::{Append, Entry, MessageLog};
 
@@ -14,7 +15,7 @@ use crate::batches::upload;
 use crate::people::receive;
 use crate::support::{TestResponse, TestServer};
 
-const GUESTS: &str = "phone,name,city\n+966501234560,A,Abha\n+966501234561,B,Baha\n\
+pub(crate) const GUESTS: &str = "phone,name,city\n+966501234560,A,Abha\n+966501234561,B,Baha\n\
     +966501234562,C,Cairo\n+966501234563,D,Doha\n+966501234564,E,Erbil\n+966501234565,F,Fes\n\
     +966501234566,G,Giza\n";
 
@@ -22,7 +23,7 @@ pub(crate) fn batch(content: &str) -> Value {
     json!({ "name": "Eid", "instance": "my-instance", "content": content })
 }
 
-async fn create(server: &TestServer, batch: Value) -> BatchId {
+pub(crate) async fn create(server: &TestServer, batch: Value) -> BatchId {
     let made = server.post("/batches", batch).await;
     BatchId::new(made.data()["id"].as_u64().expect(&made.text)).unwrap()
 }
@@ -55,17 +56,17 @@ pub(crate) async fn cancel_and_retry(server: &TestServer, id: BatchId) -> BatchI
     BatchId::new(made.data()["id"].as_u64().expect(&made.text)).unwrap()
 }
 
-fn rows_of(id: BatchId, outcome: &str) -> Value {
+pub(crate) fn rows_of(id: BatchId, outcome: &str) -> Value {
     json!({ "batches": [{ "batch_id": id.get(), "outcome": outcome }] })
 }
 
-async fn take(server: &TestServer, id: BatchId, audience: Value) -> TestResponse {
+pub(crate) async fn take(server: &TestServer, id: BatchId, audience: Value) -> TestResponse {
     server
         .post(&format!("/batches/{id}/audience"), audience)
         .await
 }
 
-async fn preview(server: &TestServer, batch: Value, audience: Value) -> TestResponse {
+pub(crate) async fn preview(server: &TestServer, batch: Value, audience: Value) -> TestResponse {
     server
         .post(
             "/batches/audience/preview",
@@ -75,7 +76,7 @@ async fn preview(server: &TestServer, batch: Value, audience: Value) -> TestResp
 }
 
 /// Returns the ids and texts of a batch, oldest first.
-async fn messages(server: &TestServer, id: BatchId) -> (Vec<MessageId>, Vec<String>) {
+pub(crate) async fn messages(server: &TestServer, id: BatchId) -> (Vec<MessageId>, Vec<String>) {
     let page = server
         .engine
         .batches()
@@ -117,6 +118,16 @@ pub(crate) async fn campaign(server: &TestServer) -> BatchId {
         vec![Cancelled],
         vec![Expired],
     ];
+    report_events(server, id, events).await;
+    id
+}
+
+/// Stores events for the first rows of a batch, in the order of the rows.
+pub(crate) async fn report_events(
+    server: &TestServer,
+    id: BatchId,
+    events: impl IntoIterator<Item = Vec<MessageEvent>>,
+) {
     let (ids, at) = (messages(server, id).await.0, server.engine.clock().now());
     let shard = ids[0].issuing_shard();
     let outcomes = ids.into_iter().zip(events).flat_map(|(id, events)| {
@@ -134,7 +145,6 @@ pub(crate) async fn campaign(server: &TestServer) -> BatchId {
         .store
         .append(append, Box::new(|result| done.send(result).unwrap()));
     stored.await.unwrap().unwrap();
-    id
 }
 
 #[tokio::test]
@@ -155,6 +165,7 @@ async fn each_outcome_takes_its_rows_with_their_columns() {
         (rows_of(earlier, "replied"), "Cairo Doha Erbil"),
         (rows_of(earlier, "tapped"), "Cairo Doha"),
         (rows_of(earlier, "cancelled"), "Fes"),
+        (rows_of(earlier, "expired"), "Giza"),
         (said_no, "Doha"),
     ] {
         let id = create(&server, batch("{{city}}")).await;
@@ -292,11 +303,7 @@ async fn person_who_is_erased_during_a_copy_gets_no_row() {
     let server = TestServer::new().await;
     let earlier = filled(&server, batch("Hi"), GUESTS).await;
     join_group(&server, "+966501234560", "A", 5).await;
-    let rows = EarlierRows {
-        batch: earlier,
-        outcome: RowOutcome::All,
-        button: None,
-    };
+    let rows = EarlierRows::of(earlier, RowOutcome::All);
     let audience = Audience {
         groups: vec![5],
         batches: vec![rows],
@@ -403,11 +410,7 @@ async fn interrupted_audience_blocks_the_start_until_it_is_repeated() {
     let server = TestServer::new().await;
     let source = filled(&server, batch("Hi"), GUESTS).await;
     let (id, batches) = (create(&server, batch("Hi")).await, server.engine.batches());
-    let rows = EarlierRows {
-        batch: source,
-        outcome: RowOutcome::All,
-        button: None,
-    };
+    let rows = EarlierRows::of(source, RowOutcome::All);
     let audience = Audience {
         groups: Vec::new(),
         batches: vec![rows],
@@ -461,19 +464,19 @@ async fn retry_leaves_out_the_people_of_a_follow_up() {
         new["exclude"] = json!({ "group_id": 5 });
         let id = create(&server, new).await;
         take(&server, id, rows_of(earlier, outcome)).await;
+        let mut holder = json!(id.get());
         for command in commands.split(' ') {
-            let body = if command == "retry" {
-                cancelled.clone()
+            if command == "retry" {
+                holder = post(id, command, cancelled.clone()).await.data()["id"].take();
             } else {
-                json!({})
-            };
-            post(id, command, body).await;
+                post(id, command, json!({})).await;
+            }
         }
 
         let retry = post(earlier, "retry", cancelled.clone()).await;
 
         assert_eq!(retry.data()["taken"], left, "{outcome} {commands}");
-        let warning = format!("their people: 6. Retry batch {id}");
+        let warning = problem::retry_followed_up(6, holder).to_string();
         assert_eq!(retry.text.contains(&warning), left == 1, "{}", retry.text);
     }
 }
@@ -495,6 +498,6 @@ async fn retry_of_a_retry_leaves_out_follow_ups_of_the_first_batch() {
     let again = cancel_and_ask_for_retry(&server, retry).await;
 
     assert_eq!(again.status, 409);
-    let cause = format!("their people: 7. Retry batch {copy}");
+    let cause = problem::retry_followed_up(7, copy).to_string();
     assert!(again.text.contains(&cause), "{}", again.text);
 }

@@ -1,6 +1,7 @@
 //! Tests of the HTTP APIs as clients see them, with an engine and a store in memory.
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
+mod attempts;
 mod audiences;
 mod audit;
 mod batch_rules;

@@ -4,13 +4,15 @@ use std::time::Duration;
 
 use askama::Template;
 use jiff::tz::Offset;
+use zajil_contract::batches::GetBatch;
 use zajil_contract::overview::{CountedBatch, GetOverview, Overview};
 use zajil_contract::time::ApiTime;
 use zajil_contract::webhooks::{ListWebhooks, ShownEndpoint};
+use zajil_contract::words::FailureReason;
 
 use super::campaigns::{has_paused_itself, shown_state};
 use super::webhooks::needs_attention;
-use crate::failure::Outcome;
+use crate::failure::{Failure, Outcome};
 use crate::view::chart::{Bars, Chart};
 use crate::view::counts::{Quantity, Sums};
 use crate::view::paging::ROWS;
@@ -39,8 +41,12 @@ pub(crate) async fn show(visit: &Visit) -> Outcome {
         webhooks.extend(all.into_iter().filter(needs_attention).take(ROWS));
     }
     let mut overview = visit.api().get(GetOverview::call()).await?;
-    let mut failed = overview.ended_batches.clone();
-    failed.retain(|campaign| has_just_failed(campaign, visit.now()));
+    let mut failed = Vec::new();
+    for campaign in &overview.ended_batches {
+        if has_just_failed(campaign, visit.now()) && !Box::pin(is_mended(visit, campaign)).await? {
+            failed.push(campaign.clone());
+        }
+    }
     overview
         .ended_batches
         .truncate(CAMPAIGNS.saturating_sub(overview.batches.len()));
@@ -57,6 +63,20 @@ fn has_just_failed(campaign: &CountedBatch, now: ApiTime) -> bool {
     let is_recent = |end: ApiTime| now.0 < end.0 + FAILURE_SHOWN;
     campaign.batch.ended_at.is_some_and(is_recent)
         && campaign.by_status.failed() > campaign.by_status.sent()
+}
+
+/// Whether other attempts have sent so many of the failed messages that most are sent after all.
+async fn is_mended(visit: &Visit, campaign: &CountedBatch) -> Result<bool, Failure> {
+    let detail = visit.api().get(GetBatch::call(campaign.batch.id)).await?;
+    let failures = detail.failures.iter();
+    let skipped = failures.filter(|rows| rows.reason == FailureReason::AlreadySent);
+    let mut mended: u64 = skipped.map(|rows| rows.count).sum();
+    for id in detail.attempts {
+        let attempt = visit.api().find(GetBatch::call(id)).await?;
+        mended += attempt.map_or(0, |attempt| attempt.by_status.sent());
+    }
+    let counts = &campaign.by_status;
+    Ok(counts.failed().saturating_sub(mended) <= counts.sent() + mended)
 }
 
 /// The list of the messages of some days, ready for a further parameter.

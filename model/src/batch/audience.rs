@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::id::BatchId;
 use crate::lifecycle::{MessageState, Status};
+use crate::refusal::{Failure, Reason};
 use crate::results::ButtonKey;
 
 /// Maximum number of groups in an audience, and of batches. One request reads them all.
@@ -26,6 +27,12 @@ pub struct EarlierRows {
     pub outcome: RowOutcome,
     /// Only the rows whose first tap was on the button with this label.
     pub button: Option<String>,
+    /// Whether each row has the best outcome among its [attempts](super::attempts).
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub with_attempts: bool,
+    /// Whether unsent rows are also taken if another attempt has them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub again: bool,
 }
 
 crate::listed_enum! {
@@ -40,6 +47,9 @@ crate::listed_enum! {
         Replied => "replied",
         Tapped => "tapped",
         Cancelled => "cancelled",
+        /// This and the next outcome are stored from format 5 on.
+        Failed => "failed",
+        Expired => "expired",
     }
 }
 
@@ -54,6 +64,16 @@ impl Audience {
 }
 
 impl EarlierRows {
+    pub const fn of(batch: BatchId, outcome: RowOutcome) -> Self {
+        Self {
+            batch,
+            outcome,
+            button: None,
+            with_attempts: false,
+            again: false,
+        }
+    }
+
     pub fn selects(&self, state: &MessageState) -> bool {
         let is_tapped = |label| state.results.button == Some(ButtonKey::of(label));
         self.outcome.is_that_of(state) && self.button.as_deref().is_none_or(is_tapped)
@@ -61,11 +81,20 @@ impl EarlierRows {
 }
 
 impl RowOutcome {
+    /// Whether rows with this outcome have not reached their people. A batch that takes such rows
+    /// is another attempt of their campaign.
+    pub const fn is_unsent(self) -> bool {
+        matches!(self, Self::Cancelled | Self::Failed | Self::Expired)
+    }
+
     fn is_that_of(self, state: &MessageState) -> bool {
         let (status, is_answered) = (state.status, state.results.replied_at().is_some());
         let is_sent = matches!(status, Status::Sent | Status::Delivered);
         // People can turn read receipts off. A reminder must not go to one who has answered.
         let is_read = status == Status::Read || (is_sent && is_answered);
+        // The cap only asks for a wait. Other rows are skipped because they are not wanted.
+        let is_unwanted =
+            |Failure { reason, .. }| reason.is_skip() && reason != Reason::MarketingCap;
         match self {
             Self::All => true,
             Self::Delivered => is_read || status == Status::Delivered,
@@ -73,7 +102,10 @@ impl RowOutcome {
             Self::NotRead => is_sent && !is_read,
             Self::Replied => is_answered,
             Self::Tapped => state.results.button.is_some(),
-            Self::Cancelled => status == Status::Cancelled && !state.doubtful,
+            _ if state.doubtful => false,
+            Self::Cancelled => status == Status::Cancelled,
+            Self::Failed => status == Status::Failed && !state.failure.is_some_and(is_unwanted),
+            Self::Expired => status == Status::Expired,
         }
     }
 }

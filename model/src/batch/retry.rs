@@ -1,8 +1,8 @@
 //! Decides which rows of an ended batch a retry sends again, and when it may start.
 //!
-//! A message settles once, so a retry is a new batch. No two retries take the same row: each takes
-//! only rows of which the others hold no copy.
+//! A retry is one kind of [attempt](super::attempts).
 
+use std::fmt;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 use crate::advice::Resend;
 use crate::id::BatchId;
 use crate::lifecycle::{MessageState, Status};
-use crate::message::Message;
 use crate::refusal::{Failure, Reason};
 use crate::time::Timestamp;
 
@@ -27,23 +26,6 @@ const MAX_LIMITED_GENERATION: u8 = 2;
 
 /// Due time of a row that need not wait. No clock that is set back can delay it.
 pub const AT_ONCE: Timestamp = Timestamp::from_micros(0);
-
-/// What a row and all its copies have in common. Rows of version 0.2 have only their recipient.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct RowIdentity(Option<u32>, u64);
-
-impl RowIdentity {
-    pub fn of(message: &Message) -> Self {
-        let row = message.list_position.map(|position| position.0);
-        Self(row, message.recipient.stable_hash())
-    }
-}
-
-/// Whether the person has certainly not got the message so far.
-pub const fn is_unsent(state: &MessageState) -> bool {
-    use Status::{Delivered, Read, Sent, Unknown};
-    !state.may_have_been_sent() && !matches!(state.status, Sent | Delivered | Read | Unknown)
-}
 
 /// A way in which rows have ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -68,6 +50,18 @@ impl Ending {
             _ => reason
                 .map(Self::Reason)
                 .or(word.parse().ok().map(Self::Code)),
+        }
+    }
+}
+
+/// Writes what [`Ending::parse`] reads.
+impl fmt::Display for Ending {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Expired => f.write_str(Status::Expired.label()),
+            Self::Cancelled => f.write_str(Status::Cancelled.label()),
+            Self::Reason(reason) => f.write_str(reason.label()),
+            Self::Code(code) => write!(f, "{code}"),
         }
     }
 }

@@ -32,6 +32,7 @@ pub fn message(recipient: Address, text: &str) -> Message {
         reply_to: None,
         list_position: None,
         origin_at: None,
+        copy_of: None,
         extra_fields: None,
     }
 }

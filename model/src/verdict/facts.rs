@@ -78,6 +78,7 @@ pub struct MessageFacts<'a> {
     pub awaits_callbacks: bool,
     /// The message is marketing, and missed STOPs may be repeated until this time.
     pub repeats_until: Option<Timestamp>,
+    pub original: Place,
     pub daily_limit: Place,
     /// The hold that shows the daily limit, if no further person may be added.
     pub full_limit: Option<Hold>,
@@ -115,6 +116,9 @@ pub enum Position {
 /// A count of messages in which each needs a place.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Count {
+    /// The copies of one row in the [attempts](crate::batch::attempts) of a campaign. They share a
+    /// single place.
+    Original,
     DailyLimit,
     MarketingCap,
 }

@@ -27,6 +27,7 @@ fn text() -> Message {
         reply_to: None,
         list_position: None,
         origin_at: None,
+        copy_of: None,
         extra_fields: None,
     }
 }

@@ -74,6 +74,9 @@ fn obstacles() -> Vec<Obstacle> {
         obstacle(Cause::DailyLimit, WaitStatus::held(&Hold::own_limit(LATER)), |_, message| {
             (message.daily_limit, message.full_limit) = (Place::Denied, Some(Hold::own_limit(LATER)));
         }),
+        obstacle(Cause::Unreadable(Count::Original), unread(), |_, message| {
+            message.original = Place::Unreadable;
+        }),
         obstacle(Cause::Unreadable(Count::DailyLimit), unread(), |_, message| {
             (message.daily_limit, message.full_limit) = (Place::Unreadable, None);
         }),

@@ -85,6 +85,9 @@ pub enum BatchAction {
         /// Wait until the batch has ended. If it pauses by itself, the exit code is 1.
         #[arg(long)]
         follow: bool,
+        /// Include its retries and follow-ups. Each row counts once, with its best outcome.
+        #[arg(long, conflicts_with = "follow")]
+        with_attempts: bool,
     },
     /// Change a draft, or the rules of a batch while it runs.
     Set(Box<set::SetArgs>),
@@ -143,6 +146,9 @@ pub enum BatchAction {
         /// Write times as spreadsheets understand them, in this zone, such as Asia/Riyadh.
         #[arg(long, value_name = "ZONE", conflicts_with = "refused")]
         time_zone: Option<String>,
+        /// Write for each row the best outcome among the batch, its retries and its follow-ups.
+        #[arg(long, conflicts_with = "refused")]
+        with_attempts: bool,
     },
 }
 
@@ -152,8 +158,15 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
     match args.action {
         BatchAction::Send(args) => send::send(&client, *args, json).await,
         BatchAction::List => list(&client, json).await,
-        BatchAction::Show { id, follow: true } => progress::follow(&client, id, json).await,
-        BatchAction::Show { id, .. } => show(&client, GetBatch::call(id), json).await,
+        BatchAction::Show {
+            id, follow: true, ..
+        } => progress::follow(&client, id, json).await,
+        BatchAction::Show {
+            id, with_attempts, ..
+        } => {
+            let call = GetBatch::call(id).with_attempts(with_attempts.then_some(true));
+            show(&client, call, json).await
+        }
         BatchAction::Start { id } => show(&client, StartBatch::call(id), json).await,
         BatchAction::Set(args) => set::run(&client, *args, json).await,
         BatchAction::Test(args) => test_send::run(&client, args, json).await,
@@ -170,6 +183,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
             list_order,
             list_columns,
             time_zone,
+            with_attempts,
         } => {
             let (format, file) = (excel.then_some("excel"), file.as_deref());
             if refused {
@@ -181,7 +195,8 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
                     .status(status)
                     .order(list_order.then_some("list"))
                     .columns(list_columns.then_some("list"))
-                    .time_zone(time_zone);
+                    .time_zone(time_zone)
+                    .with_attempts(with_attempts.then_some(true));
                 download(&client, call, file, Readers::Anybody).await
             }
         }

@@ -24,3 +24,26 @@ fn cancelled_rest_is_sent_with_another_text() {
     let report = zajil(folder.path(), &["batch", "report", &id, "--list-columns"]);
     assert!(report.trim_end().ends_with(",Baha"), "{report}");
 }
+
+#[test]
+fn rows_of_a_follow_up_are_neither_advised_nor_taken_twice() {
+    let folder = tempfile::tempdir().unwrap();
+    let _node = Running::start(folder.path());
+    let result = |line: &str| result(folder.path(), &Vec::from_iter(line.split(' ')));
+    std::fs::write(folder.path().join("list.csv"), "phone\n+966501234561\n").unwrap();
+    let send = "batch send --instance my-instance --content Hi";
+    let first = result(&format!("{send} --draft list.csv"))["id"].to_string();
+    result(&format!("batch cancel {first}"));
+    let is_advised = || zajil(folder.path(), &["batch", "show", &first]).contains("batch retry");
+    assert!(is_advised());
+    let rest = format!("{send} --from-batch {first}:cancelled");
+
+    result(&format!("{rest} --draft"));
+
+    assert!(!is_advised());
+    assert_eq!(result(&format!("{rest} --dry-run"))["counts"]["taken"], 0);
+    let again = result(&format!("{rest} --again --dry-run"));
+    assert_eq!(again["counts"]["taken"], 1);
+    let all = result(&format!("batch show {first} --with-attempts"));
+    assert_eq!(all["by_status"]["pending"], 1);
+}

@@ -29,6 +29,7 @@ fn chunk(texts: &[&str]) -> Arc<Chunk> {
         reply_to: None,
         list_position: None,
         origin_at: None,
+        copy_of: None,
         extra_fields: None,
     };
     Arc::new(Chunk {

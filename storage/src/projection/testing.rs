@@ -91,6 +91,7 @@ pub(crate) fn chunk(at: Timestamp, number: u64) -> Arc<Chunk> {
         reply_to: None,
         list_position: None,
         origin_at: None,
+        copy_of: None,
         extra_fields: None,
     };
     let instance = InstanceId::new(3).expect("small");

@@ -79,6 +79,9 @@ const WORDS_AFTER_0_4: &[&str] = &[
     "left_group",
     "excluded",
     "outcome_changed",
+    // Outcomes of an audience, which a response has only if a request has named them.
+    "failed",
+    "expired",
 ];
 
 /// Prefix of the files, and path, of each OpenAPI document.

@@ -1,21 +1,22 @@
 //! Finds the rows of a retry, and the instances that send them.
 
-use zajil_model::batch::pick_instance;
+use zajil_model::batch::attempts::{Attempt, Relatives};
 use zajil_model::batch::retry::{AT_ONCE, Selection};
+use zajil_model::batch::{BatchState, pick_instance};
 use zajil_model::channel_template::TemplateSlots;
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
+use zajil_model::lifecycle::MessageState;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_storage::MessageRecord;
 
-use super::copies::Copies;
-use super::{RETRIES, Retry, RetryRequest, not_after, too_old};
+use super::{RetryRequest, not_after, too_old};
 use crate::batch::record::Sender;
-use crate::batch::{BatchError, BatchRecord, Batches};
+use crate::batch::{BatchError, BatchRecord, Batches, Campaign};
 use crate::rows::Version;
 
 /// What a retry would take.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct RetryPlan {
     /// In ascending order. Ten million take 80 MB. The first retry includes people who have opted
     /// out, to count them.
@@ -30,10 +31,22 @@ pub struct RetryPlan {
     pub(super) senders: Vec<Sender>,
     pub(super) start_at: Option<Timestamp>,
     pub(super) selection: Selection,
-    pub(super) earlier: Vec<Retry>,
+    /// Those of the source, without the attempts that have given their rows back.
+    pub(super) relatives: Relatives,
     pub(super) version: Version,
-    /// Rows whose people a follow-up holds, and one of these batches.
+    pub(super) earlier_version: Option<Version>,
+    /// Number of `rows` whose people have opted out.
+    pub(super) opted_out: u64,
+    /// Rows that another attempt than a retry of the same list has, and one of these batches.
     followed_up: (u64, Option<BatchId>),
+}
+
+#[derive(Debug, Default)]
+struct ChosenRows {
+    rows: Vec<MessageId>,
+    /// When the last of them may be sent again.
+    due_at: Timestamp,
+    opted_out: u64,
 }
 
 impl Batches {
@@ -47,9 +60,26 @@ impl Batches {
         request: RetryRequest,
     ) -> Result<RetryPlan, BatchError> {
         let now = self.0.ports.clock.now();
-        let source = Box::new(self.record(account, id).await?);
+        let source = self.record(account, id).await?;
         check_source(&source, now)?;
-        let (retries, version) = RETRIES.row(id, ()).get_with_version(self.store()).await?;
+        let earlier_version = self.earlier_version(id).await?;
+        self.link_earlier_of_account(account).await?;
+        let mut campaign = Box::pin(self.members(&source)).await?;
+        let mut plan = Box::pin(self.begin_plan(&campaign, request, now)).await?;
+        plan.earlier_version = earlier_version;
+        Box::pin(self.read_other_attempts(&mut plan, &mut campaign)).await?;
+        Box::pin(self.choose_rows(&mut plan, &campaign, now)).await?;
+        Ok(plan)
+    }
+
+    /// Returns a plan without rows. Refuses whatever can be refused without reading any.
+    pub(super) async fn begin_plan(
+        &self,
+        campaign: &Campaign,
+        request: RetryRequest,
+        now: Timestamp,
+    ) -> Result<RetryPlan, BatchError> {
+        let source = Box::new(campaign.batch().clone());
         let mut senders: Vec<_> = request
             .instances
             .iter()
@@ -75,28 +105,47 @@ impl Batches {
             source,
             senders,
             start_at: request.start_at,
-            earlier: Vec::new(),
-            version,
+            relatives: campaign.relatives.clone(),
+            version: campaign.version.clone(),
+            earlier_version: None,
+            opted_out: 0,
             followed_up: (0, None),
         };
-        let copies = Box::pin(self.read_copies(&mut plan, retries.unwrap_or_default())).await?;
+        for attempt in campaign.other_attempts() {
+            plan.note_attempt(attempt, now)?;
+        }
         self.check_template(&plan).await?;
-        Box::pin(self.choose_rows(&mut plan, &copies, now)).await?;
         Ok(plan)
     }
 
+    pub(super) async fn read_other_attempts(
+        &self,
+        plan: &mut RetryPlan,
+        campaign: &mut Campaign,
+    ) -> Result<(), BatchError> {
+        // An interrupted copy continues with its last block. Its instances skip the rows that they
+        // have. Version 0.3 numbered the rows of a block in another way, so its rows still count.
+        let interrupted = plan.interrupted.as_ref();
+        let continued = interrupted.filter(|retry| retry.copying.is_some());
+        self.read_rows(campaign, continued.map(|retry| retry.id))
+            .await?;
+        let attempts = &mut plan.relatives.attempts;
+        attempts.retain(|attempt| !campaign.given_back.contains(&attempt.batch));
+        Ok(())
+    }
+
     /// Returns when a row may be sent again, if the retry asks for it.
-    pub(super) fn due_at(&self, plan: &RetryPlan, record: &MessageRecord) -> Option<Timestamp> {
+    pub(super) fn due_at(&self, plan: &RetryPlan, state: &MessageState) -> Option<Timestamp> {
         let channels = self.0.ports.directory.channels();
         let resend = |failure| plan.source.advice(channels, failure).resend;
-        plan.selection.due_at(&record.state, resend)
+        plan.selection.due_at(state, resend)
     }
 
     /// Takes the rows that are due at the start. If there are none, takes those that must wait.
-    async fn choose_rows(
+    pub(super) async fn choose_rows(
         &self,
         plan: &mut RetryPlan,
-        copies: &Copies,
+        campaign: &Campaign,
         now: Timestamp,
     ) -> Result<(), BatchError> {
         let (ports, purpose) = (&self.0.ports, plan.source.text.purpose());
@@ -106,41 +155,49 @@ impl Batches {
             .map(|retry| retry.not_before)
             .or(plan.start_at)
             .map_or(now, |at| at.max(now));
-        let (mut due, mut waiting) = ((Vec::new(), AT_ONCE), (Vec::new(), AT_ONCE));
+        let (mut due, mut waiting) = (ChosenRows::default(), ChosenRows::default());
         let (mut ended_by, mut lacks_sender) = (plan.selection.ended_by, false);
         let mut followed_up = (0, None);
-        let statuses = plan.selection.statuses().map(Some).collect();
-        let choose = |record: &MessageRecord| {
+        let is_first = plan.relatives.retries().count() == usize::from(resumed.is_some());
+        let mut choose = |record: &MessageRecord| {
             let (to, ended_at) = (
                 &record.message().recipient,
                 record.state.ended_at.unwrap_or(now),
             );
-            let is_left_out = !copies.allow(record.message())
-                || opt_outs.is_erased(to, record.stored_since())
-                || (!plan.earlier.is_empty() && opt_outs.suppresses(to, purpose))
+            let has_opted_out = opt_outs.suppresses(to, purpose);
+            let is_left_out = opt_outs.is_erased(to, record.stored_since())
+                || (has_opted_out && !is_first)
                 || (resumed.is_some() && ended_at > ended_by);
-            let follow_up = copies.followed_up.by(record.message());
-            match self.due_at(plan, record).filter(|_| !is_left_out) {
-                Some(_) if follow_up.is_some() => followed_up = (followed_up.0 + 1, follow_up),
-                Some(_) if plan.sender_of(record).is_none() => lacks_sender = true,
-                Some(at) => {
-                    let (rows, last) = if at <= start { &mut due } else { &mut waiting };
-                    rows.push(record.id());
-                    (*last, ended_by) = (at.max(*last), ended_at.max(ended_by));
+            let Some(at) = self.due_at(plan, &record.state).filter(|_| !is_left_out) else {
+                return;
+            };
+            match campaign.holding(record) {
+                Some(other) if campaign.is_follow_up(other) => {
+                    followed_up = (followed_up.0 + 1, Some(other.id));
                 }
-                None => {}
+                Some(_) => {}
+                None if plan.sender_of(record).is_none() => lacks_sender = true,
+                None => {
+                    let chosen = if at <= start { &mut due } else { &mut waiting };
+                    chosen.rows.push(record.id());
+                    chosen.opted_out += u64::from(has_opted_out);
+                    (chosen.due_at, ended_by) = (at.max(chosen.due_at), ended_at.max(ended_by));
+                }
             }
         };
-        self.visit_rows(&plan.source, statuses, choose).await?;
-        (plan.rows, plan.not_before) = due;
-        plan.followed_up = followed_up;
-        let (waiting, until) = waiting;
-        if plan.rows.is_empty() && resumed.is_none() {
-            plan.rows.extend(waiting);
-            plan.not_before = plan.not_before.max(until);
-        } else if !waiting.is_empty() {
-            plan.waiting = Some((waiting.len() as u64, until));
+        for status in Vec::from_iter(plan.selection.statuses()) {
+            let mut pages = self.row_pages(&plan.source, Some(status));
+            while let Some(rows) = pages.next().await? {
+                rows.iter().for_each(&mut choose);
+            }
         }
+        if due.rows.is_empty() && resumed.is_none() {
+            due = waiting;
+        } else if !waiting.rows.is_empty() {
+            plan.waiting = Some((waiting.rows.len() as u64, waiting.due_at));
+        }
+        (plan.rows, plan.not_before, plan.opted_out) = (due.rows, due.due_at, due.opted_out);
+        plan.followed_up = followed_up;
         if lacks_sender && plan.rows.is_empty() && resumed.is_none() {
             return Err(problem::retry_needs_instance().at("instances").into());
         }
@@ -176,6 +233,13 @@ impl RetryPlan {
         Some(problem::retry_followed_up(rows, id))
     }
 
+    pub(super) fn attempt(&self, retry: &BatchRecord) -> Attempt {
+        Attempt {
+            batch: retry.id,
+            selection: Some(self.selection.clone()),
+        }
+    }
+
     /// A row keeps its instance if it can. It always keeps its channel, which has checked it.
     pub(super) fn sender_of(&self, record: &MessageRecord) -> Option<InstanceId> {
         let is_own = |sender: &&Sender| sender.instance == record.chunk.instance;
@@ -190,9 +254,33 @@ impl RetryPlan {
         let others: Vec<_> = others.map(|other| (other.instance, other.weight)).collect();
         pick_instance(&record.message().recipient, &others)
     }
+
+    /// Continues an attempt that is an interrupted retry, and refuses one that must be completed or
+    /// started first.
+    fn note_attempt(&mut self, attempt: &BatchRecord, now: Timestamp) -> Result<(), BatchError> {
+        let listed = self.relatives.retries().find(|own| own.batch == attempt.id);
+        let selection = listed.and_then(|own| own.selection.clone());
+        let life = &attempt.life;
+        match (attempt.retry_of, selection) {
+            (None, _) if attempt.is_incomplete() => {
+                return Err(problem::follow_up_incomplete(attempt.id).into());
+            }
+            (_, Some(selection)) if attempt.is_incomplete() => {
+                self.senders.clone_from(&attempt.senders);
+                (self.interrupted, self.selection) = (Some(Box::new(attempt.clone())), selection);
+            }
+            (Some(retry), Some(_))
+                if life.state == BatchState::Draft && retry.not_before <= now =>
+            {
+                return Err(problem::retry_exists(attempt.id).into());
+            }
+            _ => {}
+        }
+        Ok(())
+    }
 }
 
-fn check_source(source: &BatchRecord, now: Timestamp) -> Result<(), BatchError> {
+pub(super) fn check_source(source: &BatchRecord, now: Timestamp) -> Result<(), BatchError> {
     source.check_confirmed()?;
     let state = source.life.state;
     if !state.is_ended() {

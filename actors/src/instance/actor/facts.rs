@@ -52,6 +52,7 @@ impl InstanceState {
                 .faults
                 .repeats_until()
                 .filter(|_| purpose() == Purpose::Marketing),
+            original: self.place(Count::Original, message, is_prepared),
             daily_limit,
             full_limit: (daily_limit != Place::Granted)
                 .then(|| self.limit_hold(is_row, now))

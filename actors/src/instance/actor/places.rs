@@ -1,5 +1,5 @@
-//! Takes the places of messages in counts that instances share, and gives them back: the daily limit
-//! of the business, and the marketing cap of each person.
+//! Takes the places of messages in counts that instances share, and gives them back: the original
+//! of a copied row, the daily limit of the business, and the marketing cap of each person.
 //!
 //! A queue asks for the messages of its next second, shortly before it needs them. If a message has
 //! no answer at its turn, the instance waits briefly. Then only those that need a place wait.
@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use rustc_hash::FxHashMap;
 use zajil_model::address::Address;
-use zajil_model::id::MessageId;
+use zajil_model::id::{BatchId, MessageId};
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::message::{MessageRef, Purpose, Queue};
 use zajil_model::refusal::Failure;
@@ -42,10 +42,10 @@ const SUBMIT_WITHIN: Duration = Duration::from_secs(10);
 const MAX_WAITING_SINGLES: usize = 256;
 
 /// In the order in which a message asks them.
-const COUNTS: [Count; 2] = [Count::DailyLimit, Count::MarketingCap];
+const COUNTS: [Count; 3] = [Count::Original, Count::DailyLimit, Count::MarketingCap];
 
 #[derive(Debug, Default)]
-pub(super) struct Places([PlacesInCount; 2]);
+pub(super) struct Places([PlacesInCount; COUNTS.len()]);
 
 #[derive(Debug, Default)]
 pub(super) struct PlacesInCount {
@@ -67,6 +67,7 @@ pub(super) struct PlacesInCount {
 #[derive(Debug)]
 struct KnownPlace {
     recipient: Address,
+    copy_of: Option<MessageId>,
     state: PlaceState,
     use_by: Timestamp,
     /// An earlier attempt may have arrived, so the place is never given back.
@@ -146,6 +147,11 @@ impl PlacesInCount {
         }
     }
 
+    /// Whether rows of a batch have asked within the last minute.
+    pub(super) fn is_asked_by(&self, batch: Option<BatchId>) -> bool {
+        self.groups.keys().any(|queue| queue.batch() == batch)
+    }
+
     /// Returns the number of places whose messages are not prepared yet.
     pub(super) fn taken_ahead(&self, window: &MessageWindow) -> u64 {
         let ahead = self.known.iter().filter(|(id, place)| {
@@ -214,10 +220,11 @@ impl InstanceState {
     ) {
         let reached: &[Count] = match verdict {
             Verdict::Send | Verdict::Settle(MessageEvent::Failed(Failure::CAPPED)) => &COUNTS,
+            Verdict::Settle(MessageEvent::Failed(Failure::ALREADY_SENT)) => &[Count::Original],
             Verdict::Settle(_) => &[],
             Verdict::Wait(wait) => match wait.cause {
                 Cause::Asking(count) | Cause::Unreadable(count) => &COUNTS[..=count as usize],
-                Cause::DailyLimit => &[Count::DailyLimit],
+                Cause::DailyLimit => &[Count::Original, Count::DailyLimit],
                 _ => &[],
             },
         };
@@ -242,6 +249,8 @@ impl InstanceState {
 
     fn is_counted_in(&self, count: Count) -> bool {
         match count {
+            // It keeps no number that a message would have to give back.
+            Count::Original => false,
             Count::DailyLimit => self.shares_count(),
             Count::MarketingCap => self
                 .me
@@ -254,6 +263,7 @@ impl InstanceState {
 
     fn needs_place(&self, count: Count, message: &MessageRef) -> bool {
         let is_subject = match count {
+            Count::Original => return self.is_copy(message),
             Count::DailyLimit => is_limited(&self.session, message),
             Count::MarketingCap => {
                 self.opt_outs.purpose_of(message) == Purpose::Marketing
@@ -261,6 +271,12 @@ impl InstanceState {
             }
         };
         is_subject && self.is_counted_in(count)
+    }
+
+    fn is_copy(&self, message: &MessageRef) -> bool {
+        let part = |batch| self.inbox.part_state(batch);
+        let part = message.chunk().queue.batch().and_then(part);
+        message.message().copy_of.is_some() || part.is_some_and(|part| part.rules.is_retry)
     }
 }
 

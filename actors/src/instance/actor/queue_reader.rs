@@ -329,6 +329,7 @@ mod tests {
                 reply_to: None,
                 list_position: None,
                 origin_at: None,
+                copy_of: None,
                 extra_fields: None,
             }],
         })

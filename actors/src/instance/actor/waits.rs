@@ -33,6 +33,7 @@ impl InstanceState {
         let any_message = MessageFacts {
             position: Position::Queued,
             hold: self.holds.of_all(self.me.now()),
+            original: self.places[Count::Original].place_of_next(mono),
             daily_limit: self.places[Count::DailyLimit].place_of_next(mono),
             marketing_cap: self.places[Count::MarketingCap].place_of_next(mono),
             ..MessageFacts::default()
@@ -69,6 +70,7 @@ impl InstanceState {
         let (now, mono, status) = (self.me.now(), self.me.mono(), self.me.handle.status());
         let is_limited = content.template.is_some() || self.session.budget().is_some();
         let is_marketing = content.purpose == Purpose::Marketing;
+        let has_copies = self.places[Count::Original].is_asked_by(content.batch);
         let place = |count, applies: bool| {
             if applies {
                 self.places[count].place_of_next(mono)
@@ -82,6 +84,7 @@ impl InstanceState {
             hold,
             awaits_callbacks: is_marketing && self.faults.delays_marketing(),
             repeats_until: self.faults.repeats_until().filter(|_| is_marketing),
+            original: place(Count::Original, has_copies),
             daily_limit: place(Count::DailyLimit, is_limited),
             full_limit: self.limit_hold(true, now),
             marketing_cap: place(Count::MarketingCap, is_marketing),

@@ -28,7 +28,7 @@ fn offer(to: &str) -> Message {
 }
 
 impl World {
-    async fn with_cap(self, cap: &str) -> Self {
+    pub(super) async fn with_cap(self, cap: &str) -> Self {
         let set = self
             .engine
             .marketing_caps()
@@ -44,7 +44,7 @@ impl World {
     }
 
     /// Returns how many people have got each number of messages.
-    fn received(&self) -> Vec<(usize, usize)> {
+    pub(super) fn received(&self) -> Vec<(usize, usize)> {
         let (mut messages, mut people) = (BTreeMap::new(), BTreeMap::new());
         for frame in self.whatsapp.frames() {
             *messages.entry(frame.recipient).or_default() += 1;

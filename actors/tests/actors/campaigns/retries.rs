@@ -32,7 +32,7 @@ impl World {
             .await
     }
 
-    async fn plan(
+    pub(super) async fn plan(
         &self,
         id: BatchId,
         endings: &[Ending],
@@ -50,19 +50,19 @@ impl World {
     }
 
     /// Retries a batch, and returns who gets the retry.
-    async fn resent(&self, id: BatchId, endings: &[Ending]) -> Vec<u64> {
+    pub(super) async fn resent(&self, id: BatchId, endings: &[Ending]) -> Vec<u64> {
         self.recipients_of(&self.retry(id, endings).await.unwrap())
             .await
     }
 
-    async fn fail(&self, row: usize, reason: Reason, code: u32) {
+    pub(super) async fn fail(&self, row: usize, reason: Reason, code: u32) {
         let frame = &self.whatsapp.frames()[row];
         let failed = self.refused(frame, Refusal::Permanent(reason), code);
         self.callback(vec![failed]).await;
     }
 
     /// Starts a batch, and returns the last digits of its recipients.
-    async fn recipients_of(&self, batch: &BatchView) -> Vec<u64> {
+    pub(super) async fn recipients_of(&self, batch: &BatchView) -> Vec<u64> {
         let before = self.whatsapp.frames().len();
         self.command(batch.record.id, BatchCommand::Start).await;
         seconds(3).await;
@@ -74,7 +74,7 @@ impl World {
     }
 }
 
-async fn finished(rows: u64) -> (World, BatchId) {
+pub(super) async fn finished(rows: u64) -> (World, BatchId) {
     let world = like_meta().await;
     let id = world.start_batch(world.offer_batch(), rows).await;
     seconds(3 + rows / 80).await;

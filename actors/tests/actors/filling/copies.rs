@@ -22,11 +22,7 @@ async fn exclusions_and_cells_pass_through_other_nodes() {
         create_batch_with_100_rows(&cluster, account, &instance, cluster.owner(&instance)).await;
     let all_of = |batch| Audience {
         groups: Vec::new(),
-        batches: vec![EarlierRows {
-            batch,
-            outcome: RowOutcome::All,
-            button: None,
-        }],
+        batches: vec![EarlierRows::of(batch, RowOutcome::All)],
     };
     let engine = cluster.engine(cluster.other(&instance));
     let mut new = new_batch(std::slice::from_ref(&instance));

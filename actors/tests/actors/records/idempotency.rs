@@ -79,6 +79,7 @@ async fn accept(node: &Node, instance: InstanceId, ids: ReservedIds) {
         reply_to: None,
         list_position: None,
         origin_at: None,
+        copy_of: None,
         extra_fields: None,
     };
     let chunk = Chunk {

@@ -34,10 +34,16 @@ request_body! {
     pub struct EarlierRows {
         /// Id of the batch.
         batch_id: i64,
-        /// `all`, `delivered`, `read`, `not_read`, `replied`, `tapped` or `cancelled`.
+        /// `all`, `delivered`, `read`, `not_read`, `replied`, `tapped`, `cancelled`, `failed` or
+        /// `expired`. With one of the last three, the new batch is another attempt of the campaign.
         outcome: RowOutcome,
         /// With `tapped`: the label of the button. Default: any button.
         button: Option<Text<1, MAX_NAME>>,
+        /// Whether each row has the best outcome among all attempts of the batch. Default: false.
+        with_attempts: Option<bool>,
+        /// Whether unsent rows are taken even if another attempt has sent them, or is going to.
+        /// Their people then get both messages. Default: false.
+        again: Option<bool>,
     }
 }
 
@@ -78,6 +84,12 @@ pub struct ExcludedRows {
     pub outcome: words::RowOutcome,
     /// With `tapped`: the label of the button.
     pub button: Option<String>,
+    /// Whether each row has the best outcome among all attempts of the batch.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub with_attempts: bool,
+    /// Whether unsent rows are taken even if another attempt has them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub again: bool,
 }
 
 /// Reads the request for a preview. An ignored field could change who is in the audience.
@@ -120,6 +132,8 @@ impl Exclusion {
             batch_id: rows.batch.get(),
             outcome: rows.outcome.into(),
             button: rows.button.clone(),
+            with_attempts: rows.with_attempts,
+            again: rows.again,
         });
         (!excluded.is_empty()).then(|| Self {
             group_ids: excluded.groups.clone(),

@@ -142,6 +142,15 @@ pub struct BatchDetail {
     /// Ids of the batches that send its rows again, oldest first.
     #[schema(required = false)]
     pub retries: Vec<u64>,
+    /// Ids of all its attempts, oldest first: its retries, the batches whose audience has taken its
+    /// unsent rows, and the attempts of those.
+    #[serde(default)]
+    pub attempts: Vec<u64>,
+    /// If the batch is an attempt: the id of the first batch of its campaign.
+    pub first_batch: Option<u64>,
+    /// The retries that are possible now, and that would take at least one row.
+    #[serde(default)]
+    pub retry_options: Vec<RetryOption>,
     /// Names of its instances that were deleted. Their unsent rows are `cancelled`.
     #[serde(default)]
     pub deleted_instances: Vec<String>,
@@ -173,6 +182,18 @@ pub struct TimeZoneRows {
     pub rows: u64,
     /// `null` if the zone is open now, or at `start_at`.
     pub opens_at: Option<ApiTime>,
+}
+
+/// A retry that is possible now.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct RetryOption {
+    /// What to name in `reasons`. `null` for the rows that a retry takes by default.
+    pub reason: Option<String>,
+    /// Number of rows that the retry would take.
+    pub rows: u64,
+    /// Whether `rows` is only an estimate, because the campaign has more than 10,000 rows. The
+    /// preview of the retry counts them exactly.
+    pub estimated: bool,
 }
 
 /// What a retry would take.

@@ -20,6 +20,9 @@ use crate::route::Access::{KeyOrUser, User};
 use crate::route::{Content, File, Grant, about, routes};
 use crate::validate::typed::read_strictly;
 
+const WITH_ATTEMPTS: &str = "Whether to include its retries and follow-ups. Each row then counts \
+    once, with its best outcome. This reads all rows, so do not poll it";
+
 routes! {
     /// Shows the text or template of a batch.
     ///
@@ -46,6 +49,8 @@ routes! {
         get_batch: GET "/batches/{id}",
         access: KeyOrUser(Grant::SEND, Viewer),
         path: [id: BatchId],
+        query: [with_attempts: bool = (WITH_ATTEMPTS)],
+        query_rule: |_, form| form.ignore_unknown(&["with_attempts"]),
         returns: BatchDetail,
         reference: "Batches" [200 = "The batch."],
     }
@@ -299,9 +304,11 @@ routes! {
             order: AsInList = "`list` for the order of the list. Default: newest first",
             columns: AsInList = "`list` to add the columns of the list, and to use its order",
             time_zone: Zone = "An IANA zone, for local times that spreadsheets understand",
+            with_attempts: bool = (WITH_ATTEMPTS),
         ],
         query_rule: |_, form| {
-            form.ignore_unknown(&["format", "status", "order", "columns", "time_zone"]);
+            let known = ["format", "status", "order", "columns", "time_zone", "with_attempts"];
+            form.ignore_unknown(&known);
         },
         returns: File,
         reference: "Batches" [200 as (Content::file("text/csv")) = "The report."],

@@ -42,10 +42,10 @@ pub(super) struct OutcomeColumns {
 
 impl OutcomeColumns {
     /// With a zone, times are written for spreadsheets.
-    pub(super) fn new(batch: &BatchRecord, zone: Option<Zone>) -> Self {
+    pub(super) fn new(batches: &[BatchRecord], zone: Option<Zone>) -> Self {
         Self {
-            names: sender_names(batch),
-            buttons: ButtonLabels::of(&batch.text),
+            names: sender_names(batches),
+            buttons: ButtonLabels::of_all(batches),
             write_time: match zone {
                 Some(zone) => Box::new(zone.time_writer()),
                 None => Box::new(|time| ApiTime(time).to_string()),
@@ -53,14 +53,20 @@ impl OutcomeColumns {
         }
     }
 
-    pub(super) fn of(&self, record: &MessageRecord) -> [String; REPORT_HEADER.len()] {
+    /// `listed` is the row of the batch, and `record` the message that counts for it.
+    pub(super) fn of(
+        &self,
+        listed: &MessageRecord,
+        record: &MessageRecord,
+    ) -> [String; REPORT_HEADER.len()] {
         let time = |time: Option<_>| time.map(&self.write_time).unwrap_or_default();
         let (message, state, results) = (record.message(), &record.state, record.state.results);
         let code = state
             .failure
             .map(|failure| failure.code)
             .filter(|code| *code != 0);
-        let (row, line) = message
+        let (row, line) = listed
+            .message()
             .list_position
             .map_or((None, None), |ListPosition(row, line)| (Some(row), line));
         [

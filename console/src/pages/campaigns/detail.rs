@@ -5,8 +5,8 @@ use zajil_client::Client;
 use zajil_contract::batches::{BatchContent, BatchDetail, BatchWait, GetBatch, GetBatchContent};
 use zajil_contract::causes::Cause;
 use zajil_contract::messages::{GetMessage, ListMessages};
-use zajil_contract::stats::InstanceStats;
-use zajil_contract::words::{BatchState, Status, WaitReason};
+use zajil_contract::stats::{Counts, InstanceStats};
+use zajil_contract::words::{BatchState, WaitReason};
 
 use super::people::tapped;
 use super::{is_scheduled, shown_state};
@@ -22,6 +22,10 @@ use crate::visit::Visit;
 /// A campaign has up to 100 numbers. The waits and figures of this many fit into a page.
 const SHOWN_NUMBERS: usize = 10;
 
+/// To count a campaign with its attempts, the API reads all rows. The page of a larger campaign must
+/// not wait for that.
+const COMBINED_ROWS: u64 = 100_000;
+
 #[derive(Template)]
 #[template(path = "campaigns/show.html")]
 struct CampaignPage<'a> {
@@ -31,6 +35,8 @@ struct CampaignPage<'a> {
     is_simulated: bool,
     /// Those of a draft. They read rows, so a poll leaves them as they are.
     warnings: Vec<Cause>,
+    /// Its rows with the best outcome among its attempts. A poll leaves these as they are, too.
+    combined: Option<Counts>,
 }
 
 pub(crate) async fn show(visit: &Visit) -> Outcome {
@@ -41,12 +47,17 @@ pub(crate) async fn show(visit: &Visit) -> Outcome {
         preview: Preview::default(),
         is_simulated: false,
         warnings: Vec::new(),
+        combined: None,
     };
     if !visit.is_poll() {
         let content = visit.api().call(GetBatchContent::call(&visit.id)).await?;
         page.warnings = content.causes;
         page.preview = page.read_preview(content.data).await?;
         page.is_simulated = transport_of(visit, page.sender()).await? == SIMULATOR;
+        if !page.campaign.attempts.is_empty() && page.campaign.taken <= COMBINED_ROWS {
+            let call = GetBatch::call(&visit.id).with_attempts(true);
+            page.combined = Some(visit.api().get(call).await?.by_status);
+        }
     }
     visit.render(&page)
 }

@@ -89,7 +89,9 @@ impl PeoplePage<'_> {
             (rows.retryable || rows.retryable_on_request)
                 && reason.is_none_or(|shown| shown == rows.reason.as_str())
         });
-        self.figure() == "expired" || (self.figure() == "failed" && is_possible)
+        let campaign = &self.campaign;
+        let is_used_up = campaign.batch.ended_at.is_some() && campaign.retry_options.is_empty();
+        !is_used_up && (self.figure() == "expired" || (self.figure() == "failed" && is_possible))
     }
 
     /// The audience that is nearest to these people. The page names it, because it may be larger.

@@ -2,7 +2,7 @@
 
 use askama::Template;
 use zajil_contract::batches::drafts::{Draft, DraftPreview};
-use zajil_contract::batches::{BatchSummary, GetBatch, ListBatches};
+use zajil_contract::batches::{BatchSummary, ListBatches};
 use zajil_contract::causes::{Cause, code};
 use zajil_contract::contacts::ListContactGroups;
 use zajil_contract::instances::{GetInstance, InstanceDetail};
@@ -13,7 +13,7 @@ use super::plan::Plan;
 use crate::failure::{Failure, Outcome};
 use crate::pages::composer::Composer;
 use crate::view::OrEmpty;
-use crate::view::counts::{Quantity, Sums};
+use crate::view::counts::Quantity;
 use crate::view::field::{Field, group_label};
 use crate::view::preview::Preview;
 use crate::view::trouble::{AsTrouble, Trouble};
@@ -37,8 +37,6 @@ struct StepPage<'a> {
     warnings: Vec<Cause>,
     /// The first number of the campaign.
     sender: Option<Box<InstanceDetail>>,
-    /// Sent and waiting messages of the campaign whose recipients are all taken.
-    earlier_messages: u64,
     /// What prevents a preview, and the step that can correct it.
     problem: Option<(Failure, Step)>,
 }
@@ -79,7 +77,6 @@ pub(super) async fn render(request: &Visit, draft: Draft, step: Step) -> Outcome
         tried: None,
         warnings: Vec::new(),
         sender: None,
-        earlier_messages: 0,
         problem: None,
     };
     if has_rows {
@@ -122,15 +119,11 @@ impl StepPage<'_> {
     }
 
     async fn read_review(&mut self) -> Result<(), Failure> {
-        let (api, form) = (self.visit.api(), &self.visit.form);
+        let api = self.visit.api();
         self.sender = api
             .find(GetInstance::call(&self.composer.numbers.chosen))
             .await?
             .map(Box::new);
-        if self.plan.source() == "campaign" && matches!(form.text("outcome"), "" | "all") {
-            let earlier = api.get(GetBatch::call(form.text("batch_id"))).await?;
-            self.earlier_messages = earlier.by_status.sent() + earlier.by_status.waiting();
-        }
         Ok(())
     }
 

@@ -203,21 +203,19 @@ impl Plan {
             let button = form
                 .optional(&name("button"))
                 .filter(|_| outcome == "tapped");
-            let mut ids = Vec::from_iter(first.filter(|_| source != "groups"));
-            while let Some(id) = ids.pop() {
-                // To the user, a retry is a part of its campaign, once it has started.
-                if outcome != "all"
-                    && let Some(found) = self.visit.api().find(GetBatch::call(id)).await?
-                {
-                    if Some(id) != first && found.batch.started_at.is_none() {
-                        continue;
-                    }
-                    ids.extend(found.retries);
-                }
-                if seen.insert((id, outcome, button)) {
-                    let named = EarlierRows::fields().batch_id(id);
-                    rows.push(named.outcome(outcome).button(button));
-                }
+            if let Some(id) = first.filter(|_| source != "groups")
+                && seen.insert((id, outcome, button))
+            {
+                // To the user, the attempts are a part of their campaign.
+                let found = self.visit.api().find(GetBatch::call(id)).await?;
+                let has_attempts = found.is_some_and(|batch| !batch.attempts.is_empty());
+                let named = EarlierRows::fields().batch_id(id).outcome(outcome);
+                let named = named.button(button);
+                rows.push(
+                    named
+                        .with_attempts(has_attempts.then_some(true))
+                        .without_nulls(),
+                );
             }
         }
         let groups = Some(groups).filter(|ids| source != "campaign" && !ids.is_empty());

@@ -26,7 +26,8 @@ pub struct AudienceOptions {
     )]
     group: Vec<String>,
     /// Send to rows of an earlier batch instead of a file, with their columns. OUTCOME is all,
-    /// delivered, read, not-read, replied, tapped, tapped=LABEL or cancelled. Can be repeated.
+    /// delivered, read, not-read, replied, tapped, tapped=LABEL, cancelled, failed or expired. Can
+    /// be repeated.
     #[arg(long, value_name = "ID:OUTCOME", value_parser = earlier_rows, conflicts_with = "file")]
     from_batch: Vec<NamedRows>,
     /// Leave out the people of this group, also from a file. Can be repeated.
@@ -40,6 +41,14 @@ pub struct AudienceOptions {
     /// Leave out the people of these rows, which are named as in --from-batch. Can be repeated.
     #[arg(long, value_name = "ID:OUTCOME", value_parser = earlier_rows, conflicts_with = "resume")]
     exclude_batch: Vec<NamedRows>,
+    /// Judge the rows of --from-batch and --exclude-batch by the best outcome among all attempts of
+    /// their batch, such as its retries.
+    #[arg(long)]
+    with_attempts: bool,
+    /// Take cancelled, failed or expired rows even if another attempt has sent them, or is going to.
+    /// Their people get both messages.
+    #[arg(long, requires = "from_batch")]
+    again: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -51,11 +60,12 @@ struct NamedRows {
 
 impl AudienceOptions {
     pub(super) async fn taken(&self, client: &NodeClient) -> Result<Option<Fields<Audience>>> {
-        fields(client, &self.group, &self.from_batch).await
+        fields(client, &self.group, self.rows(&self.from_batch, self.again)).await
     }
 
     pub(super) async fn excluded(&self, client: &NodeClient) -> Result<Option<Fields<Audience>>> {
-        fields(client, &self.exclude_group, &self.exclude_batch).await
+        let rows = self.rows(&self.exclude_batch, false);
+        fields(client, &self.exclude_group, rows).await
     }
 
     pub(super) const fn excludes(&self) -> bool {
@@ -77,6 +87,19 @@ impl AudienceOptions {
             (false, true) => "--from-batch ID:OUTCOME",
             (false, false) => "--from-batch ID:OUTCOME --group GROUP",
         }
+    }
+
+    fn rows(&self, batches: &[NamedRows], again: bool) -> Vec<Fields<EarlierRows>> {
+        let rows = batches.iter().map(|rows| {
+            EarlierRows::fields()
+                .batch_id(rows.batch)
+                .outcome(&rows.outcome)
+                .button(&rows.button)
+                .with_attempts(self.with_attempts.then_some(true))
+                .again(again.then_some(true))
+                .without_nulls()
+        });
+        rows.collect()
     }
 }
 
@@ -110,7 +133,7 @@ pub(super) async fn copy(
 async fn fields(
     client: &NodeClient,
     groups: &[String],
-    batches: &[NamedRows],
+    batches: Vec<Fields<EarlierRows>>,
 ) -> Result<Option<Fields<Audience>>> {
     let mut ids = Vec::new();
     for name in groups {
@@ -121,13 +144,7 @@ async fn fields(
         audience = audience.group_ids(ids);
     }
     if !batches.is_empty() {
-        let rows = batches.iter().map(|rows| {
-            EarlierRows::fields()
-                .batch_id(rows.batch)
-                .outcome(&rows.outcome)
-                .button(&rows.button)
-        });
-        audience = audience.batches(Vec::from_iter(rows));
+        audience = audience.batches(batches);
     }
     Ok((!audience.is_empty()).then_some(audience))
 }

@@ -15,6 +15,8 @@ const COLUMNS: &[Column<BatchDetail>] = &[
     ("name", |detail| shown(&detail.batch.name)),
     ("retry of", |detail| shown(&detail.batch.retry_of)),
     ("retries", |detail| shown(&detail.retries)),
+    ("first batch", |detail| shown(&detail.first_batch)),
+    ("attempts", |detail| shown(&detail.attempts)),
     ("state", |detail| shown(&detail.batch.state)),
     ("sealed", |detail| shown(&detail.batch.sealed)),
     ("rows", |detail| shown(&detail.rows_received)),

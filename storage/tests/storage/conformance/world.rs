@@ -111,6 +111,7 @@ pub(crate) fn message(number: u64) -> Message {
         reply_to: None,
         list_position: None,
         origin_at: None,
+        copy_of: None,
         extra_fields: None,
     }
 }

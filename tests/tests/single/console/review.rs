@@ -59,6 +59,35 @@ async fn campaign_that_has_failed_needs_attention() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn campaign_shows_that_its_retry_has_mended_it() -> Result<()> {
+    let shop = Shop::open().await?;
+    let faults = json!([{ "fault": { "failed": { "code": 131_000 } }, "every": 1 }]);
+    shop.meta.set_faults(faults).await;
+    let id = shop.draft().await;
+    let (route, page) = (format!("/batches/{id}"), format!("/campaigns/{id}"));
+    shop.save(&format!("{page}/start"), "").await;
+    shop.await_value(&route, "/by_status/failed", json!(3))
+        .await;
+    shop.await_value(&route, "/state", json!("finished")).await;
+    let is_shown = async || shop.page("/").await.contains("of a campaign have failed");
+    eventually(seconds(20), true, is_shown).await;
+    shop.meta.set_faults(json!([])).await;
+
+    shop.save(&format!("{page}/retry"), "reasons=131000").await;
+    let retry = shop.read(&route).await["attempts"][0].take();
+    shop.save(&format!("/campaigns/{retry}/start"), "").await;
+    shop.await_value(&format!("/batches/{retry}"), "/by_status/read", json!(3))
+        .await;
+
+    let shown = shop.page(&page).await;
+    assert_has(&shown, "Delivered with all attempts: \u{2068}3");
+    assert_has(&shown, &format!("/console/campaigns/{retry}"));
+    assert!(!shown.contains(&format!("{page}/retry")), "{shown}");
+    assert!(!is_shown().await);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn retry_offers_no_other_channel_and_no_copied_failures() -> Result<()> {
     let shop = Shop::open().await?;
     let faults = json!([{ "fault": { "failed": { "code": 131_000 } }, "every": 1 }]);

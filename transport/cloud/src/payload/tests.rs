@@ -24,6 +24,7 @@ fn message(to: &str, payload: Payload) -> Message {
         reply_to: None,
         list_position: None,
         origin_at: None,
+        copy_of: None,
         extra_fields: None,
     }
 }

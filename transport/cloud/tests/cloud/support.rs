@@ -329,6 +329,7 @@ pub(crate) fn frame_with(id: u32, payload: Payload) -> Outbound {
         reply_to: None,
         list_position: None,
         origin_at: None,
+        copy_of: None,
         extra_fields: None,
     };
     let chunk = Chunk {

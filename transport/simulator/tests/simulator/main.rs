@@ -62,6 +62,7 @@ fn frames(instance: InstanceId, first: u64, count: u64) -> Vec<Outbound> {
         reply_to: None,
         list_position: None,
         origin_at: None,
+        copy_of: None,
         extra_fields: None,
     };
     let chunk = Arc::new(Chunk {

@@ -6,6 +6,7 @@ use zajil_model::id::MessageId;
 use zajil_model::marketing_cap::{USE_WITHIN, group_size};
 use zajil_model::send_window::WindowEntry;
 use zajil_model::time::{Mono, Timestamp};
+use zajil_model::verdict::Place;
 
 use super::limit::Terms;
 use super::{COUNTS, Count, KnownPlace, PlaceState, SUBMIT_WITHIN};
@@ -31,21 +32,23 @@ impl InstanceState {
         }
         places.use_by = (now + USE_WITHIN).max(places.use_by + Duration::from_micros(1));
         places.asked_at = Some(mono);
-        let (mut tickets, mut terms) = (Vec::new(), Vec::new());
+        let (mut tickets, mut terms, mut copies) = (Vec::new(), Vec::new(), Vec::new());
         for id in std::mem::take(&mut places.unasked) {
             if let Some(place) = places.known.get_mut(&id) {
                 place.use_by = places.use_by;
                 tickets.push(place.ticket(id));
                 terms.push(place.terms);
+                copies.push((id, place.copy_of));
             }
         }
         let (caps, send) = (self.me.context.marketing_caps.clone(), self.me.sender());
         let (account, instance) = (self.me.instance.account, self.me.id());
         let was_failing = places.failed_at.is_some();
         let is_simulated = self.me.instance.is_simulated();
-        let limit = self.limit_client();
+        let (limit, holders) = (self.limit_client(), self.me.context.holders.clone());
         self.me.context.node.tasks.spawn(async move {
             let taken = match count {
+                Count::Original => Box::pin(holders.take(&copies)).await,
                 Count::MarketingCap => caps.for_numbers(is_simulated).take(account, &tickets).await,
                 Count::DailyLimit => limit.take(&tickets, &terms).await.map(|counted| {
                     send(InstanceMsg::PeopleCounted(counted.usage));
@@ -95,10 +98,14 @@ impl InstanceState {
         let (mono, last) = (self.me.mono(), self.places[count].groups.get(&first.queue));
         let size = last.map_or(1, |(size, at)| group_size(*size, mono.since(*at)));
         let lacks_place = |entry: &&WindowEntry<QueuedMessage>| {
+            let message = &entry.item.message;
             self.places[count]
                 .state(entry.id, now + SUBMIT_WITHIN)
                 .is_none()
-                && self.needs_place(count, &entry.item.message)
+                && self.needs_place(count, message)
+                // A copy that may yet lose its row would take the person's place from the winner.
+                && (count == Count::Original
+                    || self.place(Count::Original, message, false) == Place::Granted)
         };
         let next = std::iter::once(first).chain(self.window.ready_of(first.queue));
         let group: Vec<_> = next.filter(lacks_place).take(size).collect();
@@ -108,6 +115,7 @@ impl InstanceState {
         for (index, entry) in group.iter().enumerate() {
             let place = KnownPlace {
                 recipient: entry.recipient.clone(),
+                copy_of: entry.item.message.message().copy_of,
                 state: PlaceState::Asked,
                 use_by: now,
                 is_doubtful: entry.item.doubtful,

@@ -177,6 +177,8 @@ fn send_returns(
             }
             match count {
                 _ if tickets.is_empty() => {}
+                // The next copy finds out by itself that the row is free.
+                Count::Original => {}
                 Count::MarketingCap => caps.give_back(account, &tickets).await?,
                 Count::DailyLimit => {
                     send(InstanceMsg::PeopleCounted(limit.give_back(&tickets).await?))

@@ -1,6 +1,6 @@
 //! The commands that send the unsent rows of a batch.
 
-use zajil_contract::batches::{BatchDetail, BatchSummary, Exclusion};
+use zajil_contract::batches::{BatchDetail, BatchSummary, Exclusion, RetryOption};
 use zajil_contract::words::{BatchState, Duplicates, Status};
 
 use crate::output::{shown, shown_time};
@@ -17,8 +17,17 @@ pub(super) fn text(detail: &BatchDetail) -> String {
             "It never started, so its rows have gone back: zajil batch show {source}\n"
         );
     }
-    let first = [complete(batch), start(batch)].into_iter().flatten();
-    first.chain(retries(detail)).collect()
+    let others = [
+        complete(batch),
+        start(batch),
+        later(detail),
+        attempts(detail),
+    ];
+    let retries = detail
+        .retry_options
+        .iter()
+        .map(|option| retry(detail, option));
+    others.into_iter().flatten().chain(retries).collect()
 }
 
 fn complete(batch: &BatchSummary) -> Option<String> {
@@ -48,7 +57,14 @@ fn options(audience: &Exclusion) -> String {
         let button = rows.button.as_ref().map(quoted).unwrap_or_default();
         format!(" --from-batch {}:{}{button}", rows.batch_id, rows.outcome)
     });
-    groups.chain(batches).collect()
+    let mut options: String = groups.chain(batches).collect();
+    if audience.batches.iter().any(|rows| rows.with_attempts) {
+        options += " --with-attempts";
+    }
+    if audience.batches.iter().any(|rows| rows.again) {
+        options += " --again";
+    }
+    options
 }
 
 fn start(batch: &BatchSummary) -> Option<String> {
@@ -65,49 +81,52 @@ fn start(batch: &BatchSummary) -> Option<String> {
     Some(format!("{when}: zajil batch {verb} {}\n", batch.id))
 }
 
-fn retries(detail: &BatchDetail) -> Vec<String> {
+/// A batch cannot be retried before its end, and until then nobody knows what will be left.
+fn later(detail: &BatchDetail) -> Option<String> {
+    let mut failures = detail.failures.iter();
+    let has_unsent_rows = failures.any(|rows| rows.retryable || rows.retryable_on_request)
+        || detail.by_status.of(&Status::Expired) + detail.by_status.of(&Status::Cancelled) > 0;
+    let has_ended = matches!(
+        detail.batch.state,
+        BatchState::Finished | BatchState::Cancelled
+    );
+    let id = detail.batch.id;
+    (has_unsent_rows && !has_ended).then(|| {
+        format!("After its end, to see which rows can be sent again: zajil batch show {id}\n")
+    })
+}
+
+fn attempts(detail: &BatchDetail) -> Option<String> {
+    let (id, last) = (detail.batch.id, detail.attempts.last()?);
+    Some(format!(
+        "To see its latest attempt: zajil batch show {last}\n\
+         To count each row once across all attempts: zajil batch show --with-attempts {id}\n"
+    ))
+}
+
+fn retry(detail: &BatchDetail, option: &RetryOption) -> String {
     let (batch, deleted) = (&detail.batch, detail.deleted_instances.len());
-    let needs_instance = deleted > 0 && deleted == batch.instances.len();
-    let instance = if needs_instance {
-        " --instance NAME"
+    let mut options = String::new();
+    let purpose = if !option.estimated {
+        "To send"
+    } else if detail.attempts.is_empty() {
+        "To send up to"
     } else {
-        ""
+        // Its attempts may have all of these rows, and the retry would then be refused.
+        options += " --dry-run";
+        "To count exactly, before you send up to"
     };
-    let to_send = match batch.state {
-        _ if !detail.retries.is_empty() => "It was retried. To send what is left of",
-        BatchState::Finished | BatchState::Cancelled => "To send",
-        _ => "After its end, to send",
+    let which = match option.reason.as_deref() {
+        None => "rows again",
+        Some("cancelled") => "cancelled rows, if they are still wanted",
+        Some(_) => "rows when their cause is gone",
     };
-    let step = |rows: u64, which: &str, reason: &str| {
-        let command = format!("zajil batch retry{reason}{instance} {}", batch.id);
-        (rows > 0).then(|| format!("{to_send} {rows} {which}: {command}\n"))
-    };
-    let retryable = detail.failures.iter().filter(|rows| rows.retryable);
-    let failed: u64 = retryable.map(|rows| rows.count).sum();
-    let mut steps = Vec::from_iter(step(
-        failed + detail.by_status.of(&Status::Expired),
-        "rows again",
-        "",
-    ));
-    for rows in detail
-        .failures
-        .iter()
-        .filter(|rows| rows.retryable_on_request)
-    {
-        let reason = rows
-            .channel_code
-            .map_or(shown(&rows.reason), |code| code.to_string());
-        steps.extend(step(
-            rows.count,
-            "rows when their cause is gone",
-            &format!(" --reason {reason}"),
-        ));
+    if let Some(reason) = &option.reason {
+        options += &format!(" --reason {}", shown(reason));
     }
-    let which = "cancelled rows, if they are still wanted and not erased";
-    steps.extend(step(
-        detail.by_status.of(&Status::Cancelled),
-        which,
-        " --reason cancelled",
-    ));
-    steps
+    if deleted > 0 && deleted == batch.instances.len() {
+        options += " --instance NAME";
+    }
+    let (rows, id) = (option.rows, batch.id);
+    format!("{purpose} {rows} {which}: zajil batch retry{options} {id}\n")
 }

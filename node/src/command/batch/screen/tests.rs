@@ -47,7 +47,7 @@ fn paused_batch_names_cause_remedy_and_commands() {
         80 failed as dropped: Dropped.\n  WhatsApp says: no\\u{1b}[2J\n\n\
         5 failed as newer: Nobody.\n\n\
         When the cause is gone: zajil batch resume 7\n\
-        After its end, to send 80 rows again: zajil batch retry 7\n";
+        After its end, to see which rows can be sent again: zajil batch show 7\n";
     assert!(shown.ends_with(expected), "{shown}");
 }
 
@@ -70,14 +70,12 @@ fn held_rows_show_the_next_try() {
 fn each_kind_of_unsent_row_has_its_command() {
     let rows = json!({"batch_id": 3, "outcome": "tapped", "button": "I'm in"});
     let audience = json!({"group_ids": [-5], "batches": [rows]});
-    let failure = json!({
-        "count": 5, "reason": "invalid_content", "channel_code": 131_009, "message": "",
-        "remedy": "", "retryable": false, "retryable_on_request": true,
-    });
+    let option = |reason, estimated| json!([{"reason": reason, "rows": 2, "estimated": estimated}]);
     let deleted = json!({
-        "by_status": {"cancelled": 2}, "instances": [{"id": 1, "name": "shop"}],
+        "retry_options": option("cancelled", false), "instances": [{"id": 1, "name": "shop"}],
         "deleted_instances": ["shop"],
     });
+    let large = json!({"retry_options": option("cancelled", true), "attempts": [8]});
     let resume = r"send --draft --resume 7 --group=-5 --from-batch 3:tapped='I'\''m in'";
     for (batch, command) in [
         (json!({"incomplete": true, "retry_of": 3}), "retry 3"),
@@ -94,7 +92,12 @@ fn each_kind_of_unsent_row_has_its_command() {
             "cancel 7",
         ),
         (json!({"state": "cancelled", "retry_of": 3}), "show 3"),
-        (json!({"failures": [failure]}), "retry --reason 131009 7"),
+        (
+            json!({"retry_options": option("131009", false)}),
+            "retry --reason 131009 7",
+        ),
+        (large, "retry --dry-run --reason cancelled 7"),
+        (json!({"attempts": [8]}), "show --with-attempts 7"),
         (deleted, "retry --reason cancelled --instance NAME 7"),
     ] {
         let shown = screen(&batch);
@@ -103,4 +106,11 @@ fn each_kind_of_unsent_row_has_its_command() {
             "{shown}"
         );
     }
+}
+
+#[test]
+fn rows_that_no_retry_would_take_get_no_command() {
+    let shown = screen(&json!({"state": "cancelled", "by_status": {"cancelled": 75}}));
+
+    assert!(!shown.contains("zajil batch"), "{shown}");
 }

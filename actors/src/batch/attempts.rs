@@ -1,0 +1,162 @@
+//! Links the [attempts](zajil_model::batch::attempts) of a campaign to its first batch.
+//!
+//! Retries and follow-ups use the same two steps, so that each row reaches its person once:
+//!
+//! 1. When rows are copied, the [`Campaign`] tells which of them another attempt has. Those are left
+//!    out, so that previews and advice are right.
+//! 2. When a copy is about to be sent, [`Holders`] decides. Only this step has to be exact.
+
+use std::collections::BTreeSet;
+
+use zajil_model::batch::attempts::{Attempt, Relatives};
+use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome};
+use zajil_model::batch::retry::RETRY_WITHIN;
+use zajil_model::id::BatchId;
+use zajil_model::instance::TransportKind;
+use zajil_storage::{StoreError, Table};
+
+use super::record::BatchText;
+use super::{BatchError, BatchRecord, Batches, store};
+use crate::directory::DirectoryError;
+use crate::rows::{Kept, Personal, TypedTable};
+
+mod campaign;
+pub(crate) mod earlier;
+pub(crate) mod holders;
+mod results;
+
+pub use campaign::Campaign;
+pub use holders::Holders;
+
+/// Only batches that have attempts, or are one, have a row.
+pub(crate) const RELATIVES: TypedTable<BatchId, (), Relatives> = TypedTable::new(
+    Table::Batches,
+    "attempts of a batch",
+    Kept::With(&store::BATCHES.declaration),
+    Personal::No,
+)
+.prefixed("attempts");
+
+impl Batches {
+    pub async fn relatives(&self, record: &BatchRecord) -> Result<Relatives, BatchError> {
+        // Only an ended batch has retries, which a node of version 0.4 may just have made.
+        if record.life.state.is_ended() && !self.has_converted_attempts().await? {
+            Box::pin(self.link_earlier(std::slice::from_ref(record))).await?;
+        }
+        Ok(self.stored_relatives(record.id).await?)
+    }
+
+    /// Links a batch to those sources of its audience of which it is an attempt.
+    pub(super) async fn link_follow_up(
+        &self,
+        record: &BatchRecord,
+        audience: &Audience,
+    ) -> Result<(), BatchError> {
+        for rows in &audience.batches {
+            let source = self.record(record.account, rows.batch).await?;
+            if is_attempt(record, rows, &source) {
+                self.note_earlier_follow_up(source.id, record.id).await?;
+                let attempt = Attempt {
+                    batch: record.id,
+                    selection: None,
+                };
+                // Otherwise a newsletter that is a copy of the last one would have all earlier ones
+                // as its ancestors.
+                let inherits = rows.outcome.is_unsent() || source.retry_of.is_some();
+                self.link(&attempt, source.id, inherits).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Lists an attempt with its source, and if it `inherits` them, with the ancestors of the source.
+    /// An attempt gets rows only after this, so an interrupted request repeats it.
+    pub(super) async fn link(
+        &self,
+        attempt: &Attempt,
+        source: BatchId,
+        inherits: bool,
+    ) -> Result<(), BatchError> {
+        let mut line = self.stored_relatives(source).await?.ancestors;
+        line.retain(|ancestor| inherits && *ancestor != attempt.batch);
+        line.push(source);
+        for &ancestor in &line {
+            let listed = Attempt {
+                batch: attempt.batch,
+                selection: attempt.selection.clone().filter(|_| ancestor == source),
+            };
+            let add = |relatives: &mut Relatives| relatives.add_attempt(listed.clone());
+            self.change_relatives(ancestor, add).await?;
+        }
+        let add = |relatives: &mut Relatives| relatives.add_ancestors(&line);
+        self.change_relatives(attempt.batch, add).await
+    }
+
+    async fn stored_relatives(&self, id: BatchId) -> Result<Relatives, StoreError> {
+        let stored = RELATIVES.row(id, ()).get(self.store()).await?;
+        Ok(stored.unwrap_or_default())
+    }
+
+    /// Writes nothing if the change was made before.
+    async fn change_relatives(
+        &self,
+        id: BatchId,
+        change: impl Fn(&mut Relatives) + Send + Sync,
+    ) -> Result<(), BatchError> {
+        let before = self.stored_relatives(id).await?;
+        let mut after = before.clone();
+        change(&mut after);
+        if after != before {
+            let apply = |relatives: &mut Relatives| {
+                change(relatives);
+                Ok::<_, DirectoryError>(())
+            };
+            let row = RELATIVES.row(id, ());
+            let updated = row.update_default(self.store(), apply).await;
+            updated.map_err(DirectoryError::from)?;
+        }
+        Ok(())
+    }
+}
+
+/// Whether a batch that takes these rows is an attempt of their batch.
+///
+/// A batch that takes all rows for the same message is one, too, as long as a retry is possible: it
+/// does the work of that retry. A rehearsal on the simulated number reaches nobody, so it is none.
+pub(super) fn is_attempt(record: &BatchRecord, rows: &EarlierRows, source: &BatchRecord) -> bool {
+    let is_simulated = |batch: &BatchRecord| {
+        let mut senders = batch.senders.iter();
+        senders.all(|sender| sender.transport == TransportKind::SIMULATOR)
+    };
+    let is_copy = rows.outcome == RowOutcome::All
+        && record.life.created_at <= source.life.created_at + RETRY_WITHIN
+        && says_the_same(&source.text, &record.text);
+    (is_copy || rows.outcome.is_unsent()) && (is_simulated(source) || !is_simulated(record))
+}
+
+fn says_the_same(one: &BatchText, other: &BatchText) -> bool {
+    let [one, other] = [one, other].map(|text| {
+        let template = text.channel_template.as_ref().map(|chosen| {
+            let parameters = BTreeSet::from_iter(&chosen.parameters);
+            (&chosen.template.name, parameters, &chosen.components)
+        });
+        (
+            &text.content,
+            BTreeSet::from_iter(&text.variables),
+            template,
+        )
+    });
+    one == other
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let key = RELATIVES.row(id(1), ()).key;
+        assert_key(&key, Table::Batches, &[b"attempts", ONE], &[]);
+    }
+}

@@ -1,0 +1,280 @@
+//! Finds, for each row of a batch, the message of another attempt that has taken its place.
+
+use std::sync::Arc;
+
+use rustc_hash::{FxHashMap, FxHashSet};
+use zajil_model::batch::attempts::{Relatives, Standing};
+use zajil_model::id::{BatchId, MessageId};
+use zajil_model::lifecycle::Status;
+use zajil_storage::{ListFilter, ListRequest, MessageQueries, MessageRecord, StoreError};
+
+use super::RELATIVES;
+use crate::batch::list_order::row_of;
+use crate::batch::{BLOCK_ROWS, BatchError, BatchRecord, Batches, Duplicates, store};
+use crate::rows::{Version, read_all};
+
+/// A batch with its first batch and all attempts of that, as seen from the rows of this batch.
+#[derive(Debug)]
+pub struct Campaign {
+    /// The ancestors of the batch, and then the attempts, oldest first. Includes the batch itself.
+    pub members: Vec<BatchRecord>,
+    /// Position of the batch among the members.
+    own: usize,
+    pub(in crate::batch) relatives: Relatives,
+    pub(in crate::batch) version: Version,
+    /// Members that were cancelled before their start, and have sent nothing.
+    pub(in crate::batch) given_back: FxHashSet<BatchId>,
+    /// The best message of the other members for each key. A million keys take about 70 MB.
+    best: FxHashMap<RowKey, Holder>,
+    queries: Arc<dyn MessageQueries>,
+}
+
+/// Reads the rows of a batch, newest first, also those of erased people.
+pub(in crate::batch) struct RowPages<'a> {
+    queries: &'a dyn MessageQueries,
+    request: Option<ListRequest>,
+}
+
+/// The ways in which a message of another member can stand for a row. People are hashes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum RowKey {
+    /// A retry keeps the numbers of its rows, in every version of Zajil.
+    Numbered(Option<u32>, u64),
+    /// An audience numbers its rows anew, so its copies are known by their original.
+    Original(MessageId),
+    /// A later row that names no original, or beside which the other rows of its person were
+    /// skipped as duplicates, stands for all unsent rows of that person.
+    Person(u64),
+}
+
+/// The fields are in the order in which they decide which message is the best.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Holder {
+    standing: Standing,
+    member: u32,
+    message: MessageId,
+}
+
+impl Batches {
+    /// Reads the campaign of a batch with the rows of its other members. `ignored` is a member that
+    /// is being filled, whose rows must not keep it from taking them again.
+    pub async fn campaign(
+        &self,
+        record: &BatchRecord,
+        ignored: Option<BatchId>,
+    ) -> Result<Campaign, BatchError> {
+        self.link_earlier_of_account(record.account).await?;
+        let mut campaign = self.members(record).await?;
+        self.read_rows(&mut campaign, ignored).await?;
+        Ok(campaign)
+    }
+
+    /// Returns a campaign whose rows are not read yet.
+    pub(in crate::batch) async fn members(
+        &self,
+        record: &BatchRecord,
+    ) -> Result<Campaign, BatchError> {
+        let row = RELATIVES.row(record.id, ());
+        let (relatives, version) = row.get_with_version(self.store()).await?;
+        let relatives = relatives.unwrap_or_default();
+        let mut ids = relatives.ancestors.clone();
+        for ancestor in &relatives.ancestors {
+            ids.extend(self.stored_relatives(*ancestor).await?.attempt_ids());
+        }
+        ids.push(record.id);
+        ids.extend(relatives.attempt_ids());
+        let mut seen = FxHashSet::default();
+        ids.retain(|id| seen.insert(*id));
+        // A member that a restore has lost, or that is damaged, must not block the others.
+        let reads = ids.into_iter().map(|id| async move {
+            let row = store::BATCHES.row(record.account, id);
+            row.get_if_intact(self.store()).await
+        });
+        let members = Vec::from_iter(read_all(reads).await?.into_iter().flatten());
+        let own = members.iter().position(|member| member.id == record.id);
+        let unstarted = members
+            .iter()
+            .filter(|member| member.life.state.is_ended() && member.life.started_at.is_none());
+        Ok(Campaign {
+            given_back: unstarted.map(|member| member.id).collect(),
+            own: own.ok_or(BatchError::NotFound)?,
+            members,
+            relatives,
+            version,
+            best: FxHashMap::default(),
+            queries: Arc::clone(&self.0.ports.queries),
+        })
+    }
+
+    pub(in crate::batch) async fn read_rows(
+        &self,
+        campaign: &mut Campaign,
+        ignored: Option<BatchId>,
+    ) -> Result<(), StoreError> {
+        // An attempt is often far smaller than its first batch, so only its own people are kept.
+        let mut people = None;
+        if !campaign.relatives.ancestors.is_empty() {
+            let mut pages = self.row_pages(campaign.batch(), None);
+            let people = people.insert(FxHashSet::default());
+            while let Some(rows) = pages.next().await? {
+                people.extend(rows.iter().map(person));
+            }
+        }
+        for member in 0..campaign.members.len() {
+            let record = &campaign.members[member];
+            if member == campaign.own || Some(record.id) == ignored {
+                continue;
+            }
+            let mut pages = self.row_pages(record, None);
+            while let Some(mut rows) = pages.next().await? {
+                rows.retain(|row| people.as_ref().is_none_or(|own| own.contains(&person(row))));
+                campaign.add(member, &rows);
+            }
+        }
+        Ok(())
+    }
+
+    pub(in crate::batch) fn row_pages(
+        &self,
+        record: &BatchRecord,
+        status: Option<Status>,
+    ) -> RowPages<'_> {
+        let filter = ListFilter {
+            instances: record.totals_filter().instances,
+            status,
+            batch: Some(record.id),
+            ..ListFilter::default()
+        };
+        RowPages {
+            queries: &*self.0.ports.queries,
+            request: Some(ListRequest::new(filter, None, BLOCK_ROWS)),
+        }
+    }
+}
+
+impl Campaign {
+    /// Returns the message that counts for each row of the batch, which may be the row itself.
+    pub async fn best_of(&self, rows: &[MessageRecord]) -> Result<Vec<MessageRecord>, StoreError> {
+        let mut best = rows.to_vec();
+        let held = |(at, row)| Some((at, self.holder(row)?.message));
+        let (places, ids): (Vec<usize>, Vec<_>) = rows.iter().enumerate().filter_map(held).unzip();
+        for (at, found) in places.into_iter().zip(self.queries.messages(&ids).await?) {
+            if let Some(message) = found {
+                best[at] = message;
+            }
+        }
+        Ok(best)
+    }
+
+    pub(in crate::batch) fn batch(&self) -> &BatchRecord {
+        &self.members[self.own]
+    }
+
+    /// Returns the members that are neither the batch nor its ancestors.
+    pub(in crate::batch) fn other_attempts(&self) -> impl Iterator<Item = &BatchRecord> {
+        let members = self.members.iter();
+        members.filter(|member| member.id != self.batch().id && !self.is_ancestor(member))
+    }
+
+    /// Whether a member is an attempt that has numbered the rows in another way than the batch.
+    pub(in crate::batch) fn is_follow_up(&self, member: &BatchRecord) -> bool {
+        !self.is_ancestor(member) && self.list_of(member) != self.list_of(self.batch())
+    }
+
+    /// Returns the other member that has sent a row, is going to, or has tried it last.
+    pub(in crate::batch) fn holding(&self, row: &MessageRecord) -> Option<&BatchRecord> {
+        Some(&self.members[self.holder(row)?.member as usize])
+    }
+
+    fn is_ancestor(&self, member: &BatchRecord) -> bool {
+        self.relatives.ancestors.contains(&member.id)
+    }
+
+    /// Returns the position of the member in which the rows of a member got their numbers.
+    fn list_of(&self, record: &BatchRecord) -> usize {
+        let position = |id| self.members.iter().position(|member| member.id == id);
+        let mut list = position(record.id).unwrap_or(self.own);
+        while let Some(source) = self.members[list]
+            .retry_of
+            .and_then(|of| position(of.batch))
+        {
+            list = source;
+        }
+        list
+    }
+
+    fn holder(&self, row: &MessageRecord) -> Option<Holder> {
+        if self.best.is_empty() {
+            return None;
+        }
+        let own = Holder {
+            standing: Standing::of(&row.state),
+            member: self.own as u32,
+            message: row.id(),
+        };
+        let keys = [numbered(row), RowKey::Original(row.original())];
+        let of_person = own.standing.is_free().then(|| RowKey::Person(person(row)));
+        let keys = keys.into_iter().chain(of_person);
+        let best = keys.filter_map(|key| self.best.get(&key)).max();
+        best.copied().filter(|best| *best > own)
+    }
+
+    fn add(&mut self, member: usize, rows: &[MessageRecord]) {
+        let id = self.members[member].id;
+        let (list, own_list) = (
+            self.list_of(&self.members[member]),
+            self.list_of(self.batch()),
+        );
+        let skips_duplicates = self.members[list].duplicates == Duplicates::Skip;
+        for row in rows {
+            let mut standing = Standing::of(&row.state);
+            if !standing.is_free() {
+                // After a restore, rows of a draft may have been sent.
+                self.given_back.remove(&id);
+            } else if self.members[member].life.started_at.is_none() {
+                standing = Standing::GivenBack;
+            }
+            let holder = Holder {
+                standing,
+                member: member as u32,
+                message: row.id(),
+            };
+            let mut offer = |key| {
+                let best = self.best.entry(key).or_insert(holder);
+                *best = holder.max(*best);
+            };
+            if list == own_list {
+                offer(numbered(row));
+                continue;
+            }
+            offer(RowKey::Original(row.original()));
+            if member > own_list && (skips_duplicates || row.message().copy_of.is_none()) {
+                offer(RowKey::Person(person(row)));
+            }
+        }
+    }
+}
+
+impl RowPages<'_> {
+    pub(in crate::batch) async fn next(
+        &mut self,
+    ) -> Result<Option<Vec<MessageRecord>>, StoreError> {
+        let Some(request) = self.request.take() else {
+            return Ok(None);
+        };
+        let page = self.queries.list(request.clone()).await?;
+        self.request = page.next.map(|next| ListRequest {
+            before: Some(next),
+            ..request
+        });
+        Ok(Some(page.messages))
+    }
+}
+
+fn numbered(row: &MessageRecord) -> RowKey {
+    RowKey::Numbered(row_of(row), person(row))
+}
+
+fn person(row: &MessageRecord) -> u64 {
+    row.message().recipient.duplicate_key().stable_hash()
+}

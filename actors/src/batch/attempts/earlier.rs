@@ -1,0 +1,207 @@
+//! Converts the retries and follow-ups of Zajil 0.3 and 0.4, which have two tables of their own.
+//!
+//! A node of 0.4 reads and writes only these tables. Until the last such node has left, new attempts
+//! are written to them too, and their rows are linked again whenever they matter. Then the rows are
+//! converted for the last time, and deleted.
+
+use std::sync::atomic::Ordering;
+
+use zajil_model::batch::BatchState;
+use zajil_model::batch::attempts::{Attempt, Relatives};
+use zajil_model::id::{AccountId, BatchId, MessageId};
+use zajil_storage::{ListFilter, ListRequest, RowStore, RowWrite, StoreError, Table};
+
+use crate::batch::list_order::row_of;
+use crate::batch::store::BATCHES;
+use crate::batch::{BLOCK_ROWS, BatchError, BatchRecord, Batches};
+use crate::rows::{Kept, Personal, SCAN_ROWS, TypedTable, Version, read_all};
+use crate::runtime::context::NodeContext;
+
+const UNTIL_CONVERTED: Kept = Kept::Until("no node of version 0.4 is left");
+
+/// The retries of a batch, oldest first. Each has its selection.
+pub(crate) const RETRY_LISTS: TypedTable<BatchId, (), Vec<Attempt>> = TypedTable::new(
+    Table::Batches,
+    "retries of a batch in 0.4",
+    UNTIL_CONVERTED,
+    Personal::No,
+)
+.prefixed("retries");
+
+/// By the batch whose rows they take.
+pub(crate) const FOLLOW_UP_NOTES: TypedTable<BatchId, BatchId, BatchId> = TypedTable::plain(
+    Table::Batches,
+    "follow-up of a batch in 0.4",
+    UNTIL_CONVERTED,
+    Personal::No,
+)
+.prefixed("follow-ups");
+
+pub(crate) const CONVERTED: TypedTable<(), (), ()> = TypedTable::plain(
+    Table::Meta,
+    "mark of converted attempts",
+    Kept::Forever("one row says that a step was done"),
+    Personal::No,
+)
+.prefixed("attempts_converted");
+
+impl Batches {
+    /// Links the attempts of all accounts, and deletes their earlier rows. No node of version 0.4
+    /// may be running.
+    pub(crate) async fn convert_attempts(&self) -> Result<(), BatchError> {
+        for account in self.0.ports.directory.accounts().await? {
+            for row in self.link_account(account.id).await? {
+                self.store().write(vec![row]).await?;
+            }
+        }
+        Ok(CONVERTED.row((), ()).set(self.store(), &()).await?)
+    }
+
+    pub(crate) async fn has_converted_attempts(&self) -> Result<bool, StoreError> {
+        let known = &self.0.has_converted_attempts;
+        if !known.load(Ordering::Relaxed) && is_converted(self.store()).await? {
+            known.store(true, Ordering::Relaxed);
+        }
+        Ok(known.load(Ordering::Relaxed))
+    }
+
+    /// An earlier follow-up does not name its source, so only a search of the account finds that.
+    pub(in crate::batch) async fn link_earlier_of_account(
+        &self,
+        account: AccountId,
+    ) -> Result<(), BatchError> {
+        if !self.has_converted_attempts().await? {
+            Box::pin(self.link_account(account)).await?;
+        }
+        Ok(())
+    }
+
+    /// Links the attempts of some batches, and returns the deletions of their earlier rows.
+    pub(super) async fn link_earlier(
+        &self,
+        sources: &[BatchRecord],
+    ) -> Result<Vec<RowWrite>, BatchError> {
+        let reads = sources.iter().map(|source| read(self.store(), source.id));
+        let mut deletions = Vec::new();
+        for (source, attempts) in sources.iter().zip(read_all(reads).await?) {
+            // The rows do not say whether a follow-up has taken all rows, or the cancelled ones.
+            let has_cancelled_rows = source.life.state == BatchState::Cancelled;
+            for attempt in attempts {
+                let is_retry = attempt.selection.is_some();
+                let inherits = is_retry || has_cancelled_rows || source.retry_of.is_some();
+                self.link(&attempt, source.id, inherits).await?;
+                deletions.push(if is_retry {
+                    RETRY_LISTS.row(source.id, ()).delete()
+                } else {
+                    FOLLOW_UP_NOTES.row(source.id, attempt.batch).delete()
+                });
+            }
+        }
+        Ok(deletions)
+    }
+
+    pub(super) async fn note_earlier_follow_up(
+        &self,
+        source: BatchId,
+        id: BatchId,
+    ) -> Result<(), StoreError> {
+        if !self.has_converted_attempts().await? {
+            // A conflict means that the request is repeated.
+            let note = FOLLOW_UP_NOTES.row(source, id).insert(&id);
+            self.store().write(vec![note]).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns what [`list_retries`] needs, or `None` if no node reads that list any more.
+    pub(in crate::batch) async fn earlier_version(
+        &self,
+        id: BatchId,
+    ) -> Result<Option<Version>, StoreError> {
+        if self.has_converted_attempts().await? {
+            return Ok(None);
+        }
+        Ok(Some(RETRY_LISTS.row(id, ()).get_bytes(self.store()).await?))
+    }
+
+    /// Goes through the batches oldest first, so that an attempt finds the ancestors of its source.
+    async fn link_account(&self, account: AccountId) -> Result<Vec<RowWrite>, BatchError> {
+        let (mut scan, mut deletions) = (BATCHES.scan(account), Vec::new());
+        while let Some(rows) = scan.next(self.store(), SCAN_ROWS).await? {
+            // A damaged batch cannot be retried, and must not hold up the others.
+            let mut records = Vec::from_iter(rows.iter().filter_map(|row| row.value().ok()));
+            records.sort_by_key(|record| record.life.created_at);
+            deletions.extend(self.link_earlier(&records).await?);
+        }
+        Ok(deletions)
+    }
+}
+
+/// Returns a write that fails if a node of 0.4 has made a retry since `version` was read.
+pub(in crate::batch) fn list_retries(
+    id: BatchId,
+    version: Version,
+    relatives: &Relatives,
+) -> RowWrite {
+    let retries = Vec::from_iter(relatives.retries().cloned());
+    RETRY_LISTS.row(id, ()).replace(version, &retries)
+}
+
+pub(super) async fn is_converted(store: &dyn RowStore) -> Result<bool, StoreError> {
+    Ok(CONVERTED.row((), ()).get(store).await?.is_some())
+}
+
+/// Searches the original of a row of a retry that does not name it: the message with the same
+/// recipient and row number in the batch that was retried first.
+pub(super) async fn find_original(
+    node: &NodeContext,
+    copy: MessageId,
+) -> Result<Option<MessageId>, StoreError> {
+    let Some(copy) = node.queries.message(copy).await? else {
+        return Ok(None);
+    };
+    let (account, mut next) = (copy.chunk.account, copy.chunk.queue.batch());
+    while let Some(id) = next
+        && let Some(record) = BATCHES.row(account, id).get(&*node.store).await?
+    {
+        next = record.retry_of.map(|retry| retry.batch);
+        if next.is_none() {
+            let (instances, to) = (record.totals_filter().instances, &copy.message().recipient);
+            let mut filter = ListFilter::of_person(account, instances, to.clone());
+            filter.batch = Some(id);
+            let request = ListRequest::new(filter, None, BLOCK_ROWS);
+            let rows = node.queries.list(request).await?.messages;
+            let same = rows.iter().find(|row| row_of(row) == row_of(&copy));
+            return Ok(same.map(|row| row.original()));
+        }
+    }
+    Ok(None)
+}
+
+async fn read(store: &dyn RowStore, source: BatchId) -> Result<Vec<Attempt>, StoreError> {
+    let retries = RETRY_LISTS.row(source, ()).get_if_intact(store).await?;
+    let mut attempts = retries.unwrap_or_default();
+    let follow_ups = FOLLOW_UP_NOTES.scan(source).all(store).await?;
+    attempts.extend(follow_ups.into_iter().map(|batch| Attempt {
+        batch,
+        selection: None,
+    }));
+    attempts.sort_by_key(|attempt| attempt.batch);
+    Ok(attempts)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, TWO, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let list = RETRY_LISTS.row(id(1), ()).key;
+        assert_key(&list, Table::Batches, &[b"retries", ONE], &[]);
+        let note = FOLLOW_UP_NOTES.row(id(1), id(2)).key;
+        assert_key(&note, Table::Batches, &[b"follow-ups", ONE], &[TWO]);
+        let mark = CONVERTED.row((), ()).key;
+        assert_key(&mark, Table::Meta, &[b"attempts_converted"], &[]);
+    }
+}

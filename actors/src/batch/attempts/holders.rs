@@ -1,0 +1,224 @@
+//! Decides which copy of a row may be sent, shortly before it would leave.
+//!
+//! The owner of the original's shard decides, in groups and through its log. So two attempts cannot
+//! both win, on whichever nodes they run, and the load follows the numbers of the first batch
+//! instead of gathering on the shard of the account.
+//!
+//! A copy never gives its place back. The next copy reads the stored states of the earlier ones, so
+//! no crash can lose a place that has become free.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use rustc_hash::FxHashMap;
+use zajil_model::batch::attempts::{Standing, hold_row};
+use zajil_model::id::{MessageId, Shard};
+use zajil_model::time::Day;
+use zajil_storage::{Entry, StoreError, Table};
+
+use super::earlier;
+use crate::rows::{
+    Age, ExpiringTable, FromBytes, KnownPeriods, Personal, RowGroup, ToBytes, read_all,
+};
+use crate::runtime::EngineError;
+use crate::runtime::context::NodeContext;
+use crate::runtime::group_queues::{GroupQueues, Request};
+use crate::runtime::shard_router::owner_request;
+use crate::runtime::stored_format::all_nodes_read_newest;
+
+/// The copies that were allowed to be sent, by their original. The rows have only ids of messages.
+pub(crate) const HOLDERS: ExpiringTable<MessageId, CopyIds> =
+    ExpiringTable::new(Table::People, "holders", 30, Age::Retention, Personal::No);
+
+/// Time by which a row outlives the retention of its original. The original can be copied for up to
+/// a week longer, and the batch of the copy ends within 37 days.
+const OUTLIVES_ORIGINAL: Duration = Duration::from_secs(45 * 86_400);
+
+/// Originals with consecutive ids that share a partition, so that a group needs few requests.
+const NEIGHBOURS: u64 = 16_384;
+
+/// Maximum number of rows in one log record. They take less than 200 kB.
+const RECORD_ROWS: usize = 1_000;
+
+#[derive(Clone, Debug)]
+pub struct Holders {
+    node: Arc<NodeContext>,
+    queues: Arc<GroupQueues<Shard, Request<HoldRows, Vec<MessageId>>>>,
+    periods: Arc<KnownPeriods>,
+    /// Set once no node of version 0.4 is left.
+    is_upgraded: Arc<AtomicBool>,
+}
+
+/// Oldest first.
+#[derive(Debug, Default)]
+pub(crate) struct CopyIds(Vec<MessageId>);
+
+owner_request!(
+    /// Asks the owner of a shard whether copies of its messages may be sent.
+    pub struct HoldRows {
+        shard: Shard,
+        /// Each copy with its original.
+        copies: Vec<(MessageId, MessageId)>,
+    }
+
+    /// Returns the copies that must not be sent.
+    #[retry(Always)]
+    #[traffic(BySize)]
+    async fn execute(self, holders: &Holders) -> Result<Vec<MessageId>, EngineError> {
+        let (shard, size, owner) = (self.shard, self.copies.len(), holders.clone());
+        let store = move |group| owner.clone().store_group(shard, group);
+        holders
+            .queues
+            .submit(&holders.node.tasks, shard, size, self, store)
+            .await
+    }
+);
+
+impl Holders {
+    pub(crate) fn new(node: Arc<NodeContext>) -> Self {
+        Self {
+            node,
+            queues: Arc::default(),
+            periods: Arc::default(),
+            is_upgraded: Arc::default(),
+        }
+    }
+
+    /// Returns for each copy whether it may be sent. A copy comes with the original that it names.
+    pub(crate) async fn take(
+        &self,
+        copies: &[(MessageId, Option<MessageId>)],
+    ) -> Result<Vec<bool>, EngineError> {
+        let node = &self.node;
+        // A node of version 0.4 can neither answer the request nor read why a row was skipped.
+        if !self.is_upgraded.load(Ordering::Relaxed)
+            && !earlier::is_converted(&*node.store).await?
+            && !all_nodes_read_newest(Arc::clone(node)).await?
+        {
+            return Ok(vec![true; copies.len()]);
+        }
+        self.is_upgraded.store(true, Ordering::Relaxed);
+        let originals = read_all(copies.iter().map(|&(copy, named)| async move {
+            match named {
+                Some(_) => Ok(named),
+                None => Box::pin(earlier::find_original(node, copy)).await,
+            }
+        }));
+        let mut by_shard = BTreeMap::<_, Vec<_>>::new();
+        for (&(copy, _), original) in copies.iter().zip(originals.await?) {
+            if let Some(original) = original {
+                let of_shard = by_shard.entry(original.issuing_shard()).or_default();
+                of_shard.push((copy, original));
+            }
+        }
+        let asked = read_all(by_shard.into_iter().map(|(shard, copies)| async move {
+            let request = HoldRows { shard, copies };
+            node.shard_router.execute(shard, request, self).await?
+        }));
+        let denied: BTreeSet<MessageId> = asked.await?.into_iter().flatten().collect();
+        Ok(copies.iter().map(|(id, _)| !denied.contains(id)).collect())
+    }
+
+    async fn store_group(
+        self,
+        shard: Shard,
+        group: Vec<HoldRows>,
+    ) -> Result<Vec<Vec<MessageId>>, EngineError> {
+        // Get the epoch before the reads. The append succeeds only in this epoch, so no other owner
+        // can have allowed a copy in between.
+        let epoch = self.node.open_epoch(shard).await?;
+        let copies = group.iter().flat_map(|request| &request.copies);
+        let originals = BTreeSet::from_iter(copies.map(|(_, original)| *original));
+        let mut ids = Vec::from_iter(originals);
+        let mut holders = self.read(&ids).await?;
+        ids.extend(holders.values().flat_map(|copies| &copies.0));
+        let records = self.node.queries.messages(&ids).await?;
+        let standings: FxHashMap<_, _> = records
+            .into_iter()
+            .flatten()
+            .map(|record| (record.id(), Standing::of(&record.state)))
+            .collect();
+        let (mut changed, mut results) = (RowGroup::default(), Vec::new());
+        for request in group {
+            let mut denied = Vec::new();
+            for (copy, original) in request.copies {
+                let held = holders.entry(original).or_default();
+                let is_new = !held.0.contains(&copy);
+                if !hold_row(copy, original, &mut held.0, |id| {
+                    standings.get(&id).copied()
+                }) {
+                    denied.push(copy);
+                } else if is_new {
+                    let (day, hash) = partition_of(original);
+                    changed.put(&HOLDERS, day, hash, original, held);
+                }
+            }
+            results.push(denied);
+        }
+        let rows = changed.prepare(&*self.node.store, &self.periods).await?;
+        let entries = Entry::of_rows(rows, RECORD_ROWS);
+        if !entries.is_empty() {
+            self.node.append(shard, epoch, entries).await?;
+        }
+        Ok(results)
+    }
+
+    /// Reads the holders of originals, which must be sorted.
+    async fn read(
+        &self,
+        originals: &[MessageId],
+    ) -> Result<FxHashMap<MessageId, CopyIds>, StoreError> {
+        let mut reads = Vec::new();
+        for ids in originals.chunk_by(|one, next| partition_of(*one) == partition_of(*next)) {
+            let (day, hash) = partition_of(ids[0]);
+            reads.push(HOLDERS.scan(day, hash).at(&*self.node.store, ids.to_vec()));
+        }
+        Ok(read_all(reads).await?.into_iter().flatten().collect())
+    }
+}
+
+/// Returns the day and the hash under which the holders of an original are stored.
+fn partition_of(original: MessageId) -> (Day, u64) {
+    let (tick, shard) = (original.tick(), original.issuing_shard());
+    let hash = tick.0 / NEIGHBOURS + u64::from(shard.number());
+    ((tick.time() + OUTLIVES_ORIGINAL).day(), hash)
+}
+
+impl ToBytes for CopyIds {
+    fn write_to(&self, bytes: &mut Vec<u8>) {
+        self.0.iter().for_each(|id| id.write_to(bytes));
+    }
+}
+
+impl FromBytes for CopyIds {
+    fn split_from(mut bytes: &[u8]) -> Option<(Self, &[u8])> {
+        let mut ids = Vec::new();
+        while let Some((id, rest)) = MessageId::split_from(bytes) {
+            ids.push(id);
+            bytes = rest;
+        }
+        Some((Self(ids), bytes))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let (day, hash) = partition_of(id(1));
+
+        let row = HOLDERS.row(day, hash, id(1));
+        let row = row.put(&CopyIds(vec![id(2), id(3)]));
+
+        // Ids begin on day 20,454, and the hash 1 has the bucket 2,531.
+        let (period, bucket) = (20_490_i32.to_be_bytes(), 2_531_u16.to_be_bytes());
+        let partition: [&[u8]; 3] = [b"holders", &period, &bucket];
+        assert_key(&row.key, Table::People, &partition, &[ONE]);
+        assert_eq!(row.value.unwrap(), [TWO, THREE].concat());
+    }
+}

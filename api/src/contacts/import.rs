@@ -6,6 +6,7 @@ use zajil_contract::lists::Imported;
 use zajil_lists::ListOptions;
 use zajil_model::column::ContactColumn;
 use zajil_model::phone::Country;
+use zajil_model::problem;
 
 use super::row::ContactReader;
 use crate::accounts::country::default_country;
@@ -98,6 +99,7 @@ async fn run(
     let (imported, warnings) = import.finish(&list)?;
     call.warn(warnings);
     call.warn(counts.warnings());
+    call.warn((imported.left_out > 0).then(problem::contacts_stay_in_groups));
     Ok(imported)
 }
 

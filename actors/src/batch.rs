@@ -20,6 +20,7 @@ use crate::directory::{Page, PageRequest};
 use crate::opt_outs::WithoutErased;
 use crate::runtime::owned_actors::OwnedActors;
 use actor::BatchMsg;
+use check::MAX_CONCURRENT_CHECKS;
 use kind::{BatchKind, LoadedBatch};
 use rate::RateMeter;
 use upload::UploadCache;
@@ -30,6 +31,7 @@ pub(crate) mod attempts;
 mod audience;
 pub(crate) mod cells;
 pub(crate) mod change;
+mod check;
 mod chunks;
 pub(crate) mod command;
 pub(crate) mod copy;
@@ -57,12 +59,14 @@ pub mod record;
 mod refusal_counts;
 pub(crate) mod refused;
 pub(crate) mod remote_upload;
+pub(crate) mod replace;
 mod reports;
 pub(crate) mod restore;
 pub(crate) mod retry;
 mod row_conversion;
 mod row_lookup;
 mod source;
+mod start;
 pub(crate) mod store;
 mod types;
 mod upload;
@@ -74,6 +78,7 @@ pub use attempts::{Campaign, Holders};
 pub use audience::{AudienceReader, Gaps};
 pub use cells::{CellReader, Cells};
 pub use change::BatchSettings;
+pub use check::CheckProgress;
 pub use figures::BatchFigures;
 pub use list_order::ListOrder;
 pub use port::{BatchInstances, PartContent, PartOutlook, PartPhase, PartRules, PartState};
@@ -81,6 +86,7 @@ pub use preview::{BatchPreview, SAMPLED_PEOPLE};
 pub use record::{BatchRecord, BatchText, ChosenTemplate, Duplicates, Progress, RefusedRow};
 pub use refusal_counts::RefusalCounts;
 pub use remote_upload::Upload;
+pub use replace::{KeptRows, Replacement, Revision};
 pub use reports::BatchEvents;
 pub(crate) use reports::BatchReporter;
 pub use restore::former_batches;
@@ -110,6 +116,7 @@ struct BatchesInner {
     ports: BatchPorts,
     open: OwnedActors<BatchKind>,
     uploads: Arc<Semaphore>,
+    checks: Semaphore,
     parts: part_append::PartLocks,
     /// Set once the [mark](attempts::earlier::CONVERTED) has been read.
     has_converted_attempts: AtomicBool,
@@ -133,6 +140,8 @@ struct BatchShared {
     counts: Mutex<StatusCounts>,
     results: Mutex<ResultCounts>,
     rate: Mutex<RateMeter>,
+    /// Of the check of the audience that runs, or that ran last.
+    check: Mutex<CheckProgress>,
     /// Locked by the running upload.
     upload: Arc<tokio::sync::Mutex<UploadCache>>,
     /// Locked while a block (up to 1,000 rows, stored as a whole) is added, so that a change of
@@ -154,6 +163,7 @@ impl BatchShared {
             counts: Mutex::default(),
             results: Mutex::default(),
             rate: Mutex::default(),
+            check: Mutex::default(),
             upload: Arc::default(),
             block: Arc::default(),
             used_at: AtomicU64::new(now.as_nanos()),
@@ -180,15 +190,16 @@ impl Batches {
     /// Opens batches that are running or have a start time.
     pub async fn start(ports: BatchPorts) -> Self {
         let tasks = ports.tracker.clone();
-        let open = OwnedActors::start(BatchKind::new(ports.clone()), tasks);
-        open.open_due_batches().await;
-        Self(Arc::new(BatchesInner {
+        let inner = Arc::new_cyclic(|inner| BatchesInner {
+            open: OwnedActors::start(BatchKind::new(ports.clone(), inner.clone()), tasks),
             ports,
-            open,
             uploads: Arc::new(Semaphore::new(MAX_CONCURRENT_UPLOADS)),
+            checks: Semaphore::new(MAX_CONCURRENT_CHECKS),
             parts: part_append::PartLocks::default(),
             has_converted_attempts: AtomicBool::new(false),
-        }))
+        });
+        inner.open.open_due_batches().await;
+        Self(inner)
     }
 
     /// Opens batches with work after this node has acquired a shard.

@@ -4,7 +4,7 @@
 use zajil_actors::batch::{BatchRecord, BatchUpdate};
 use zajil_contract::batches::{
     BatchDetail, BatchSummary, CancelBatch, GetBatch, ListBatches, PauseBatch, ResumeBatch,
-    SealBatch, StartBatch,
+    SealBatch,
 };
 use zajil_contract::page::Paged;
 use zajil_model::batch::BatchCommand;
@@ -27,10 +27,12 @@ mod drafts;
 mod list_columns;
 mod preview;
 mod refusals;
+mod replace;
 mod report;
 pub(crate) mod results;
 mod retry;
 mod sources;
+mod start;
 mod test_send;
 pub(crate) mod troubles;
 mod update;
@@ -44,7 +46,7 @@ pub(crate) fn serve(router: &mut Router) {
         .serve(content::get_batch_content)
         .serve(list_batches)
         .serve(get_batch)
-        .serve(start_batch)
+        .serve(start::start_batch)
         .serve(seal_batch)
         .serve(pause_batch)
         .serve(resume_batch)
@@ -55,6 +57,7 @@ pub(crate) fn serve(router: &mut Router) {
         .serve(preview::preview_batch)
         .serve(retry::retry_batch)
         .serve(retry::preview_batch_retry)
+        .serve(replace::replace_batch)
         .serve(test_send::test_batch)
         .serve(update::update_batch)
         .serve(upload::upload_recipients)
@@ -108,10 +111,6 @@ async fn get_batch(call: &Call<GetBatch>) -> Answer<BatchDetail> {
     Ok(show_batch_detail(call, &view, Vec::new()).await)
 }
 
-async fn start_batch(call: &Call<StartBatch>) -> Answer<Reply<BatchDetail>> {
-    change(call, call.id, BatchCommand::Start).await
-}
-
 async fn seal_batch(call: &Call<SealBatch>) -> Answer<Reply<BatchDetail>> {
     change(call, call.id, BatchCommand::Seal).await
 }
@@ -136,11 +135,7 @@ async fn change(call: &Context, id: BatchId, command: BatchCommand) -> Answer<Re
             .command(call.account, id, command)
             .await
             .map_err(|error| call.doubting(error))?;
-        call.warn(if command == BatchCommand::Start {
-            Box::pin(warnings::at_start(call, &view)).await
-        } else {
-            warnings::late(&view, call.now())
-        });
+        call.warn(warnings::late(&view, call.now()));
         // A scheduled batch starts without a request, and rows can follow a start.
         if command == BatchCommand::Seal {
             call.warn(clocks::of_batch(call, &view).await);

@@ -213,6 +213,7 @@ pub(crate) fn message(
         send_at: delivery.send_at,
         ttl_seconds: delivery.ttl.unwrap_or(DEFAULT_TTL_SECONDS),
         client_ref,
+        copied_from: None,
         on_ambiguous: delivery.on_ambiguous,
         purpose: delivery.purpose,
         reply_to: delivery.reply_to,

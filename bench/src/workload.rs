@@ -95,6 +95,7 @@ impl MessageGenerator {
             send_at: None,
             ttl_seconds: DEFAULT_TTL_SECONDS,
             client_ref: None,
+            copied_from: None,
             on_ambiguous: OnAmbiguous::default(),
             purpose: None,
             reply_to: None,

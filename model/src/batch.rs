@@ -14,10 +14,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::restore::Doubt;
 use crate::time::Timestamp;
+use check::CountedStart;
 
 pub mod attempts;
 pub mod audience;
 pub mod auto_pause;
+pub mod check;
 mod distribution;
 mod forecast;
 pub mod hours;
@@ -170,6 +172,13 @@ pub struct Batch {
     /// Set while the batch is unconfirmed after a restore. Stored from format 4 on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub doubt: Option<Doubt>,
+    /// When the last complete check of the audience began. A pause clears it, so that a batch is
+    /// checked whenever it resumes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub checked_at: Option<Timestamp>,
+    /// Only in a draft.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub counted_start: Option<CountedStart>,
 }
 
 impl Batch {
@@ -185,6 +194,8 @@ impl Batch {
             revision: 0,
             commands: 0,
             doubt: None,
+            checked_at: None,
+            counted_start: None,
         }
     }
 
@@ -352,6 +363,8 @@ impl Batch {
 
     fn enter(&mut self, state: BatchState) {
         self.state = state;
+        self.counted_start = None;
+        self.checked_at = self.checked_at.filter(|_| state != BatchState::Paused);
         self.revision += 1;
     }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::address::Address;
+use crate::batch::audience::SourceKind;
 use crate::id::{AccountId, BatchId, InstanceId, MessageId, RequestId};
 use crate::time::Timestamp;
 use crate::zone::Zone;
@@ -165,6 +166,10 @@ pub struct Message {
     /// Reference of the client, returned in every response about the message.
     #[serde(rename = "ref", default, skip_serializing_if = "Option::is_none")]
     pub client_ref: Option<Box<str>>,
+    /// In a row of an audience: the kind of its source. `None` in a row of an uploaded list, and in
+    /// the rows that version 0.4 or earlier has stored.
+    #[serde(rename = "src", default, skip_serializing_if = "Option::is_none")]
+    pub copied_from: Option<SourceKind>,
     #[serde(
         rename = "amb",
         default,

@@ -41,6 +41,7 @@ pub enum Cause {
     AnswerLost,
     Schedule,
     BatchPaused,
+    AudienceCheck,
     SendingHours,
     Paused,
     DiskFull,
@@ -160,6 +161,7 @@ fn outside_queue(position: Position) -> Option<Wait> {
         Position::AwaitsReport(until) => Some(Cause::AnswerLost.until(Some(until))),
         Position::NotDue(at) => Some(Cause::Schedule.until(at)),
         Position::BatchPaused => Some(Cause::BatchPaused.into()),
+        Position::AwaitsCheck => Some(Cause::AudienceCheck.into()),
         Position::OutsideHours(until) => Some(Cause::SendingHours.until(Some(until))),
         _ => None,
     }

@@ -54,6 +54,8 @@ pub struct WaitStatus {
 /// it skips a new field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum NewerDetail {
+    /// The batch of the row checks who still belongs to its audience.
+    AudienceCheck,
     /// A read or a write of Zajil's own database.
     Database,
     /// The node of the instance starts, stops or does not respond.

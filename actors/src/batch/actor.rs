@@ -8,24 +8,25 @@
 //! repeats the command with the stored state.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use zajil_model::batch::auto_pause::PauseCause;
 use zajil_model::batch::{BatchCommand, BatchState, CommandEffect};
+use zajil_model::id::Epoch;
 use zajil_model::problem;
 use zajil_model::time::Mono;
 use zajil_storage::{StoreError, Totals, WriteResult};
 
-use super::create::check_end;
+use super::check::RunningCheck;
 use super::job::BatchJob;
 use super::outlook::Outlooks;
 use super::price;
 use super::record::BatchRecord;
 use super::reports::BatchReports;
 use super::watch::BatchWatch;
-use super::{BatchError, BatchPorts, BatchShared, notify, rate, retry, store};
+use super::{BatchError, BatchPorts, BatchShared, BatchesInner, notify, rate, store};
 use crate::rows::Version;
 use crate::runtime::Barrier;
 
@@ -61,6 +62,10 @@ pub(super) struct PendingUpdate {
 
 pub(super) struct BatchActor {
     pub(super) ports: BatchPorts,
+    /// Weak, because the batches own their actors.
+    pub(super) batches: Weak<BatchesInner>,
+    /// Epoch (ownership period) of the shard when the batch was read.
+    pub(super) epoch: Epoch,
     pub(super) shared: Arc<BatchShared>,
 }
 
@@ -75,6 +80,7 @@ pub(super) struct BatchActorState {
     notify_at: Option<Mono>,
     reports: BatchReports,
     watch: BatchWatch,
+    check: Option<RunningCheck>,
     /// Why the batch must pause, as soon as the running job has ended.
     must_pause: Option<PauseCause>,
 }
@@ -101,6 +107,7 @@ impl Actor for BatchActor {
             notify_at: must_notify.then_some(now),
             reports: BatchReports::new(now),
             watch: BatchWatch::new(state),
+            check: None,
             must_pause: None,
         })
     }
@@ -134,8 +141,9 @@ impl Actor for BatchActor {
     async fn post_stop(
         &self,
         _myself: ActorRef<BatchMsg>,
-        _state: &mut BatchActorState,
+        state: &mut BatchActorState,
     ) -> Result<(), ActorProcessingErr> {
+        state.check = None;
         self.shared.close().await;
         Ok(())
     }
@@ -176,15 +184,20 @@ impl BatchActor {
         record: &mut BatchRecord,
     ) -> Result<CommandEffect, BatchError> {
         let (now, was) = (self.ports.clock.now(), record.life.state);
+        let progress = *self.shared.progress.lock();
         record.check_job(job)?;
+        record.check_job_of_replacement(job)?;
         let effect = match job {
             BatchJob::Restore(step, _) => step.apply(record, now),
-            BatchJob::Command(command, after, _) => {
-                if *command == BatchCommand::Start && was == BatchState::Draft {
-                    record.check_complete()?;
-                    retry::check_start(record, now)?;
-                    check_end(record.rules.end_at, None, now)?;
-                }
+            BatchJob::Replace(step, _) => step.apply(record, progress, now)?,
+            BatchJob::Checked(checked) => record.on_checked(*checked, now),
+            BatchJob::Command(BatchCommand::Start, after, max, _) if was == BatchState::Draft => {
+                record.start_by_hand(*after, *max, progress, now)?
+            }
+            BatchJob::Command(BatchCommand::Pause, ..) if record.life.is_counting() => {
+                record.withdraw_start(now)
+            }
+            BatchJob::Command(command, after, ..) => {
                 if *command == BatchCommand::Seal && record.copying.is_some() {
                     record.check_complete()?;
                 }
@@ -192,12 +205,7 @@ impl BatchActor {
             }
             BatchJob::Change(change, _) => change.apply(record, now)?,
             BatchJob::MarkCopy(mark, _) => mark.apply(record)?,
-            BatchJob::Start if record.is_incomplete() => CommandEffect::Unchanged,
-            // Another node may have moved the start.
-            BatchJob::Start if record.start_at.is_none_or(|at| at > now) => {
-                CommandEffect::Unchanged
-            }
-            BatchJob::Start => record.life.start(now)?,
+            BatchJob::Start => record.start_as_scheduled(progress, now)?,
             BatchJob::Tick(unsettled) => record.life.on_tick(*unsettled, now),
             BatchJob::Pause(cause) if was == BatchState::Running => {
                 record.pause_cause = Some(*cause);
@@ -231,10 +239,10 @@ impl BatchActor {
             // All messages are settled, so no instance needs a notification.
             writes.push(record.active_row().delete());
         }
-        let before = self.shared.record().life.state;
+        let before = self.shared.record();
         let event = state
             .reports
-            .on_change(before, &record, self.accepted_rows());
+            .on_change(&before.life, &record, self.accepted_rows());
         let change = Box::new(PendingUpdate {
             job,
             record,
@@ -274,6 +282,7 @@ impl BatchActor {
             Ok(WriteResult::Applied) => {
                 state.stored = bytes;
                 *self.shared.record.write() = Arc::new(record);
+                self.follow_check(myself, &mut state.check);
                 self.notify(myself, state, job);
             }
             Ok(WriteResult::Conflict {
@@ -372,11 +381,12 @@ impl BatchActor {
     }
 
     /// Performs the regular check: repeats notifications, starts or ends the batch when it is time,
-    /// counts its messages, or stops an idle actor.
+    /// checks its audience, counts its messages, or stops an idle actor.
     fn on_tick(&self, myself: &ActorRef<BatchMsg>, state: &mut BatchActorState) {
         if state.busy || state.counting {
             return;
         }
+        self.follow_check(myself, &mut state.check);
         let record = self.shared.record();
         let (now, mono) = (self.ports.clock.now(), self.ports.clock.mono());
         let life = &record.life;
@@ -389,8 +399,8 @@ impl BatchActor {
             self.begin(myself, state, BatchJob::RetryNotify, 0);
         } else if !life.state.is_ended() && now >= life.times_out_at() {
             self.begin(myself, state, BatchJob::Tick(u64::MAX), 0);
-        } else if life.state == BatchState::Draft && life.doubt.is_some() {
-            // Its start waits for the operator.
+        } else if life.state == BatchState::Draft && (life.doubt.is_some() || life.is_counting()) {
+            // Its start waits for the operator, or for the check.
         } else if life.state == BatchState::Draft {
             if record.start_at.is_some_and(|at| at <= now) {
                 self.begin(myself, state, BatchJob::Start, 0);

@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::slice;
 
 use zajil_model::batch::attempts::Standing;
-use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome};
+use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome, SourceKind};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::time::Timestamp;
 use zajil_storage::MessageRecord;
 
 use super::attempts::is_attempt;
 use super::{
-    BLOCK_BYTES, BLOCK_ROWS, BatchError, BatchRecord, Batches, Campaign, CellReader, ListOrder,
+    BLOCK_BYTES, BLOCK_ROWS, BatchError, BatchRecord, Batches, Campaign, CellReader, KeptRows, ListOrder,
     NewRow, RowSource, UploadRow, store,
 };
 use crate::directory::{Contact, GroupMembers};
@@ -49,6 +49,7 @@ pub struct Gaps {
 enum Source<'a> {
     Batch(Box<BatchSource<'a>>),
     Group(Box<GroupMembers<'a>>),
+    Kept(Box<KeptRows>),
 }
 
 #[derive(Debug)]
@@ -97,6 +98,7 @@ impl<'a> AudienceReader<'a> {
                     let contacts = members.next_page(BLOCK_ROWS).await?;
                     contacts.into_iter().map(contact_row).collect()
                 }
+                Some(Source::Kept(kept)) => kept.next_block(&mut self.gaps).await?,
                 None => Vec::new(),
             };
             for row in &mut block {
@@ -111,6 +113,11 @@ impl<'a> AudienceReader<'a> {
                 return Ok(None);
             }
         }
+    }
+
+    /// Lets the rows that a replacement keeps come before those of the audience.
+    pub fn begin_with(&mut self, kept: Box<KeptRows>) {
+        self.source = Some(Source::Kept(kept));
     }
 
     pub const fn rows(&self) -> u64 {
@@ -132,7 +139,7 @@ impl<'a> AudienceReader<'a> {
     async fn next_source(&mut self) -> Result<Option<Source<'a>>, BatchError> {
         let (batches, account) = (self.batches, self.account);
         if let Some(wanted) = self.unread_batches.next() {
-            let record = batches.record(account, wanted.batch).await?;
+            let record = batches.current_record(account, wanted.batch).await?;
             let progress = store::PROGRESS
                 .row(record.id, ())
                 .get(batches.store())
@@ -212,7 +219,7 @@ impl BatchSource<'_> {
                 content: None,
                 client_ref: message.client_ref.as_deref().map(str::to_owned),
             };
-            let mut row = copied(row, record.stored_since());
+            let mut row = copied(row, record.stored_since(), Some(SourceKind::Batch));
             row.source.copy_of = (self.is_attempt && is_free).then(|| record.original());
             block.push(row);
         }
@@ -242,11 +249,12 @@ fn contact_row(contact: Contact) -> UploadRow {
         content: None,
         client_ref: None,
     };
-    copied(row, contact.created_at)
+    copied(row, contact.created_at, Some(SourceKind::Group))
 }
 
-fn copied(row: NewRow, origin_at: Timestamp) -> UploadRow {
+pub(super) fn copied(row: NewRow, origin_at: Timestamp, from: Option<SourceKind>) -> UploadRow {
     let source = RowSource {
+        copied_from: from,
         origin_at: Some(origin_at),
         ..RowSource::default()
     };

@@ -15,7 +15,8 @@ use super::job::BatchJob;
 use super::{BatchError, BatchRecord, BatchUpdate, Batches, retry};
 use crate::runtime::shard_router::owner_request;
 
-/// What can change after the creation of a batch. Texts cannot: each row is stored with its own.
+/// What can change after the creation of a batch. Texts and people cannot, because each row is
+/// stored with its text: they need a [replacement](super::replace).
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct BatchSettings {
     pub name: String,
@@ -105,12 +106,19 @@ impl ChangeBatch {
         if new.start_at != record.start_at {
             check_new_start(record, new.start_at, now)?;
         }
+        if new.rules.max_people != record.rules.max_people && state != BatchState::Draft {
+            return Err(problem::batch_started().at("max_people").into());
+        }
         if (new.start_at, new.rules.end_at) != (record.start_at, record.rules.end_at) {
             check_end(
                 new.rules.end_at,
                 new.start_at.filter(|_| state == BatchState::Draft),
                 now,
             )?;
+        }
+        if (new.start_at, new.rules.max_people) != (record.start_at, record.rules.max_people) {
+            // A start that is being counted, or was refused, was meant for the former settings.
+            record.life.counted_start = None;
         }
         record.has_zones |= new.rules.needs_zones();
         (record.name, record.start_at, record.deadline) = (new.name, new.start_at, new.deadline);

@@ -9,7 +9,7 @@ use zajil_model::problem;
 
 use super::actor::BatchMsg;
 use super::job::{BatchJob, BatchReply};
-use super::{BatchError, BatchUpdate, Batches, store};
+use super::{BatchError, BatchRecord, BatchUpdate, Batches};
 use crate::runtime::shard_router::{OwnerRequest, owner_request};
 
 /// How long a caller waits for earlier commands and for the confirmations of all instances.
@@ -35,6 +35,9 @@ owner_request!(
         /// has executed other commands since, this one cannot start, pause or resume it. So a late
         /// copy of a command cannot undo a newer command.
         pub after: u64,
+        /// For a start: the largest number of people that it expects.
+        #[serde(default)]
+        pub max_people: Option<u64>,
     }
 
     // A late copy does no harm: see `after`.
@@ -42,10 +45,15 @@ owner_request!(
     #[timeout(JOB_TIMEOUT)]
     #[redirect(Err(BatchError::Moved))]
     async fn execute(self, batches: &Batches) -> Result<BatchUpdate, BatchError> {
-        let job = |reply| BatchJob::Command(self.command, self.after, reply);
-        batches
+        let job = |reply| BatchJob::Command(self.command, self.after, self.max_people, reply);
+        let mut update = batches
             .run_job((self.account, self.id), self.after, job)
-            .await
+            .await?;
+        let goes_on = matches!(self.command, BatchCommand::Start | BatchCommand::Resume);
+        if goes_on && update.view.check.is_some() {
+            update.view = Box::pin(batches.view_after_check(self.account, self.id)).await?;
+        }
+        Ok(update)
     }
 );
 
@@ -64,15 +72,26 @@ impl Batches {
         id: BatchId,
         command: BatchCommand,
     ) -> Result<BatchUpdate, BatchError> {
-        let stored = store::BATCHES.row(account, id).get(self.store()).await?;
-        let record = stored.ok_or(BatchError::NotFound)?;
+        let record = self.record(account, id).await?;
+        self.command_with_limit(&record, command, None).await
+    }
+
+    /// Like [`Self::command`]. For a start, `max_people` takes the place of the batch's own limit.
+    /// If the batch has more people, the result is a draft with a `refused_start`.
+    pub async fn command_with_limit(
+        &self,
+        record: &BatchRecord,
+        command: BatchCommand,
+        max_people: Option<u64>,
+    ) -> Result<BatchUpdate, BatchError> {
         let request = RunBatchCommand {
-            account,
-            id,
+            account: record.account,
+            id: record.id,
             command,
             after: record.life.commands,
+            max_people,
         };
-        self.ask_owner(id, request).await
+        self.ask_owner(record.id, request).await
     }
 
     /// Passes a job to the actor of a batch that has executed at least `after` commands.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use rustc_hash::FxHashSet;
+use zajil_model::batch::audience::Audience;
 use zajil_model::batch::{Batch, DEFAULT_ROW_TTL_SECONDS, MAX_INSTANCES, START_TOLERANCE};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::message::limits::{MIN_TTL_SECONDS, check_due, check_template, check_ttl};
@@ -110,6 +111,8 @@ impl NewBatch {
             pause_cause: None,
             retry_of: None,
             copying: None,
+            audience: Audience::default(),
+            replacement: None,
             exclude: self.exclude,
         }
     }
@@ -125,11 +128,7 @@ impl Batches {
         check(&new, now)?;
         let record = new.into_record(self.0.ports.ids.allocate().await?, account, now);
         let id = record.id;
-        match self.store().write(store::new_rows(&record)).await? {
-            WriteResult::Applied => {}
-            WriteResult::Conflict { .. } => return Err(problem::id_taken().into()),
-        }
-        notify::upload_file(&self.0.ports, &record);
+        self.store_new(&record).await?;
         let mono = self.0.ports.clock.mono();
         let draft = BatchShared::new(Arc::new(record), Progress::default(), mono);
         match self.find(account, id).await {
@@ -138,5 +137,13 @@ impl Batches {
             Err(BatchError::Moved) => self.view(&draft).await,
             Err(error) => Err(error),
         }
+    }
+
+    pub(super) async fn store_new(&self, record: &BatchRecord) -> Result<(), BatchError> {
+        if self.store().write(store::new_rows(record)).await? != WriteResult::Applied {
+            return Err(problem::id_taken().into());
+        }
+        notify::upload_file(&self.0.ports, record);
+        Ok(())
     }
 }

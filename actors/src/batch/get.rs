@@ -60,7 +60,11 @@ impl Batches {
         let from = record.sends_from(self.0.ports.clock.now());
         let zones = UnsettledZones::new(&record, &totals, from);
         let forecast = prospects.forecast(&record, &totals, &zones, from);
-        let waiting = prospects.outlooks.waiting(&record, &totals, &zones);
+        let time = self.0.ports.clock.now();
+        let waiting = prospects.outlooks.waiting(&record, &totals, &zones, time);
+        let check = record
+            .needs_check(time)
+            .then(|| shared.check.lock().clone());
         let failures = self.failures(&totals.failures).await?;
         let relatives = self.relatives(&record).await?;
         // A retry is linked to its ancestors only when its rows are copied.
@@ -72,6 +76,7 @@ impl Batches {
             progress,
             counts,
             by_instance,
+            check,
             rate,
             eta: forecast.map(|forecast| forecast.ends_at),
             expiring: forecast.map_or(0, |forecast| forecast.expiring),

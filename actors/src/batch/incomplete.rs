@@ -1,10 +1,13 @@
 //! Marks a batch while the rows of a retry or of an audience are copied into it. If the copy is
 //! interrupted, the mark stays, so that the batch is not taken for a whole one.
+//!
+//! With the mark, the batch also stores the sources of the audience, against which it later
+//! [checks](super::check) its rows.
 
 use std::sync::Arc;
 
 use zajil_model::batch::CommandEffect;
-use zajil_model::batch::audience::Audience;
+use zajil_model::batch::audience::{Audience, MAX_SOURCES_OF_BATCH};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem;
 
@@ -23,7 +26,9 @@ impl Batches {
         record: &BatchRecord,
         audience: &Audience,
     ) -> Result<BatchView, BatchError> {
-        let view = self.mark_copy(record, audience, false).await?;
+        let view = self
+            .mark_copy(MarkCopy::new(record, audience, false))
+            .await?;
         Box::pin(self.link_follow_up(record, audience)).await?;
         Ok(view)
     }
@@ -34,23 +39,23 @@ impl Batches {
         record: &BatchRecord,
         audience: &Audience,
     ) -> Result<BatchView, BatchError> {
-        self.mark_copy(record, audience, true).await
+        self.mark_copy(MarkCopy::new(record, audience, true)).await
     }
 
-    async fn mark_copy(
+    /// Removes the mark of a copy that has added no row, and forgets its sources. `record` is the
+    /// batch as it was before the copy.
+    pub async fn undo_copy(
         &self,
         record: &BatchRecord,
         audience: &Audience,
-        is_done: bool,
     ) -> Result<BatchView, BatchError> {
-        let request = MarkCopy {
-            account: record.account,
-            id: record.id,
-            audience: audience.clone(),
-            is_done,
-            after: record.life.commands,
-        };
-        Ok(Box::pin(self.ask_owner(record.id, request)).await?.view)
+        let mut request = MarkCopy::new(record, audience, true);
+        request.former_audience = Some(record.audience.clone());
+        self.mark_copy(request).await
+    }
+
+    async fn mark_copy(&self, request: MarkCopy) -> Result<BatchView, BatchError> {
+        Ok(Box::pin(self.ask_owner(request.id, request)).await?.view)
     }
 }
 
@@ -77,6 +82,9 @@ owner_request!(
         id: BatchId,
         audience: Audience,
         is_done: bool,
+        /// Set if the copy is undone: the sources that the batch had before.
+        #[serde(default)]
+        former_audience: Option<Audience>,
         /// The number of commands that the batch had when the caller read it, as in
         /// [`RunBatchCommand::after`](super::command::RunBatchCommand::after).
         after: u64,
@@ -101,6 +109,17 @@ owner_request!(
 );
 
 impl MarkCopy {
+    fn new(record: &BatchRecord, audience: &Audience, is_done: bool) -> Self {
+        Self {
+            account: record.account,
+            id: record.id,
+            audience: audience.clone(),
+            is_done,
+            former_audience: None,
+            after: record.life.commands,
+        }
+    }
+
     pub(super) fn apply(&self, record: &mut BatchRecord) -> Result<CommandEffect, BatchError> {
         match (
             self.is_done,
@@ -118,7 +137,16 @@ impl MarkCopy {
             (false, false) => {
                 record.check_complete()?;
                 record.copying = Some(self.audience.clone());
+                // This ends a check that runs, which would not know the sources of the new rows.
+                record.life.revision += 1;
             }
+        }
+        match &self.former_audience {
+            Some(former) => record.audience.clone_from(former),
+            None => record.audience.add(&self.audience),
+        }
+        if record.audience.sources() > MAX_SOURCES_OF_BATCH {
+            return Err(problem::too_many_sources(MAX_SOURCES_OF_BATCH).into());
         }
         Ok(CommandEffect::Changed)
     }

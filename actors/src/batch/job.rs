@@ -3,21 +3,27 @@
 use tokio::sync::oneshot;
 use zajil_model::batch::BatchCommand;
 use zajil_model::batch::auto_pause::PauseCause;
+use zajil_model::batch::check::Checked;
 
 use super::BatchError;
 use super::change::ChangeBatch;
 use super::incomplete::MarkCopy;
+use super::replace::ReplaceStep;
 use super::restore::RestoreStep;
 use crate::runtime::Barrier;
 
 pub(super) type BatchReply = oneshot::Sender<Result<Barrier, BatchError>>;
 
 pub(super) enum BatchJob {
-    /// A command, and the number of commands that the batch had executed when this one was issued.
-    Command(BatchCommand, u64, BatchReply),
+    /// A command, the number of commands that the batch had executed when this one was issued, and
+    /// for a start the largest number of people that it expects.
+    Command(BatchCommand, u64, Option<u64>, BatchReply),
     Change(Box<ChangeBatch>, BatchReply),
     MarkCopy(Box<MarkCopy>, BatchReply),
     Restore(RestoreStep, BatchReply),
+    Replace(ReplaceStep, BatchReply),
+    /// A check of the audience has ended.
+    Checked(Checked),
     /// The start time has come.
     Start,
     /// Regular check, with the number of unsettled messages.
@@ -34,16 +40,15 @@ impl BatchJob {
     pub(super) fn answer(self, answer: Result<Barrier, BatchError>) {
         match (self, answer) {
             (
-                Self::Command(_, _, reply)
+                Self::Command(.., reply)
+                | Self::Replace(_, reply)
                 | Self::Change(_, reply)
                 | Self::Restore(_, reply)
                 | Self::MarkCopy(_, reply),
                 answer,
             ) => drop(reply.send(answer)),
-            (Self::Start | Self::Tick(_) | Self::Pause(_) | Self::RetryNotify, Err(error)) => {
-                tracing::warn!(%error, "cannot update a batch");
-            }
-            (Self::Start | Self::Tick(_) | Self::Pause(_) | Self::RetryNotify, Ok(_)) => {}
+            (_, Err(error)) => tracing::warn!(%error, "cannot update a batch"),
+            (_, Ok(_)) => {}
         }
     }
 
@@ -51,7 +56,7 @@ impl BatchJob {
     pub(super) const fn notifies_instances(&self) -> bool {
         !matches!(
             self,
-            Self::Command(BatchCommand::Seal, _, _) | Self::MarkCopy(..)
+            Self::Command(BatchCommand::Seal, ..) | Self::MarkCopy(..)
         )
     }
 }

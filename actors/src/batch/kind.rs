@@ -1,7 +1,7 @@
 //! Starts the actors of batches that have work, and sends them a regular tick.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use ractor::{ActorCell, ActorProcessingErr};
@@ -13,7 +13,7 @@ use zajil_storage::{RowStore, StoreError};
 
 use super::actor::{BatchActor, BatchMsg};
 use super::record::{BatchRecord, Progress};
-use super::{BatchError, BatchHandle, BatchPorts, BatchShared, store};
+use super::{BatchError, BatchHandle, BatchPorts, BatchShared, BatchesInner, store};
 use crate::rows::Version;
 use crate::runtime::owned_actors::{
     ActorKind, AfterEnd, OwnedActors, ShardSupervisor, Started, spawn,
@@ -65,6 +65,7 @@ impl LoadedBatch {
     fn has_work(&self, now: Timestamp) -> bool {
         let life = &self.record.life;
         life.state != BatchState::Draft
+            || life.is_counting()
             || self.record.start_at.is_some()
             || life.times_out_at() <= now
     }
@@ -72,15 +73,17 @@ impl LoadedBatch {
 
 pub(super) struct BatchKind {
     ports: BatchPorts,
+    batches: Weak<BatchesInner>,
     reviews: AtomicU32,
     /// Whether a search is about to start. If so, a request for a search needs no other one.
     search_due: AtomicBool,
 }
 
 impl BatchKind {
-    pub(super) fn new(ports: BatchPorts) -> Self {
+    pub(super) fn new(ports: BatchPorts, batches: Weak<BatchesInner>) -> Self {
         Self {
             ports,
+            batches,
             reviews: AtomicU32::new(0),
             search_due: AtomicBool::new(false),
         }
@@ -113,6 +116,8 @@ impl ActorKind for BatchKind {
         let shared = BatchShared::new(Arc::new(record), progress, now);
         let actor = BatchActor {
             ports: self.ports.clone(),
+            batches: self.batches.clone(),
+            epoch,
             shared: Arc::clone(&shared),
         };
         spawn(actor, stored, supervisor, |actor| BatchHandle {

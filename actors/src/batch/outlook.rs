@@ -7,6 +7,7 @@ use zajil_model::batch::BatchState;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::Status;
+use zajil_model::time::Timestamp;
 use zajil_model::verdict::{MessageFacts, NumberFacts, Position, explain};
 use zajil_model::wait::WaitStatus;
 use zajil_storage::{StatusCounts, Totals};
@@ -67,13 +68,14 @@ impl Outlooks {
         record: &BatchRecord,
         totals: &Totals,
         zones: &UnsettledZones,
+        now: Timestamp,
     ) -> Vec<PartWait> {
         if record.life.state.is_ended() {
             return Vec::new();
         }
         let part = |(instance, counts): &(InstanceId, StatusCounts)| {
             let outlook = self.of(*instance).map(|(_, outlook)| outlook);
-            let wait = wait_of(record, outlook, counts)?;
+            let wait = wait_of(record, outlook, counts, now)?;
             let error = outlook.and_then(|outlook| outlook.error.clone());
             let closed = zones.parts.get(instance).and_then(|part| part.closed);
             let closed = closed
@@ -127,6 +129,7 @@ fn wait_of(
     record: &BatchRecord,
     outlook: Option<&PartOutlook>,
     counts: &StatusCounts,
+    now: Timestamp,
 ) -> Option<WaitStatus> {
     let Some(outlook) = outlook else {
         let unreachable = NumberFacts {
@@ -138,6 +141,9 @@ fn wait_of(
     let are_all_submitted = rate::unsettled(counts) == counts[Status::Processing as usize];
     if let Some(until) = outlook.reports_until.filter(|_| are_all_submitted) {
         return wait_at(record, Position::AwaitsReport(until));
+    }
+    if record.awaits_check(now) {
+        return wait_at(record, Position::AwaitsCheck);
     }
     let position = match (record.life.state, record.start_at) {
         (BatchState::Running, _) => Position::Queued,

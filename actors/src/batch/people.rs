@@ -32,6 +32,19 @@ pub(super) struct Excluded {
     pub(super) people: PersonSet,
 }
 
+impl Person {
+    /// Returns the number by which a check knows the person. It takes less memory than an address.
+    pub(super) fn key(&self) -> u64 {
+        self.known_as.stable_hash()
+    }
+
+    /// Also returns the key that the person had before their address was linked to another.
+    pub(super) fn keys(&self) -> impl Iterator<Item = u64> {
+        let unlinked = (self.written != self.known_as).then(|| self.written.stable_hash());
+        std::iter::once(self.key()).chain(unlinked)
+    }
+}
+
 impl PersonSet {
     pub(super) fn contains(&self, person: &Person) -> bool {
         self.0.contains(&person.known_as)

@@ -11,11 +11,12 @@ use zajil_model::batch::rate::PartRate;
 use zajil_model::fault::Fault;
 use zajil_model::first_contacts::FirstContactUsage;
 use zajil_model::hold::HeldContent;
-use zajil_model::id::{AccountId, BatchId, InstanceId};
+use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::message::{MediaFile, Purpose};
 use zajil_model::pace::CapUsage;
-use zajil_model::refusal::{ChannelError, Failure};
+use zajil_model::problem::Problem;
+use zajil_model::refusal::{ChannelError, Failure, Reason};
 use zajil_model::time::Timestamp;
 use zajil_model::wait::WaitStatus;
 use zajil_model::zone::Zone;
@@ -56,6 +57,9 @@ pub struct PartRules {
     /// When all rows expire, even those that are not read because of a pause or the sending hours.
     pub ends_at: Option<Timestamp>,
     pub rate: Option<PartRate>,
+    /// From this time on, rows wait until the batch has checked its audience again.
+    #[serde(default)]
+    pub checked_until: Option<Timestamp>,
     /// The true phase of a batch that is unconfirmed after a restore. Its parts are all `Held`.
     #[serde(default)]
     pub unconfirmed: Option<PartPhase>,
@@ -162,6 +166,15 @@ pub trait BatchInstances: Send + Sync + fmt::Debug {
     async fn daily_limit(&self, _instance: &Instance) -> Option<FirstContactUsage> {
         None
     }
+
+    /// Gives rows the status `failed` with these reasons, unless they are settled or being sent.
+    /// Returns when that is durable. Repeated calls change nothing.
+    async fn skip_rows(
+        &self,
+        account: AccountId,
+        instance: InstanceId,
+        rows: Vec<(MessageId, Reason)>,
+    ) -> Result<(), Problem>;
 
     /// Sends a batch state to an instance, and returns whether the instance has confirmed it. After
     /// the confirmation, the instance submits no message that this state forbids, unless a newer

@@ -17,9 +17,9 @@ use zajil_model::phone::Country;
 use zajil_model::refusal::Failure;
 use zajil_model::time::Timestamp;
 
-use super::RowErrors;
 use super::earlier::StoredRefusedRow;
 use super::source::RowSource;
+use super::{Replacement, RowErrors};
 use crate::channel::Channels;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -174,7 +174,12 @@ pub struct BatchRecord {
     pub pause_cause: Option<PauseCause>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry_of: Option<RetryOf>,
-    /// People whose rows every upload skips. Stored from format 4 on.
+    /// The sources of all audiences that the batch has taken. Empty if version 0.4 has taken them.
+    #[serde(default, skip_serializing_if = "Audience::is_empty")]
+    pub audience: Audience,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replacement: Option<Replacement>,
+    /// People whose rows every upload and every check skips. Stored from format 4 on.
     #[serde(default, skip_serializing_if = "Audience::is_empty")]
     pub exclude: Audience,
     /// The audience whose copy has begun and not ended; an empty one in a retry. Stored from format 4

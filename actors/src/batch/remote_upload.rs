@@ -8,7 +8,7 @@ use zajil_model::problem::{self, Problem, ProblemCode};
 
 use super::row_conversion::NewRow;
 use super::source::{RowSource, UploadRow};
-use super::upload::{LocalUpload, UploadProgress};
+use super::upload::{LocalUpload, UploadProgress, Uploader};
 use super::{BatchError, Batches, SHOWN_REFUSALS};
 use crate::runtime::shard_router::{READ_TIMEOUT, owner_request};
 
@@ -132,11 +132,21 @@ impl Batches {
         id: BatchId,
         from_row: u64,
     ) -> Result<LocalUpload, BatchError> {
+        let client = Uploader::Client(from_row);
+        self.begin_upload_by(client, account, id).await
+    }
+
+    pub(super) async fn begin_upload_by(
+        &self,
+        uploader: Uploader,
+        account: AccountId,
+        id: BatchId,
+    ) -> Result<LocalUpload, BatchError> {
         self.0.ports.owned_epoch(id.shard())?;
         let permit = Arc::clone(&self.0.uploads).try_acquire_owned();
         let permit = permit.map_err(|_| BatchError::Unavailable(problem::too_many_uploads()))?;
         let open = self.find(account, id).await?;
-        LocalUpload::begin(self.clone(), &open, permit, from_row).await
+        LocalUpload::begin(self.clone(), &open, permit, uploader).await
     }
 }
 

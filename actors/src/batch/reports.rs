@@ -4,8 +4,8 @@ use std::fmt;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use zajil_model::batch::BatchState;
 use zajil_model::batch::auto_pause::PauseCause;
+use zajil_model::batch::{Batch, BatchState};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::{RowWrite, StatusCounts, StoreError, WriteResult};
 
@@ -102,16 +102,18 @@ impl BatchReports {
         }
     }
 
-    /// Returns an event if the batch gets a new state. `total` is the number of its messages.
+    /// Returns an event if the batch gets a new state, or if its start is refused. `total` is the
+    /// number of its messages.
     pub(super) fn on_change(
         &self,
-        before: BatchState,
+        before: &Batch,
         record: &BatchRecord,
         total: u64,
     ) -> Option<AccountEvent> {
         let state = record.life.state;
-        let is_start = before == BatchState::Draft && state == BatchState::Running;
-        (state != before).then(|| self.event(record, is_start, total))
+        let is_start = before.state == BatchState::Draft && state == BatchState::Running;
+        let is_refused = before.is_counting() && record.life.refused_start().is_some();
+        (state != before.state || is_refused).then(|| self.event(record, is_start, total))
     }
 
     /// Adopts new counts. Returns an event if there is progress and [`PROGRESS_INTERVAL`] has
@@ -140,6 +142,7 @@ impl BatchReports {
             total,
             counts: self.counts,
             pause: record.pause_cause,
+            refused_start: record.life.refused_start(),
         }))
     }
 }

@@ -58,9 +58,8 @@ impl Batches {
             senders: plan.senders.clone(),
             start_at,
             deadline: None,
-            // The upload of the first batch has decided about duplicates and exclusions.
+            // The upload of the first batch has decided about duplicates.
             duplicates: Duplicates::Keep,
-            exclude: Audience::default(),
             copying: Some(Audience::default()),
             life: Batch::draft(now),
             pause_cause: None,

@@ -251,6 +251,7 @@ impl RowConverter<'_> {
                 send_at: None,
                 ttl_seconds: self.record.ttl_seconds,
                 client_ref: row.client_ref.as_deref().map(Box::from),
+                copied_from: source.copied_from,
                 on_ambiguous: self.record.on_ambiguous,
                 purpose: Some(text.purpose()).filter(|purpose| *purpose != Purpose::Marketing),
                 reply_to: None,

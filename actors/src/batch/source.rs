@@ -2,6 +2,7 @@
 //! them again.
 
 use serde::{Deserialize, Serialize};
+use zajil_model::batch::audience::SourceKind;
 use zajil_model::id::MessageId;
 use zajil_model::time::Timestamp;
 
@@ -46,6 +47,9 @@ pub struct RowSource {
     /// See [`Message::copy_of`](zajil_model::message::Message::copy_of).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub copy_of: Option<MessageId>,
+    /// In a row of an audience: the kind of its source.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub copied_from: Option<SourceKind>,
 }
 
 impl From<Result<NewRow, RowErrors>> for UploadRow {

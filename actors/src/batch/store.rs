@@ -296,13 +296,15 @@ impl BatchRecord {
         let phase = unconfirmed.map_or(phase, |_| PartPhase::Held);
         // Leave out the current pause. Parts do not use the total while they are paused.
         let now = self.life.paused_since.unwrap_or(self.life.created_at);
-        let has_end = self.rules.hours.is_some() || self.rules.end_at.is_some();
+        let checked_until = self.is_checked().then(|| self.life.checked_until());
+        let has_end = self.rules.hours.is_some() || self.rules.end_at.or(checked_until).is_some();
         let is_under_way = matches!(phase, PartPhase::Running | PartPhase::Paused);
         let rules = PartRules {
             has_zones: self.has_zones,
             hours: self.rules.hours.clone(),
             ends_at: self.rows_expire_at(now).filter(|_| has_end && is_under_way),
             rate: self.part_rate(instance),
+            checked_until,
             unconfirmed,
             is_retry: self.retry_of.is_some(),
         };

@@ -19,10 +19,10 @@ use zajil_model::results::ResultCounts;
 use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::{MessageLog, MessageQueries, RowStore, StatusCounts, StoreError};
 
-use super::ZoneRows;
 use super::port::BatchInstances;
 use super::record::{BatchRecord, BatchText, Duplicates, Progress};
 use super::reports::BatchEvents;
+use super::{CheckProgress, ZoneRows};
 use crate::directory::{Directory, DirectoryError};
 use crate::identity::Identity;
 use crate::metrics::AcceptedMetrics;
@@ -168,6 +168,9 @@ pub struct BatchView {
     pub counts: StatusCounts,
     /// Messages by status, for each instance that has any.
     pub by_instance: Vec<(InstanceId, StatusCounts)>,
+    /// Set while the audience is being checked.
+    #[serde(default)]
+    pub check: Option<CheckProgress>,
     /// Messages per second that were settled recently.
     pub rate: f64,
     /// Expected completion. `None` if the batch is paused or has ended, or if rows wait for

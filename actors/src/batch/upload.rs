@@ -63,6 +63,26 @@ impl UploadCache {
 /// does not store them again.
 type BlockLock = Arc<OwnedMutexGuard<()>>;
 
+/// Who adds rows to a batch.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Uploader {
+    /// A client, with the number of its first row.
+    Client(u64),
+    /// The check before a counted start, which adds new members also to a sealed batch.
+    Check,
+}
+
+impl Uploader {
+    fn may_add(self, shared: &BatchShared) -> Result<(), BatchError> {
+        let record = shared.record();
+        let may_add = match self {
+            Self::Client(_) => record.life.takes_rows(),
+            Self::Check => record.life.is_counting(),
+        };
+        may_add.then_some(()).ok_or(BatchError::TakesNoRows)
+    }
+}
+
 /// Permission to add rows to a batch of this node, released when dropped.
 #[derive(Debug)]
 pub(super) struct LocalUpload {
@@ -73,6 +93,7 @@ pub(super) struct LocalUpload {
     epoch: Epoch,
     cache: OwnedMutexGuard<UploadCache>,
     _permit: OwnedSemaphorePermit,
+    uploader: Uploader,
     record: Arc<BatchRecord>,
     wording: Wording,
     channels: FxHashMap<InstanceId, Arc<dyn TransportFactory>>,
@@ -98,12 +119,10 @@ impl LocalUpload {
         batches: Batches,
         open: &BatchHandle,
         permit: OwnedSemaphorePermit,
-        from_row: u64,
+        uploader: Uploader,
     ) -> Result<Self, BatchError> {
         let (shared, epoch) = (Arc::clone(&open.shared), open.epoch);
-        if !shared.record().life.takes_rows() {
-            return Err(BatchError::TakesNoRows);
-        }
+        uploader.may_add(&shared)?;
         let cache = Arc::clone(&shared.upload)
             .try_lock_owned()
             .map_err(|_| row_gap(&shared))?;
@@ -118,16 +137,22 @@ impl LocalUpload {
             epoch,
             cache,
             _permit: permit,
+            uploader,
             record,
             wording,
             channels,
-            next: from_row,
+            next: 0,
             first_refusals: Vec::new(),
             refusals: RefusalCounts::default(),
         };
         let _block = Arc::clone(&upload.shared.block).lock_owned().await;
         upload.load_progress().await?;
-        if from_row > upload.progress().progress.rows_received {
+        let received = upload.shared.progress.lock().rows_received;
+        upload.next = match uploader {
+            Uploader::Client(from_row) => from_row,
+            Uploader::Check => received,
+        };
+        if upload.next > received {
             return Err(row_gap(&upload.shared));
         }
         Ok(upload)
@@ -188,9 +213,7 @@ impl LocalUpload {
                 BatchError::Moved
             });
         }
-        if !self.shared.record().life.takes_rows() {
-            return Err(BatchError::TakesNoRows);
-        }
+        self.uploader.may_add(&self.shared)?;
         self.load_progress().await?;
         Ok((block, *self.shared.progress.lock()))
     }

@@ -100,6 +100,8 @@ requests! {
     247 => runtime::ids::generator::IssueId,
     263 => instance::commands::skip_wait::SkipWait,
     281 => batch::attempts::holders::HoldRows,
+    300 => instance::commands::skip::SkipRows,
+    301 => batch::replace::ReplaceBatch,
 }
 
 async fn execute_as<Q: OwnerRequest>(engine: &Engine, body: &Bytes) -> Reply

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use zajil_model::address::Address;
 use zajil_model::batch::BatchState;
 use zajil_model::batch::auto_pause::PauseCause;
+use zajil_model::batch::check::TooManyPeople;
 use zajil_model::channel_template::TemplateNews;
 use zajil_model::channel_warning::ChannelWarning;
 use zajil_model::hold::Hold;
@@ -89,6 +90,8 @@ pub struct BatchReport {
     /// Why the batch has paused by itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pause: Option<PauseCause>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refused_start: Option<TooManyPeople>,
 }
 
 impl AccountEvent {

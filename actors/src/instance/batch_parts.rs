@@ -4,9 +4,11 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use zajil_model::first_contacts::FirstContactUsage;
-use zajil_model::id::{AccountId, BatchId, InstanceId};
+use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::message::MediaFile;
+use zajil_model::problem::Problem;
+use zajil_model::refusal::Reason;
 
 use super::Instances;
 use super::commands::parts::{GetPartOutlook, PartAppended, SetPartState};
@@ -53,6 +55,15 @@ impl BatchInstances for Instances {
 
     async fn daily_limit(&self, instance: &Instance) -> Option<FirstContactUsage> {
         self.context.daily_limits.usage(instance).await
+    }
+
+    async fn skip_rows(
+        &self,
+        account: AccountId,
+        instance: InstanceId,
+        rows: Vec<(MessageId, Reason)>,
+    ) -> Result<(), Problem> {
+        self.skip_or_cancel(account, instance, rows).await
     }
 
     async fn part_state(

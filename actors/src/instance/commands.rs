@@ -24,6 +24,7 @@ pub(crate) mod parts;
 pub(crate) mod purge;
 pub(crate) mod remove;
 pub(crate) mod session;
+pub(crate) mod skip;
 pub(crate) mod skip_wait;
 pub(crate) mod unlink;
 pub(crate) mod view;

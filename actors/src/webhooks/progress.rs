@@ -171,6 +171,7 @@ mod tests {
             total: 3,
             counts: Some([1; Status::COUNT]),
             pause: None,
+            refused_start: None,
         };
         let finished = AccountEvent::Batch(Box::new(report));
         let mut queue = empty_queue(NOW);

@@ -2,6 +2,7 @@
 #![expect(clippy::unwrap_used, reason = "a failure is a panic")]
 
 mod appends;
+mod audience_checks;
 mod audit;
 mod campaigns;
 mod channel_holds;

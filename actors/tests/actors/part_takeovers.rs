@@ -221,6 +221,7 @@ async fn command_is_not_confirmed_after_the_lease_expired() {
         id,
         command: BatchCommand::Start,
         after: 0,
+        max_people: None,
     };
     let started = send_request(cluster.engine(other), id.shard(), start).await;
 
@@ -244,6 +245,7 @@ async fn repeated_resume_does_not_undo_a_later_pause() {
         id,
         command: BatchCommand::Resume,
         after: seen.life.commands,
+        max_people: None,
     };
     let first = send_request(cluster.engine(owner), id.shard(), resume.clone()).await;
     assert_eq!(first.unwrap().view.record.life.state, BatchState::Running);

@@ -1,6 +1,7 @@
 //! Tests of account data on a store in memory: instances, contacts, users, API keys and their
 //! quotas, idempotency keys, and batches.
 
+mod audience_checks;
 mod batch_fixture;
 mod batches;
 mod contact_groups;

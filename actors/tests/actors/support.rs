@@ -87,6 +87,7 @@ pub(crate) fn text(recipient: &str, content: &str) -> Message {
         send_at: None,
         ttl_seconds: DEFAULT_TTL_SECONDS,
         client_ref: None,
+        copied_from: None,
         on_ambiguous: OnAmbiguous::Unknown,
         purpose: None,
         reply_to: None,

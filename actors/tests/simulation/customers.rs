@@ -333,6 +333,7 @@ impl Customers {
             send_at: self.some_time(random),
             ttl_seconds: DEFAULT_TTL_SECONDS,
             client_ref: Some(format!("{request}-{place}").into()),
+            copied_from: None,
             on_ambiguous: OnAmbiguous::Unknown,
             purpose: None,
             reply_to: None,

@@ -8,6 +8,7 @@ use zajil_model::id::EndpointId;
 use zajil_model::suppression::OptOutScope;
 use zajil_model::webhook::{DisabledReason, Gap};
 
+use crate::causes::Cause;
 use crate::channel_templates::ChangedTemplate;
 use crate::inbound::Inbound;
 use crate::instances::{HoldShown, InstanceName, WarningShown};
@@ -103,6 +104,9 @@ pub struct BatchData {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(inline)]
     pub pause: Option<PauseData>,
+    /// Why the batch has stayed a draft: it has more people than its start expected.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub start_refusal: Option<Cause>,
 }
 
 /// Why a batch has paused by itself.

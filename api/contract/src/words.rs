@@ -23,7 +23,11 @@ pub fn lists() -> Vec<(&'static str, Words)> {
     let others = [
         (
             "ChangeReason",
-            joined(&[CloseReason::WORDS, FailureReason::WORDS]),
+            joined(&[
+                CloseReason::WORDS,
+                FailureReason::WORDS,
+                &[crate::causes::code::TOO_MANY_PEOPLE],
+            ]),
         ),
         (
             "ChangeScope",

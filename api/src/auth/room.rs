@@ -13,6 +13,7 @@ static ADDING: &[&RouteInfo] = &[
     batches::CreateBatch::INFO,
     batches::UploadRecipients::INFO,
     batches::AddBatchAudience::INFO,
+    batches::ReplaceBatch::INFO,
     batches::RetryBatch::INFO,
     batches::drafts::UploadDraftList::INFO,
     batches::drafts::AddDraftRows::INFO,

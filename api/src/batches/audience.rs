@@ -2,7 +2,7 @@
 
 use futures_util::future::join;
 use zajil_actors::batch::{
-    AudienceReader, BatchError, BatchRecord, Duplicates, NewBatch, Upload, UploadRow,
+    AudienceReader, BatchError, BatchRecord, Duplicates, KeptRows, NewBatch, Upload, UploadRow,
 };
 use zajil_contract::batches::{self as contract, AddBatchAudience, Preview, PreviewBatchAudience};
 use zajil_contract::lists::UploadResult;
@@ -104,11 +104,26 @@ async fn copy(
         warnings: &mut warnings,
     };
     let audience = lookup.find(body).await?;
-    let mut rows = AudienceRows::open(call, record, &audience)?;
+    call.warn(warnings);
+    copy_rows(call, record, &audience, None).await
+}
+
+/// Copies an audience into a batch. In a replacement, the rows that it keeps come first.
+pub(super) async fn copy_rows(
+    call: &Context,
+    record: &BatchRecord,
+    audience: &Audience,
+    kept: Option<Box<KeptRows>>,
+) -> Answer<UploadResult> {
+    let mut rows = AudienceRows::open(call, record, audience)?;
+    let needs_contacts = kept.is_none() && audience.batches.is_empty();
+    if let Some(kept) = kept {
+        rows.reader.begin_with(kept);
+    }
     let mut upload = continue_upload(call, record).await?;
     let before = upload.progress().progress.rows_received;
     let mut next = rows.next_block().await?;
-    if next.is_none() && audience.batches.is_empty() {
+    if next.is_none() && needs_contacts {
         return Err(ApiError::field(
             "group_id",
             problem::group_without_contacts(),
@@ -117,7 +132,7 @@ async fn copy(
     let batches = call.batches();
     let taken = upload.progress().progress.accepted;
     batches
-        .begin_copy(record, &audience)
+        .begin_copy(record, audience)
         .await
         .map_err(|error| call.doubting(error))?;
     while let Some(block) = next {
@@ -126,17 +141,16 @@ async fn copy(
         let is_as_before = upload.progress().progress.accepted == taken && record.copying.is_none();
         // An audience that does not fit the text leaves the batch open for another.
         if is_refused && is_as_before {
-            batches.end_copy(record, &audience).await?;
+            batches.undo_copy(record, audience).await?;
         }
         stored.map_err(|error| call.doubting(rows.explained(error)))?;
         super::upload::report_rows(call, record.id, before, &upload);
         next = read?;
     }
-    batches.end_copy(record, &audience).await?;
-    warnings.extend(rows.warnings());
+    batches.end_copy(record, audience).await?;
     let uploaded = upload.progress();
     call.set_message(upload_message(&uploaded));
-    call.warn(warnings);
+    call.warn(rows.warnings());
     Ok(UploadResult {
         left_out: rows.cells.consent.left_out,
         consent_columns: rows.cells.consent.columns,

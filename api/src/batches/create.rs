@@ -16,6 +16,7 @@ use zajil_model::template::Template;
 use zajil_model::time::Timestamp;
 
 use super::sources::SourceLookup;
+use super::start::warnings_of_audience;
 use super::view::show_batch_detail;
 use crate::auth::Caller;
 use crate::call::{Call, Reply};
@@ -36,6 +37,7 @@ pub(super) async fn create_batch(call: &Call<CreateBatch>) -> Answer<Reply<Batch
             .map_err(|error| call.doubting(error))?;
         call.changed(view.record.id, None);
         call.warn(warnings);
+        call.warn(warnings_of_audience(call, &view).await);
         Ok(show_batch_detail(call, &view, Vec::new()).await)
     })
     .await
@@ -86,7 +88,11 @@ pub(super) async fn complete_batch(
         rate: body.rate.without_null(),
         auto_pause: body.auto_pause.without_null(),
     };
-    let rules = rules.applied_to(base, &mut report);
+    let rules = BatchRules {
+        max_people: body.max_people.map(|max| max.0),
+        audience_mode: body.audience_mode.unwrap_or_default(),
+        ..rules.applied_to(base, &mut report)
+    };
     let of_template = text.as_ref().filter(|text| text.channel_template.is_some());
     if body
         .purpose

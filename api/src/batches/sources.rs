@@ -48,10 +48,7 @@ impl SourceLookup<'_> {
 
     /// A group that has a name may be empty. Any other empty one is probably a wrong id.
     async fn check_group(&mut self, id: i64, field: &str) -> Answer<()> {
-        let needed = Permission::ManageContacts;
-        if matches!(&self.caller.identity, Identity::Key(key, _) if !key.may(needed)) {
-            return Err(problem::missing_permission(needed.label()).into());
-        }
+        require_contacts(self.caller)?;
         let (directory, account) = (self.caller.directory(), self.caller.account);
         let mut members = directory.group_members(account, id).await?;
         if members.next_page(1).await?.is_empty() {
@@ -77,6 +74,7 @@ impl SourceLookup<'_> {
             }
             found => found?,
         };
+        record.check_not_replaced()?;
         if rows.button.is_some() && rows.outcome != RowOutcome::Tapped {
             return Err(wrong("button", problem::button_needs_tapped()));
         }
@@ -137,4 +135,13 @@ impl SourceLookup<'_> {
     fn wrong(&self, field: &str, error: Problem) -> ApiError {
         ApiError::field(&format!("{}{field}", self.path), error)
     }
+}
+
+/// Refuses an API key that may not read contacts.
+pub(super) fn require_contacts(caller: &Caller) -> Answer<()> {
+    let needed = Permission::ManageContacts;
+    if matches!(&caller.identity, Identity::Key(key, _) if !key.may(needed)) {
+        return Err(problem::missing_permission(needed.label()).into());
+    }
+    Ok(())
 }

@@ -3,6 +3,7 @@
 use zajil_actors::batch::{BatchSettings, BatchUpdate};
 use zajil_contract::batches::{BatchDetail, RuleFields, UpdateBatch};
 
+use super::start::warnings_of_audience;
 use super::view::show_batch_detail;
 use super::{clocks, find_record, warnings};
 use crate::call::Call;
@@ -19,7 +20,7 @@ pub(super) async fn update_batch(call: &Call<UpdateBatch>) -> Answer<BatchDetail
         auto_pause: body.auto_pause,
     };
     let (old, name) = (record.settings(), body.name.map(|name| name.0));
-    let settings = BatchSettings {
+    let mut settings = BatchSettings {
         name: name
             .filter(|name| !name.trim().is_empty())
             .unwrap_or(old.name),
@@ -28,6 +29,12 @@ pub(super) async fn update_batch(call: &Call<UpdateBatch>) -> Answer<BatchDetail
         rules: rules.applied_to(old.rules, &mut report),
     };
     call.validate(report)?;
+    if let Some(max_people) = body.max_people {
+        settings.rules.max_people = max_people.map(|max| max.0);
+    }
+    if let Some(mode) = body.audience_mode {
+        settings.rules.audience_mode = mode;
+    }
     let BatchUpdate { view, barrier } = call
         .batches()
         .change(&record, settings)
@@ -35,6 +42,7 @@ pub(super) async fn update_batch(call: &Call<UpdateBatch>) -> Answer<BatchDetail
         .map_err(|error| call.doubting(error))?;
     call.warn(warnings::late(&view, call.now()));
     call.warn(clocks::of_batch(call, &view).await);
+    call.warn(warnings_of_audience(call, &view).await);
     call.confirmed_by(&barrier);
     Ok(show_batch_detail(call, &view, barrier.missing).await)
 }

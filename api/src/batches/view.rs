@@ -3,7 +3,7 @@
 use zajil_actors::batch::{BatchRecord, BatchView, PartWait, ZoneRows};
 use zajil_actors::engine::StatusCounts;
 use zajil_contract::batches::{
-    AutoPauseRules, BatchDetail, BatchSummary, Exclusion, SendingHours, TimeZoneRows,
+    AudienceCheck, AutoPauseRules, BatchDetail, BatchSummary, Exclusion, SendingHours, TimeZoneRows,
 };
 use zajil_contract::causes::Cause;
 use zajil_contract::instances::{InstanceName, Rate};
@@ -48,6 +48,12 @@ pub(crate) fn show_batch_summary(record: &BatchRecord) -> BatchSummary {
         sending_hours: record.rules.hours.as_deref().map(SendingHours::from),
         end_at: optional_time(record.rules.end_at),
         rate: record.rules.rate.map(Rate::from),
+        audience: Exclusion::of(&record.audience),
+        audience_mode: Some(record.rules.audience_mode.into()),
+        audience_checked_at: optional_time(record.life.checked_at),
+        max_people: record.rules.max_people,
+        start_refusal: record.why_not_started().as_ref().map(Cause::from),
+        replaced_by: record.replaced_by().map(|id| id.get()),
         exclude: Exclusion::of(&record.exclude),
         incomplete: record.is_incomplete(),
         incomplete_audience: copying.and_then(Exclusion::of),
@@ -101,6 +107,10 @@ pub(super) async fn show_batch_detail(
                 .rows_expire_at(api.now())
                 .filter(|_| !view.record.life.state.is_ended()),
         ),
+        audience_check: view.check.as_ref().map(|check| AudienceCheck {
+            rows_processed: check.rows_processed,
+            error: check.error.clone(),
+        }),
         pause: show_batch_pause(&view.record, advice),
         waiting: view.waiting.iter().map(wait).collect(),
         failures: view.failures.iter().map(failed).collect(),

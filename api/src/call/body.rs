@@ -84,6 +84,12 @@ impl<C> Context<C> {
         Some(names.chars().take(MAX_FIELD_NAMES).collect())
     }
 
+    /// Whether a word occurs in the body, even if that is not valid JSON.
+    pub(crate) fn body_mentions(&self, word: &str) -> bool {
+        let bytes = self.json_bytes().unwrap_or_default();
+        String::from_utf8_lossy(bytes).contains(word)
+    }
+
     pub(super) fn json_bytes(&self) -> Answer<&[u8]> {
         let RequestBody::Received(received) = &self.body else {
             return Ok(&[]);

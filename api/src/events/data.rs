@@ -137,5 +137,8 @@ pub(super) fn show_batch_data(report: &BatchReport) -> BatchData {
             rule: cause.rule.label().to_owned(),
             message: troubles::sentence(cause).to_string(),
         }),
+        start_refusal: report
+            .refused_start
+            .map(|refusal| (&refusal.problem()).into()),
     }
 }

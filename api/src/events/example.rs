@@ -160,6 +160,7 @@ fn batch_event(state: BatchState) -> AccountEvent {
         total: 100,
         counts: Some(counts),
         pause: None,
+        refused_start: None,
     }))
 }
 
@@ -251,6 +252,7 @@ fn message() -> Message {
         send_at: None,
         ttl_seconds: DEFAULT_TTL_SECONDS,
         client_ref: Some("order-4711".into()),
+        copied_from: None,
         on_ambiguous: OnAmbiguous::default(),
         purpose: None,
         reply_to: None,

@@ -3,6 +3,7 @@
 use zajil_actors::feed::events::{AccountEvent, BatchReport, InstanceEvent};
 use zajil_actors::feed::{FeedCursor, FeedEvent, FeedRequest, FeedType};
 use zajil_actors::opt_outs::SuppressionSet;
+use zajil_contract::causes::code;
 use zajil_contract::events::{Change, Changes, ListChanges};
 use zajil_contract::time::ApiTime;
 use zajil_contract::validate::ValidationReport;
@@ -71,6 +72,9 @@ fn account_change(at: ApiTime, event: &AccountEvent) -> Change {
             Change {
                 batch_id: Some(batch.get()),
                 status: Some(state.label().to_owned()),
+                reason: report
+                    .refused_start
+                    .map(|_| code::TOO_MANY_PEOPLE.to_owned()),
                 ..blank(ChangeType::BatchStatus, at)
             }
         }

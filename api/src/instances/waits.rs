@@ -19,6 +19,7 @@ pub(crate) fn show_wait(
     let pause = pause.filter(|_| wait.reason == WaitReason::Paused);
     let (message, remedy) = match (pause, wait.newer_detail) {
         (Some(pause), _) => (sentence_of_pause(pause), Some(remedy_of_pause(pause))),
+        (None, Some(NewerDetail::AudienceCheck)) => (problem::waits_for_audience(), None),
         (None, Some(NewerDetail::Database)) => (
             problem::waits_for_database(),
             (!wait.is_routine()).then(problem::see_status),
@@ -48,6 +49,7 @@ pub(crate) fn show_wait(
 
 pub(super) fn cause(wait: &WaitStatus) -> WaitCause {
     match wait.newer_detail {
+        Some(NewerDetail::AudienceCheck) => WaitCause::AudienceCheck,
         Some(NewerDetail::Database) => WaitCause::Database,
         Some(NewerDetail::Node) => WaitCause::Node,
         Some(NewerDetail::Retry) => WaitCause::Retry,

@@ -90,7 +90,7 @@ pub(crate) async fn messages(server: &TestServer, id: BatchId) -> (Vec<MessageId
         .unzip()
 }
 
-async fn join_group(server: &TestServer, number: &str, name: &str, group: i64) {
+pub(crate) async fn join_group(server: &TestServer, number: &str, name: &str, group: i64) {
     let contact = json!({ "phone_number": number, "name": name, "group_id": group });
     assert_eq!(server.post("/contacts", contact).await.status, 201);
 }

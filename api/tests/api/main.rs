@@ -2,8 +2,10 @@
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
 mod attempts;
+mod audience_checks;
 mod audiences;
 mod audit;
+mod batch_replacements;
 mod batch_rules;
 mod batches;
 mod calls;

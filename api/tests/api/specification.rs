@@ -69,6 +69,7 @@ const RELEASED: &str = "
     GET /integration/v1/batches/{id}
     POST /integration/v1/batches/{id}/recipients
     POST /integration/v1/batches/{id}/start
+    POST /integration/v1/batches/{id}/replace
     POST /integration/v1/batches/{id}/seal
     POST /integration/v1/batches/{id}/pause
     POST /integration/v1/batches/{id}/resume

@@ -10,11 +10,11 @@ use std::sync::Arc;
 use askama::Template;
 use zajil_client::Client;
 use zajil_contract::batches::{
-    BatchChange, BatchDetail, BatchPause, BatchSummary, BatchTest, CancelBatch, GetBatchRefusals,
-    GetBatchReport, PauseBatch, ResumeBatch, StartBatch, TestBatch, TestMessage, UpdateBatch,
+    BatchChange, BatchDetail, BatchPause, BatchStart, BatchSummary, BatchTest, CancelBatch,
+    GetBatchRefusals, GetBatchReport, PauseBatch, ResumeBatch, StartBatch, TestBatch, TestMessage,
+    UpdateBatch,
 };
-use zajil_contract::causes::Cause;
-use zajil_contract::causes::Translator;
+use zajil_contract::causes::{Cause, Translator, code};
 use zajil_contract::overview::{CountedBatch, ListBatchProgress};
 use zajil_contract::route::{Call, Fields, Route};
 use zajil_contract::time::ApiTime;
@@ -99,8 +99,16 @@ pub(crate) async fn refused_rows(visit: &Visit) -> Outcome {
 
 /// A draft gets its start time only here, because it then sends without a further question.
 pub(crate) async fn start(visit: &Visit) -> Outcome {
+    let shown = visit.form.number("people").as_u64();
     let Some(at) = visit.entered_time("start_at") else {
-        return command(visit, StartBatch::call(&visit.id), "start").await;
+        let call = StartBatch::call(&visit.id, BatchStart::fields().max_people(shown));
+        return match command(visit, call, "start").await {
+            // The page of the campaign then has the new number on its button.
+            Err(failure) if failure.cause(code::TOO_MANY_PEOPLE).is_some() => {
+                visit.redirect(&format!("/console/campaigns/{}?done=more_people", visit.id))
+            }
+            outcome => outcome,
+        };
     };
     if at
         .parse()
@@ -111,7 +119,16 @@ pub(crate) async fn start(visit: &Visit) -> Outcome {
             visit.translate("This time has passed."),
         ));
     }
-    update(visit, BatchChange::fields().start_at(at)).await
+    let change = BatchChange::fields().start_at(at);
+    update(visit, change.given(shown, |body, max| body.max_people(max))).await
+}
+
+/// Returns the number for the button that starts a draft. A refused start has counted the new
+/// members of its groups, who have no row yet.
+pub(crate) fn people_to_start(campaign: &BatchDetail) -> u64 {
+    let refusal = campaign.batch.start_refusal.as_ref();
+    let counted = refusal.and_then(|cause| cause.values.get("people")?.parse().ok());
+    counted.unwrap_or(campaign.taken)
 }
 
 pub(crate) async fn unschedule(visit: &Visit) -> Outcome {

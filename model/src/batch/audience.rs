@@ -10,6 +10,10 @@ use crate::results::ButtonKey;
 /// Maximum number of groups in an audience, and of batches. One request reads them all.
 pub const MAX_SOURCES: usize = 20;
 
+/// Maximum number of sources that a batch takes with all its requests together. They are part of
+/// its stored record, which every request about the batch reads.
+pub const MAX_SOURCES_OF_BATCH: usize = 1_000;
+
 /// Maximum number of people that a batch excludes. An upload has them in memory, as it has the
 /// recipients of the longest list: about 300 MB.
 pub const MAX_EXCLUDED: usize = 10_000_000;
@@ -53,6 +57,30 @@ crate::listed_enum! {
     }
 }
 
+/// The kinds of sources. Every row of an audience stores its kind, so the stored names are short.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SourceKind {
+    #[serde(rename = "g")]
+    Group,
+    #[serde(rename = "b")]
+    Batch,
+}
+
+crate::listed_enum! {
+    /// How a batch follows its audience and its exclusions after it has copied its rows.
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum AudienceMode {
+        /// Skip the people who no longer belong to the audience.
+        #[default]
+        Checked => "checked",
+        /// Do the same, and at the start also add the people who have joined its groups.
+        Growing => "growing",
+        /// Send to the people who were copied.
+        Fixed => "fixed",
+    }
+}
+
 impl Audience {
     pub const fn sources(&self) -> usize {
         self.groups.len() + self.batches.len()
@@ -60,6 +88,20 @@ impl Audience {
 
     pub const fn is_empty(&self) -> bool {
         self.sources() == 0
+    }
+
+    /// Adds the sources of another audience, except those that this one has already.
+    pub fn add(&mut self, other: &Self) {
+        add_missing(&mut self.groups, &other.groups);
+        add_missing(&mut self.batches, &other.batches);
+    }
+
+    /// Whether a person who was copied from this kind of source can cease to belong to it.
+    pub fn can_lose(&self, kind: SourceKind) -> bool {
+        match kind {
+            SourceKind::Group => !self.groups.is_empty(),
+            SourceKind::Batch => self.batches.iter().any(|rows| rows.outcome.is_reaction()),
+        }
     }
 }
 
@@ -87,6 +129,15 @@ impl RowOutcome {
         matches!(self, Self::Cancelled | Self::Failed | Self::Expired)
     }
 
+    /// Whether the outcome depends on what the person does with the message. The other outcomes say
+    /// that a row was not sent, and a check of the audience does not judge them.
+    const fn is_reaction(self) -> bool {
+        matches!(
+            self,
+            Self::Delivered | Self::Read | Self::NotRead | Self::Replied | Self::Tapped
+        )
+    }
+
     fn is_that_of(self, state: &MessageState) -> bool {
         let (status, is_answered) = (state.status, state.results.replied_at().is_some());
         let is_sent = matches!(status, Status::Sent | Status::Delivered);
@@ -106,6 +157,14 @@ impl RowOutcome {
             Self::Cancelled => status == Status::Cancelled,
             Self::Failed => status == Status::Failed && !state.failure.is_some_and(is_unwanted),
             Self::Expired => status == Status::Expired,
+        }
+    }
+}
+
+fn add_missing<T: Clone + PartialEq>(sources: &mut Vec<T>, others: &[T]) {
+    for source in others {
+        if !sources.contains(source) {
+            sources.push(source.clone());
         }
     }
 }

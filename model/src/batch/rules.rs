@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::audience::AudienceMode;
 use super::auto_pause::AutoPause;
 use super::hours::SendingHours;
 use super::rate::BatchRate;
@@ -17,6 +18,10 @@ pub struct BatchRules {
     pub end_at: Option<Timestamp>,
     pub rate: Option<BatchRate>,
     pub auto_pause: AutoPause,
+    /// The batch does not start if it has more people than this.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_people: Option<u64>,
+    pub audience_mode: AudienceMode,
 }
 
 impl BatchRules {

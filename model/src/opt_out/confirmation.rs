@@ -27,6 +27,7 @@ pub fn message(recipient: Address, text: &str) -> Message {
         send_at: None,
         ttl_seconds: PROMPT_SECONDS,
         client_ref: None,
+        copied_from: None,
         on_ambiguous: OnAmbiguous::Unknown,
         purpose: Some(Purpose::OptOutConfirmation),
         reply_to: None,

@@ -16,6 +16,7 @@ pub fn explain(number: &NumberFacts, message: &MessageFacts<'_>) -> Option<WaitS
         Cause::Schedule => plain(WaitReason::Schedule),
         Cause::Retry => plain(WaitReason::Schedule).with_newer(NewerDetail::Retry),
         Cause::Paused | Cause::BatchPaused => plain(WaitReason::Paused),
+        Cause::AudienceCheck => plain(WaitReason::Schedule).with_newer(NewerDetail::AudienceCheck),
         Cause::SendingHours => plain(WaitReason::SendingHours),
         Cause::DiskFull => paced(WaitDetail::DiskFull),
         Cause::Offline => plain(WaitReason::Offline),

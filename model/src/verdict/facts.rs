@@ -96,6 +96,8 @@ pub enum Position {
     NotDue(Option<Timestamp>),
     /// Its batch does not run.
     BatchPaused,
+    /// Its batch has to check its audience first.
+    AwaitsCheck,
     OutsideHours(Timestamp),
     /// An earlier message to the same recipient comes first.
     BehindEarlier,

@@ -3,6 +3,7 @@
 
 mod admission;
 mod batch;
+mod batch_check;
 mod batch_rate;
 mod callbacks;
 mod claims;

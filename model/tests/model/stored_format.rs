@@ -22,6 +22,7 @@ fn text() -> Message {
         send_at: None,
         ttl_seconds: 86_400,
         client_ref: None,
+        copied_from: None,
         on_ambiguous: OnAmbiguous::Unknown,
         purpose: None,
         reply_to: None,

@@ -89,6 +89,9 @@ fn obstacles() -> Vec<Obstacle> {
         obstacle(Cause::BatchPaused, open(Paused), |_, message| {
             message.position = Position::BatchPaused;
         }),
+        obstacle(Cause::AudienceCheck, open(Schedule).with_newer(NewerDetail::AudienceCheck), |_, message| {
+            message.position = Position::AwaitsCheck;
+        }),
         obstacle(Cause::SendingHours, timed(SendingHours), |_, message| {
             message.position = Position::OutsideHours(LATER);
         }),

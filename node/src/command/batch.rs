@@ -6,7 +6,7 @@ use anyhow::Result;
 use clap::Subcommand;
 use zajil_contract::batches::{
     BatchDetail, BatchSummary, CancelBatch, GetBatch, GetBatchRefusals, GetBatchReport,
-    ListBatches, PauseBatch, ResumeBatch, StartBatch,
+    ListBatches, PauseBatch, ResumeBatch,
 };
 use zajil_contract::route::{Call, JsonRoute};
 use zajil_contract::words::BatchState;
@@ -30,6 +30,7 @@ pub(super) mod rules;
 pub mod screen;
 mod send;
 mod set;
+mod start;
 mod test_send;
 mod upload;
 
@@ -90,6 +91,9 @@ pub enum BatchAction {
         with_attempts: bool,
     },
     /// Change a draft, or the rules of a batch while it runs.
+    ///
+    /// With another text, audience or exclusion, a new batch takes the place of the draft. It has
+    /// another id, which the command prints.
     Set(Box<set::SetArgs>),
     /// Send the message of one row to up to five people, such as yourself.
     Test(test_send::TestArgs),
@@ -98,6 +102,9 @@ pub enum BatchAction {
         /// Id of the batch.
         #[arg(value_parser = id)]
         id: u64,
+        /// Do not start if the batch would send to more people [default: the limit of the batch].
+        #[arg(long, value_name = "NUMBER")]
+        max_people: Option<u64>,
     },
     /// Make a new draft of the rows of an ended batch that can be sent again.
     ///
@@ -167,7 +174,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
             let call = GetBatch::call(id).with_attempts(with_attempts.then_some(true));
             show(&client, call, json).await
         }
-        BatchAction::Start { id } => show(&client, StartBatch::call(id), json).await,
+        BatchAction::Start { id, max_people } => start::run(&client, id, max_people, json).await,
         BatchAction::Set(args) => set::run(&client, *args, json).await,
         BatchAction::Test(args) => test_send::run(&client, args, json).await,
         BatchAction::Retry(args) => retry::run(&client, args, json).await,

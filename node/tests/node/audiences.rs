@@ -1,6 +1,6 @@
-//! `zajil batch send` with groups and earlier batches.
+//! `zajil batch send`, `set` and `start` with groups and earlier batches.
 
-use super::process::{Running, result, zajil};
+use super::process::{Running, result, run, zajil};
 
 #[test]
 fn cancelled_rest_is_sent_with_another_text() {
@@ -46,4 +46,31 @@ fn rows_of_a_follow_up_are_neither_advised_nor_taken_twice() {
     assert_eq!(again["counts"]["taken"], 1);
     let all = result(&format!("batch show {first} --with-attempts"));
     assert_eq!(all["by_status"]["pending"], 1);
+}
+
+#[test]
+fn draft_is_changed_and_starts_within_its_limit() {
+    let folder = tempfile::tempdir().unwrap();
+    let _node = Running::start(folder.path());
+    let result = |line: &str| result(folder.path(), &Vec::from_iter(line.split(' ')));
+    result("contact add +966501234561 --group 7");
+    let send = "batch send --instance my-instance --draft --content Helo --group 7";
+    let first = result(&format!("{send} --audience-mode growing"))["id"].take();
+    let id = result(&format!("batch set {first} --content Hello --max-people 1"))["id"].to_string();
+    result("contact add +966501234562 --group 7");
+
+    let refused = run(folder.path(), &["batch", "start", &id]);
+    let started = result(&format!("batch start {id} --max-people 2"));
+
+    let reason = String::from_utf8_lossy(&refused.stderr);
+    assert!(
+        !refused.status.success() && reason.contains("--max-people 2"),
+        "{reason}"
+    );
+    assert_eq!(started["taken"], 2);
+    let shown = zajil(folder.path(), &["batch", "show", &id]);
+    assert!(
+        shown.contains("group 7") && shown.contains("growing"),
+        "{shown}"
+    );
 }

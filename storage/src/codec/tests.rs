@@ -24,6 +24,7 @@ fn chunk(texts: &[&str]) -> Arc<Chunk> {
         send_at: None,
         ttl_seconds: 86_400,
         client_ref: None,
+        copied_from: None,
         on_ambiguous: OnAmbiguous::Unknown,
         purpose: None,
         reply_to: None,

@@ -86,6 +86,7 @@ pub(crate) fn chunk(at: Timestamp, number: u64) -> Arc<Chunk> {
         send_at: None,
         ttl_seconds: 60,
         client_ref: None,
+        copied_from: None,
         on_ambiguous: OnAmbiguous::Unknown,
         purpose: None,
         reply_to: None,

@@ -65,11 +65,13 @@ const NEW_WORDS: &[&str] = &[
     "raw",
 ];
 
-/// Causes of waits that version 0.4 does not have. It shows another cause for the first three, which
-/// is wrong, or none. For the last, it does not wait, and sends to people who have written STOP.
+/// Causes of waits that version 0.4 does not have. For `audience_check` and `callback_repeats`, it
+/// does not wait, and sends to people who have left the audience or written STOP. For the others,
+/// it shows another cause, which is wrong, or none.
 ///
 /// The reasons for skipping a row follow. Version 0.4 sends these rows, which is wrong.
 const WORDS_AFTER_0_4: &[&str] = &[
+    "audience_check",
     "database",
     "node",
     "retry",
@@ -82,6 +84,8 @@ const WORDS_AFTER_0_4: &[&str] = &[
     // Outcomes of an audience, which a response has only if a request has named them.
     "failed",
     "expired",
+    // The reason of a refused start, which only a client that sets `max_people` sees.
+    "too_many_people",
 ];
 
 /// Prefix of the files, and path, of each OpenAPI document.

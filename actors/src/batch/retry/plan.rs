@@ -282,6 +282,7 @@ impl RetryPlan {
 
 pub(super) fn check_source(source: &BatchRecord, now: Timestamp) -> Result<(), BatchError> {
     source.check_confirmed()?;
+    source.check_not_replaced()?;
     let state = source.life.state;
     if !state.is_ended() {
         source.check_complete()?;

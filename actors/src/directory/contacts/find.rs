@@ -2,12 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use rustc_hash::FxHashSet;
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, ContactId};
 use zajil_model::phone::Phone;
 use zajil_storage::StoreError;
 
-use super::{other_notation, partitions, phone_row};
+use super::members::DENSE;
+use super::{SEARCH_ROWS, other_notation, partitions, phone_row};
 use crate::directory::{Contact, Directory, DirectoryError};
 use crate::rows::read_all;
 
@@ -58,6 +60,33 @@ impl Directory {
             }
         }
         Ok(found)
+    }
+
+    /// Returns those of the numbers that no contact has. For a large share of the contacts, one
+    /// pass over all of them replaces a request for each number.
+    pub(crate) async fn phones_without_contact(
+        &self,
+        account: AccountId,
+        mut phones: FxHashSet<Phone>,
+    ) -> Result<FxHashSet<Phone>, StoreError> {
+        if phones.is_empty() {
+            return Ok(phones);
+        }
+        if phones.len() as u64 * DENSE < self.contact_count(account).await? {
+            for page in Vec::from_iter(phones.clone()).chunks(SEARCH_ROWS) {
+                let find = |phone| self.contact_id(account, phone);
+                let ids = read_all(page.iter().copied().map(find)).await?;
+                for (phone, _) in page.iter().zip(ids).filter(|(_, id)| id.is_some()) {
+                    phones.remove(phone);
+                }
+            }
+        } else {
+            let mut all = partitions::all(self.store(), account, None, SEARCH_ROWS).await?;
+            while let Some((_, contact)) = all.next().await? {
+                phones.remove(&contact.phone);
+            }
+        }
+        Ok(phones)
     }
 
     /// Finds a Mexican or Brazilian number in both notations.

@@ -13,7 +13,7 @@ use crate::rows::read_all;
 
 /// A group with at least one in this many contacts is read in a pass over all of them. That is much
 /// cheaper than a request for each member.
-const DENSE: u64 = 4;
+pub(super) const DENSE: u64 = 4;
 
 /// Reads the contacts of a group, newest first.
 #[derive(derive_more::Debug)]

@@ -12,6 +12,7 @@ use zajil_model::id::{BatchId, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::Chunk;
+use zajil_model::refusal::Reason;
 use zajil_model::time::Timestamp;
 use zajil_model::verdict::Count;
 use zajil_model::wait::WaitStatus;
@@ -92,6 +93,8 @@ pub enum InstanceMsg {
     /// Replies when the keys of the linked device are deleted.
     Discard(oneshot::Sender<()>),
     Cancel(MessageId, oneshot::Sender<Result<Status, StoreError>>),
+    /// Skips rows of a batch, except those that are being sent. Replies when that is durable.
+    Skip(Vec<(MessageRecord, Reason)>, oneshot::Sender<()>),
     /// Cancels all waiting messages.
     Purge(oneshot::Sender<Result<(), StoreError>>),
     /// The cancellation of all messages up to this id is durable.

@@ -25,6 +25,8 @@ pub(super) enum Gate {
     Open,
     /// Outside of the sending hours, until this time.
     Closed(Timestamp),
+    /// The batch runs, but has to check its audience first.
+    Unchecked,
     /// The batch does not run, or its state is not known yet.
     #[default]
     Held,
@@ -71,11 +73,15 @@ impl PartStatus {
         let Some(state) = self.state() else {
             return (Gate::Held, None);
         };
+        let checked_until = state.rules.checked_until;
         match state.phase {
             PartPhase::Cancelled => (Gate::Cancelled, None),
             _ if !self.was_read => (Gate::Held, None),
             _ if self.is_over => (Gate::Open, None),
             PartPhase::Held | PartPhase::Paused => (Gate::Held, self.ends_at()),
+            PartPhase::Running if checked_until.is_some_and(|until| until <= now) => {
+                (Gate::Unchecked, self.ends_at())
+            }
             PartPhase::Running => {
                 let span = state.hours_in(queue.zone()).map(|hours| hours.span(now));
                 let gate = span
@@ -86,6 +92,7 @@ impl PartStatus {
                     span.map(|span| span.until)
                         .into_iter()
                         .chain(self.ends_at())
+                        .chain(checked_until)
                         .min(),
                 )
             }
@@ -146,5 +153,38 @@ impl PartStatus {
             return Some(Timestamp::default());
         }
         self.state()?.expires_at(ttl_seconds)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+    use std::time::Duration;
+
+    use super::*;
+    use crate::batch::PartRules;
+    use crate::rows::testing::id;
+
+    /// This also holds the rows after a long downtime, before the actor of the batch has started.
+    #[test]
+    fn gate_closes_by_itself_when_the_check_is_too_old() {
+        let until = Timestamp::from_seconds(1_000);
+        let mut part = PartStatus::default();
+        part.on_read();
+        part.apply(PartState {
+            phase: PartPhase::Running,
+            started_at: Some(Timestamp::default()),
+            paused_total: Duration::ZERO,
+            revision: 1,
+            rules: Arc::new(PartRules {
+                checked_until: Some(until),
+                ..PartRules::default()
+            }),
+        });
+
+        let gate = |seconds| part.gate(Queue::Part(id(1)), Timestamp::from_seconds(seconds));
+
+        assert_eq!(gate(999), (Gate::Open, Some(until)));
+        assert_eq!(gate(1_000), (Gate::Unchecked, None));
     }
 }

@@ -324,6 +324,7 @@ mod tests {
                 send_at: None,
                 ttl_seconds: 60,
                 client_ref: None,
+                copied_from: None,
                 on_ambiguous: OnAmbiguous::Unknown,
                 purpose: None,
                 reply_to: None,

@@ -1,4 +1,4 @@
-//! Requests to an instance actor: apply settings, cancel a message, and return figures.
+//! Requests to an instance actor: apply settings, cancel or skip messages, and return figures.
 
 use std::sync::Arc;
 
@@ -6,8 +6,9 @@ use tokio::sync::oneshot;
 use zajil_model::id::MessageId;
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::{MessageEvent, Outcome, Status};
+use zajil_model::refusal::{Failure, Reason};
 use zajil_model::send_window::BlockedBy;
-use zajil_storage::StoreError;
+use zajil_storage::{MessageRecord, StoreError};
 
 use crate::instance::actor::InstanceState;
 use crate::instance::{InstanceFigures, InstanceView};
@@ -67,6 +68,29 @@ impl InstanceState {
         self.outcomes.append_alone(outcome, move |result| {
             answer(reply, result.clone().map(|()| Status::Cancelled));
         });
+    }
+
+    /// Settles rows that a check of their audience has left out, unless they are being sent.
+    pub(super) fn on_skip(
+        &mut self,
+        rows: Vec<(MessageRecord, Reason)>,
+        reply: oneshot::Sender<()>,
+    ) {
+        let now = self.me.now();
+        for (record, reason) in rows {
+            let (id, event) = (record.id(), MessageEvent::Failed(Failure::of(reason)));
+            if self.window.blocked_reason(id) == BlockedBy::InFlight {
+                continue;
+            }
+            match self.window.remove(id) {
+                Some(waiting) => self.settle(&waiting, event, now),
+                None if record.state.may_have_been_sent() => {
+                    self.outcome(id, now, MessageEvent::Unknown);
+                }
+                None => self.outcome(id, now, event),
+            }
+        }
+        self.outcomes.reply_when_durable(reply);
     }
 
     pub(super) fn view(&self) -> InstanceView {

@@ -55,6 +55,7 @@ impl InstanceState {
             }
             InstanceMsg::Discard(reply) => self.session.unlink(&self.me, reply),
             InstanceMsg::Cancel(id, reply) => self.on_cancel(id, reply),
+            InstanceMsg::Skip(rows, reply) => self.on_skip(rows, reply),
             InstanceMsg::Purge(reply) => self.on_purge(reply),
             InstanceMsg::PurgeStored(last) => self.on_purged(last),
             InstanceMsg::Reload => self.reload(),

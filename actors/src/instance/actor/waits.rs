@@ -159,6 +159,7 @@ impl InstanceState {
             self.window.blocked_reason(id),
         ) {
             (Gate::Closed(until), _) => Position::OutsideHours(until),
+            (Gate::Unchecked, _) => Position::AwaitsCheck,
             (Gate::Held | Gate::Cancelled, _) | (_, BlockedBy::Paused) => Position::BatchPaused,
             (_, BlockedBy::Order) => Position::BehindEarlier,
             (_, BlockedBy::NotBefore) => match not_before {

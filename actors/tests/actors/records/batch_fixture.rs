@@ -17,10 +17,12 @@ use zajil_actors::metrics::AcceptedMetrics;
 use zajil_actors::runtime::shard_router::{ClusterAccess, ShardRouter};
 use zajil_model::batch::audience::Audience;
 use zajil_model::batch::{BatchCommand, BatchRules, BatchState};
-use zajil_model::id::{AccountId, BatchId, InstanceId};
+use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::{MessageEvent, Outcome};
 use zajil_model::message::{OnAmbiguous, Queue};
+use zajil_model::problem::{self, Problem};
+use zajil_model::refusal::Reason;
 use zajil_model::time::Clock;
 use zajil_storage::{Append, Entry, RowWrite, Store, StoreError, WriteResult};
 
@@ -32,6 +34,8 @@ pub(crate) struct Listeners {
     pub(crate) phases: Mutex<BTreeMap<InstanceId, Vec<PartPhase>>>,
     /// Number of notifications about new rows.
     pub(crate) grew: Mutex<usize>,
+    /// The rows that checks have asked the instances to skip.
+    pub(crate) skipped: Mutex<BTreeMap<MessageId, Reason>>,
     /// An instance that does not confirm notifications.
     pub(crate) unresponsive: Mutex<Option<InstanceId>>,
 }
@@ -40,6 +44,19 @@ pub(crate) struct Listeners {
 impl BatchInstances for Listeners {
     fn part_grew(&self, _instance: InstanceId, _batch: BatchId) {
         *self.grew.lock() += 1;
+    }
+
+    async fn skip_rows(
+        &self,
+        _account: AccountId,
+        instance: InstanceId,
+        rows: Vec<(MessageId, Reason)>,
+    ) -> Result<(), Problem> {
+        if *self.unresponsive.lock() == Some(instance) {
+            return Err(problem::instance_silent());
+        }
+        self.skipped.lock().extend(rows);
+        Ok(())
     }
 
     async fn part_state(

@@ -74,6 +74,7 @@ async fn accept(node: &Node, instance: InstanceId, ids: ReservedIds) {
         send_at: None,
         ttl_seconds: DEFAULT_TTL_SECONDS,
         client_ref: None,
+        copied_from: None,
         on_ambiguous: OnAmbiguous::default(),
         purpose: None,
         reply_to: None,

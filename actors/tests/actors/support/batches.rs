@@ -3,14 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use zajil_actors::batch::{BatchText, Duplicates, NewBatch, NewRow, RowErrors};
+use zajil_actors::batch::{BatchText, Batches, Duplicates, NewBatch, NewRow, RowErrors};
+use zajil_actors::directory::{Directory, NewContact};
 use zajil_actors::engine::Engine;
 use zajil_actors::engine::OwnerRequestServer;
 use zajil_actors::runtime::shard_router::OwnerRequest;
 use zajil_cluster::link::{CallHandler as _, IncomingCall, Reply};
 use zajil_model::batch::BatchRules;
 use zajil_model::batch::audience::Audience;
-use zajil_model::id::{AccountId, BatchId, Shard};
+use zajil_model::id::{AccountId, BatchId, ContactId, Shard};
 use zajil_model::instance::Instance;
 use zajil_model::lease::NodeId;
 use zajil_model::message::OnAmbiguous;
@@ -46,6 +47,47 @@ pub(crate) fn rows(from: u64, to: u64) -> Vec<Result<NewRow, RowErrors>> {
         client_ref: None,
     };
     (from..to).map(|n| Ok(row(n))).collect()
+}
+
+/// Copies an audience into a batch that has no rows yet.
+pub(crate) async fn copy_audience(
+    batches: &Batches,
+    account: AccountId,
+    id: BatchId,
+    audience: &Audience,
+) {
+    let record = batches.record(account, id).await.unwrap();
+    batches.begin_copy(&record, audience).await.unwrap();
+    let mut reader = batches.read_audience(account, audience);
+    let mut upload = batches.upload(account, id, 0).await.unwrap();
+    while let Some(block) = reader.next_block().await.unwrap() {
+        upload.append_rows(block).await.unwrap();
+    }
+    drop(upload);
+    batches.end_copy(&record, audience).await.unwrap();
+}
+
+/// Creates contacts in group 5, and returns their ids with the audience of that group.
+pub(crate) async fn club(
+    directory: &Directory,
+    account: AccountId,
+    members: u64,
+) -> (Vec<ContactId>, Audience) {
+    let mut ids = Vec::new();
+    for n in 0..members {
+        let new = NewContact {
+            phone: super::phone(&format!("+96650{n:07}")),
+            name: Some(format!("Member {n}")),
+            label: None,
+            group_id: Some(5),
+        };
+        ids.push(directory.create_contact(account, new).await.unwrap().id);
+    }
+    let audience = Audience {
+        groups: vec![5],
+        batches: Vec::new(),
+    };
+    (ids, audience)
 }
 
 /// Creates a batch that this node owns.

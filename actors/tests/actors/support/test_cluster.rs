@@ -58,6 +58,8 @@ pub(crate) enum CallFault {
     Delay(Duration),
     /// Responds with `false`, as only a node of an earlier version does to some questions.
     Denial,
+    /// Responds as a node of version 0.4 does to the question for its stored format.
+    Format4,
 }
 
 #[derive(Debug)]
@@ -71,6 +73,7 @@ impl CallHandler for NotingCalls {
         match fault {
             Some(CallFault::Delay(time)) => tokio::time::sleep(time).await,
             Some(CallFault::Denial) => return Reply::Ok(rmp_serde::to_vec(&false).unwrap().into()),
+            Some(CallFault::Format4) => return Reply::Ok(rmp_serde::to_vec(&4).unwrap().into()),
             None => {}
         }
         self.2.serve(from, call).await

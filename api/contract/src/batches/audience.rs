@@ -3,16 +3,19 @@
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
-use zajil_model::batch::audience::{self, MAX_SOURCES, RowOutcome};
+use zajil_model::batch::audience::{self, AudienceMode, MAX_SOURCES, RowOutcome};
 use zajil_model::problem::{self, Problem};
 
 use super::new_batch::read_new_batch;
 use super::{MAX_NAME, NewBatch};
 use crate::json::JsonValue;
 use crate::validate::typed::{FromValue, Items, read_strictly};
-use crate::validate::values::{Text, choice};
+use crate::validate::values::{Text, Whole, choice};
 use crate::validate::{ObjectReader, field, request_body};
 use crate::words;
+
+/// The largest number of people that a start expects. The highest value is far above any batch.
+pub type MaxPeople = Whole<u64, 0, 1_000_000_000>;
 
 request_body! {
     /// Everybody who is in at least one of these groups and batches.
@@ -66,7 +69,7 @@ request_body! {
 #[derive(Debug, Default)]
 pub struct AudienceGroups(pub Vec<i64>);
 
-/// The people whom a batch skips, or has not wholly copied.
+/// The people whom a batch takes, skips, or has not wholly copied.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Exclusion {
     /// Ids of groups of contacts.
@@ -90,6 +93,15 @@ pub struct ExcludedRows {
     /// Whether unsent rows are taken even if another attempt has them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub again: bool,
+}
+
+/// A check of who still belongs to the audience of a batch.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct AudienceCheck {
+    /// Rows of the batch, of its sources and of its exclusions that were read or changed so far.
+    pub rows_processed: u64,
+    /// Why the last attempt has failed. The check is repeated until it succeeds.
+    pub error: Option<String>,
 }
 
 /// Reads the request for a preview. An ignored field could change who is in the audience.
@@ -159,4 +171,5 @@ impl FromValue for AudienceGroups {
     }
 }
 
+choice!(AudienceMode, "AudienceMode", words::AudienceMode::CHOICES);
 choice!(RowOutcome, "RowOutcome", words::RowOutcome::CHOICES);

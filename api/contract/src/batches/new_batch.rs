@@ -1,6 +1,7 @@
 //! Request body for a new batch, and its validation.
 
 use zajil_lists::Language;
+use zajil_model::batch::audience::AudienceMode;
 use zajil_model::batch::{DEFAULT_ROW_TTL_SECONDS, Duplicates, MAX_INSTANCES};
 use zajil_model::id::TemplateId;
 use zajil_model::message::{OnAmbiguous, Purpose, limits};
@@ -9,7 +10,7 @@ use zajil_model::problem;
 use zajil_model::time::Timestamp;
 
 use super::audience::means_exclude;
-use super::{Audience, AutoPauseRules, SendingHoursFields};
+use super::{Audience, AutoPauseRules, MaxPeople, SendingHoursFields};
 use crate::channel_templates::BatchTemplate;
 use crate::instances::RateFields;
 use crate::media::MediaChoice;
@@ -35,6 +36,11 @@ request_body! {
         ttl: Option<Ttl>,
         /// Time at which the batch starts automatically (RFC 3339), at most 30 days ahead.
         start_at: Option<Timestamp>,
+        /// The batch does not start if it would send to more people than this.
+        max_people: Option<MaxPeople>,
+        /// `checked` (default) skips people who have left the audience or are now excluded.
+        /// `growing` also adds those who join its groups before the start. `fixed` does neither.
+        audience_mode: Option<AudienceMode>,
         /// Name for your reference.
         name: Text<1, MAX_NAME>,
         /// Id or name of the instance that sends the messages. For several, use `instances`.

@@ -3,14 +3,18 @@
 use utoipa::PartialSchema;
 use utoipa::openapi::{RefOr, Schema};
 use zajil_model::batch::MAX_TEST_ROW;
+use zajil_model::batch::audience::AudienceMode;
 use zajil_model::batch::retry::Ending;
+use zajil_model::id::TemplateId;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 
-use super::{AutoPauseRules, InstanceList, MAX_NAME, SendingHoursFields};
+use super::{Audience, AutoPauseRules, InstanceList, MAX_NAME, MaxPeople, SendingHoursFields};
+use crate::channel_templates::BatchTemplate;
 use crate::instances::RateFields;
 use crate::json::JsonValue;
-use crate::validate::typed::{FromMember, FromValue, Setting, read_values};
+use crate::media::MediaChoice;
+use crate::validate::typed::{FromMember, FromValue, Setting, read_strictly, read_values};
 use crate::validate::values::{Text, Whole};
 use crate::validate::{FieldSchema, ObjectReader, field, request_body};
 
@@ -110,7 +114,57 @@ request_body! {
         rate: Setting<RateFields>,
         /// Replaces all your own rules for pausing the batch.
         auto_pause: Setting<AutoPauseRules>,
+        /// A draft does not start if it would send to more people than this.
+        max_people: Option<Option<MaxPeople>>,
+        /// `checked`, `growing` or `fixed`, as in `POST /batches`.
+        audience_mode: Option<AudienceMode>,
     }
+}
+
+request_body! {
+    /// What a start expects.
+    #[schema(example = json!({}))]
+    pub struct BatchStart {
+        /// The start gets 409 if the batch would send to more people than this. Default: the
+        /// `max_people` of the batch.
+        max_people: Option<MaxPeople>,
+    }
+}
+
+request_body! {
+    /// What a draft gets in place of its own. Fields that are left out stay as they are.
+    #[schema(example = json!({ "content": "Hello, our summer offer begins tomorrow." }))]
+    pub struct BatchReplacement {
+        /// Text for the rows that have no `content` of their own.
+        content: Option<String>,
+        /// Id of a template, in place of `content`.
+        template_id: Option<TemplateId>,
+        /// A template that WhatsApp approved, with all its parameters, in place of `content`.
+        channel_template: Option<BatchTemplate>,
+        /// A file for the new text or template. A text that replaces a text keeps its file.
+        media: Option<MediaChoice>,
+        /// The people to send to, in place of all lists and audiences of the draft.
+        audience: Setting<Audience>,
+        /// The people to exclude, in place of the present ones. `null` excludes nobody.
+        exclude: Setting<Audience>,
+    }
+}
+
+impl BatchReplacement {
+    pub const fn has_text(&self) -> bool {
+        self.content.is_some() || self.template_id.is_some() || self.channel_template.is_some()
+    }
+}
+
+pub(super) fn read_replacement(form: &mut ObjectReader<'_, '_>) -> BatchReplacement {
+    let texts = ["content", "template_id", "channel_template"];
+    let texts = texts.into_iter().filter(|name| form.has(name)).count();
+    if texts > 1 {
+        form.error("content", problem::one_text_only());
+    } else if texts == 0 && form.has("media") {
+        form.error("media", problem::file_needs_text());
+    }
+    read_strictly(form)
 }
 
 /// Refuses unknown fields: if one were ignored, other rows would be sent than were meant.

@@ -4,14 +4,15 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{
-    AutoPauseRules, BatchPause, BatchWait, ButtonTaps, Cost, Exclusion, FailedRows, SendingHours,
+    AudienceCheck, AutoPauseRules, BatchPause, BatchWait, ButtonTaps, Cost, Exclusion, FailedRows,
+    SendingHours,
 };
 use crate::causes::Cause;
 use crate::channel_templates::TemplateComponents;
 use crate::instances::{InstanceName, Rate};
 use crate::stats::{Counts, InstanceStats};
 use crate::time::ApiTime;
-use crate::words::{BatchState, Duplicates, OnAmbiguous};
+use crate::words::{AudienceMode, BatchState, Duplicates, OnAmbiguous};
 
 /// What a batch sends, before its placeholders are filled.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
@@ -86,6 +87,20 @@ pub struct BatchSummary {
     pub retry_of: Option<u64>,
     /// Earliest start of a retry, if WhatsApp asks for a wait.
     pub not_before: Option<ApiTime>,
+    /// The groups and batches that it has taken as audiences.
+    pub audience: Option<Exclusion>,
+    /// `checked`, `growing` or `fixed`: how it follows its audience and its exclusions.
+    pub audience_mode: Option<AudienceMode>,
+    /// When the last complete check of its audience began. A pause clears it.
+    pub audience_checked_at: Option<ApiTime>,
+    /// The batch does not start if it would send to more people than this.
+    pub max_people: Option<u64>,
+    /// Why its last start was refused, or why it cannot be started: `too_many_people`,
+    /// `batch_replaced` or `replacement_unfinished`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub start_refusal: Option<Cause>,
+    /// Id of the batch that has taken its place, with another text, audience or exclusion.
+    pub replaced_by: Option<u64>,
     /// People whose rows are skipped.
     pub exclude: Option<Exclusion>,
     /// Whether the rows of a retry or of an audience are not all copied. The batch then cannot be
@@ -128,6 +143,8 @@ pub struct BatchDetail {
     pub eta: Option<ApiTime>,
     /// When unsent rows expire, by `ttl` or `end_at`. If `eta` is later, some will not be sent.
     pub expires_at: Option<ApiTime>,
+    /// Set while the batch checks who still belongs to its audience.
+    pub audience_check: Option<AudienceCheck>,
     /// Why the batch is paused.
     pub pause: Option<BatchPause>,
     /// What the unsettled rows of each instance wait for.

@@ -9,9 +9,9 @@ use zajil_model::zone::Zone;
 
 use super::{
     AsInList, Audience, AudiencePreviewRequest, BatchChange, BatchContent, BatchDetail,
-    BatchSummary, BatchTest, ForExcel, NewBatch, NewRetry, Preview, PreviewRequest, RetryPreview,
-    TestMessage, read_added_audience, read_audience_preview, read_batch_change, read_new_batch,
-    read_retry,
+    BatchReplacement, BatchStart, BatchSummary, BatchTest, ForExcel, NewBatch, NewRetry, Preview,
+    PreviewRequest, RetryPreview, TestMessage, read_added_audience, read_audience_preview,
+    read_batch_change, read_new_batch, read_replacement, read_retry,
 };
 use crate::lists::{IncludesHiddenRows, ListName, RowNumber, UploadResult};
 use crate::messages::MessageSummary;
@@ -57,15 +57,22 @@ routes! {
 
     /// Starts a batch.
     ///
-    /// You can upload more recipients after the start.
+    /// You can upload more recipients after the start. A batch with an audience or exclusions sends
+    /// nothing until it has checked who still belongs to it.
     StartBatch {
         start_batch: POST "/batches/{id}/start",
         access: KeyOrUser(Grant::SEND, Sender),
         audit: BatchStarted,
         path: [id: BatchId],
+        body: BatchStart,
+        body_kind: OptionalJson,
         returns: BatchDetail,
         message: "Batch started",
-        reference: "Batches" [200 = "The batch is running.", 202 = (about::BATCH_UNCONFIRMED)],
+        reference: "Batches" [
+            200 = "The batch is running.",
+            202 = "Accepted. Either the batch is still a draft that counts its people, or the \
+                instances in `missing` have not confirmed yet."
+        ],
     }
 
     /// Seals a batch, so that it accepts no more rows.
@@ -122,7 +129,8 @@ routes! {
     ///
     /// Rows of batches bring their columns. Contacts have the columns `name` and `label`.
     ///
-    /// It also needs the permission `manage_contacts`. Later changes do not reach the batch.
+    /// It also needs the permission `manage_contacts`. The batch keeps the audience, and skips
+    /// people who have left it before their turn.
     /// If the request is interrupted, repeat it: people who have a row count as duplicates.
     AddBatchAudience {
         add_batch_audience: POST "/batches/{id}/audience",
@@ -243,6 +251,24 @@ routes! {
         returns: BatchDetail,
         message: "Batch updated successfully",
         reference: "Batches" [200 = "The batch is changed.", 202 = (about::BATCH_UNCONFIRMED)],
+    }
+
+    /// Gives a draft another text, audience or exclusion.
+    ///
+    /// A new batch takes the place of the draft, with its start time and its rules, and the draft
+    /// is cancelled. If the draft begins first, the response is 409, and the draft is sent as it
+    /// was.
+    ReplaceBatch {
+        replace_batch: POST "/batches/{id}/replace",
+        access: KeyOrUser(Grant::SEND, Sender),
+        class: NoTimeout,
+        audit: BatchUpdated,
+        path: [id: BatchId],
+        body: BatchReplacement,
+        read_with: read_replacement,
+        returns: BatchDetail,
+        message: "Batch replaced successfully",
+        reference: "Batches" [201 = "The new batch."],
     }
 
     /// Adds rows to a batch.

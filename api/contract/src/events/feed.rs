@@ -28,7 +28,7 @@ pub struct Change {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(format = "ChangeStatus")]
     pub status: Option<String>,
-    /// Why the instance is disconnected or restricted.
+    /// Why the instance is disconnected or restricted, or why the start of the batch was refused.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(format = "ChangeReason")]
     pub reason: Option<String>,

@@ -8,6 +8,8 @@ use zajil_model::{
 use super::declare::words;
 
 words! {
+    /// How a batch follows its audience and its exclusions.
+    AudienceMode: batch::audience::AudienceMode { Checked, Growing, Fixed }
     BatchState: batch::BatchState { Draft, Running, Paused, Finished, Cancelled }
     /// Why the connection of an instance is closed.
     CloseReason: instance::CloseReason {
@@ -189,6 +191,7 @@ words! {
         DailyLimit = "daily_limit", Schedule = "schedule", SendingHours = "sending_hours",
         Paused = "paused", AwaitsHistory = "awaits_history", OtherNumber = "other_number",
         UnconfirmedNumber = "unconfirmed_number", Restricted = "restricted", Stalled = "stalled",
+        AudienceCheck = "audience_check",
         DiskFull = "disk_full", CallbacksStopped = "callbacks_stopped", Database = "database",
         Node = "node", Retry = "retry", CallbackRepeats = "callback_repeats",
     }

@@ -5,8 +5,8 @@ use zajil_contract::batches::drafts::{
     AddDraftRows, DraftChange, GetDraft, TestDraft, UpdateDraft,
 };
 use zajil_contract::batches::{
-    AddBatchAudience, BatchChange, BatchSummary, CancelBatch, CreateBatch, GetBatch, SealBatch,
-    StartBatch, UpdateBatch,
+    AddBatchAudience, BatchChange, BatchStart, BatchSummary, CancelBatch, CreateBatch, GetBatch,
+    SealBatch, StartBatch, UpdateBatch,
 };
 use zajil_contract::words::{BatchState, ErrorCode};
 
@@ -31,6 +31,9 @@ pub(crate) async fn test(visit: &Visit) -> Outcome {
 
 /// A draft takes one batch for good, and only that is started. So two people who press the button
 /// together send once, and a repetition continues where the last attempt has ended.
+///
+/// The form has the number of people that its button showed. If there are more by now, the user is
+/// shown the new number and asked again.
 pub(crate) async fn start(visit: &Visit) -> Outcome {
     let api = visit.api();
     let draft = api.get(GetDraft::call(&visit.id)).await?;
@@ -50,7 +53,16 @@ pub(crate) async fn start(visit: &Visit) -> Outcome {
     Step::ALL
         .into_iter()
         .try_for_each(|step| plan.check(step))?;
-    plan.preview(Step::Review, true).await?;
+    let shown = visit.form.number("people").as_u64();
+    let is_more = |people: u64| shown.is_some_and(|shown| people > shown);
+    // A file cannot have grown without a new revision, so it is not read to its end.
+    let tried = plan.preview(Step::Review, plan.audience.is_none()).await?;
+    if is_more(tried.data.preview.counts.taken) {
+        return visit.redirect(&format!(
+            "{}&done=more_people",
+            Step::Review.address(&plan.draft)
+        ));
+    }
     let batch = Box::pin(create(&plan)).await?;
     let id = batch.id;
     if !batch.sealed {
@@ -61,12 +73,16 @@ pub(crate) async fn start(visit: &Visit) -> Outcome {
     let done = if taken != id {
         api.call(CancelBatch::call(id)).await?;
         ""
+    } else if is_more(api.get(GetBatch::call(id)).await?.taken) {
+        // People have joined during the copy. The page of the batch has a button with their number.
+        "more_people"
     } else if let Some(at) = plan.schedule.start_at {
-        api.call(UpdateBatch::call(id, BatchChange::fields().start_at(at)))
-            .await?;
+        let change = BatchChange::fields().start_at(at).max_people(shown);
+        api.call(UpdateBatch::call(id, change)).await?;
         "change"
     } else {
-        api.call(StartBatch::call(id)).await?;
+        api.call(StartBatch::call(id, BatchStart::fields().max_people(shown)))
+            .await?;
         "start"
     };
     visit.redirect(&format!("/console/campaigns/{taken}?done={done}"))

@@ -1,13 +1,15 @@
-//! `zajil batch send` with groups and earlier batches: their options, and the copy with its progress.
+//! The options of `zajil batch send` and `zajil batch set` for groups and earlier batches, and the
+//! copy with its progress.
 
 use anyhow::Result;
 use clap::Args;
 use tokio::time::Instant;
-use zajil_contract::batches::{AddBatchAudience, Audience, EarlierRows, GetBatch};
+use zajil_contract::batches::{AddBatchAudience, Audience, BatchSummary, EarlierRows, GetBatch};
 use zajil_contract::route::Fields;
 use zajil_contract::words::RowOutcome;
 
 use super::refusals::Refusals;
+use super::rules::{OrNone, or_none};
 use crate::client::{Client, NodeClient};
 use crate::command::contact::group;
 use crate::output;
@@ -18,28 +20,18 @@ use crate::progress::Progress;
 pub struct AudienceOptions {
     /// Send to this group of contacts instead of a file. It has the columns `name` and `label`. Can
     /// be repeated.
-    #[arg(
-        long,
-        value_name = "NAME|ID",
-        allow_negative_numbers = true,
-        conflicts_with = "file"
-    )]
+    #[arg(long, value_name = "NAME|ID", allow_negative_numbers = true)]
     group: Vec<String>,
     /// Send to rows of an earlier batch instead of a file, with their columns. OUTCOME is all,
     /// delivered, read, not-read, replied, tapped, tapped=LABEL, cancelled, failed or expired. Can
     /// be repeated.
-    #[arg(long, value_name = "ID:OUTCOME", value_parser = earlier_rows, conflicts_with = "file")]
+    #[arg(long, value_name = "ID:OUTCOME", value_parser = earlier_rows)]
     from_batch: Vec<NamedRows>,
     /// Leave out the people of this group, also from a file. Can be repeated.
-    #[arg(
-        long,
-        value_name = "NAME|ID",
-        allow_negative_numbers = true,
-        conflicts_with = "resume"
-    )]
+    #[arg(long, value_name = "NAME|ID", allow_negative_numbers = true)]
     exclude_group: Vec<String>,
     /// Leave out the people of these rows, which are named as in --from-batch. Can be repeated.
-    #[arg(long, value_name = "ID:OUTCOME", value_parser = earlier_rows, conflicts_with = "resume")]
+    #[arg(long, value_name = "ID:OUTCOME", value_parser = earlier_rows)]
     exclude_batch: Vec<NamedRows>,
     /// Judge the rows of --from-batch and --exclude-batch by the best outcome among all attempts of
     /// their batch, such as its retries.
@@ -49,6 +41,14 @@ pub struct AudienceOptions {
     /// Their people get both messages.
     #[arg(long, requires = "from_batch")]
     again: bool,
+    /// `checked` skips people who leave the audience or become excluded before their turn.
+    /// `growing` also adds those who join its groups before the start. `fixed` does neither
+    /// [default: checked].
+    #[arg(long, value_name = "MODE", value_parser = ["checked", "growing", "fixed"])]
+    pub(super) audience_mode: Option<String>,
+    /// Do not start if the batch would send to more people than this, or `none`.
+    #[arg(long, value_name = "NUMBER", value_parser = |text: &str| or_none(text, number))]
+    pub(super) max_people: Option<OrNone<u64>>,
 }
 
 #[derive(Clone, Debug)]
@@ -70,6 +70,14 @@ impl AudienceOptions {
 
     pub(super) const fn excludes(&self) -> bool {
         !self.exclude_group.is_empty() || !self.exclude_batch.is_empty()
+    }
+
+    /// Refuses a batch whose node has ignored the mode or the limit.
+    pub(super) fn ensure_applied(&self, batch: &BatchSummary) -> Result<()> {
+        if self.audience_mode.is_some() || self.max_people.is_some() {
+            super::start::ensure_new_node(batch)?;
+        }
+        Ok(())
     }
 
     /// Returns a name for the batch, after its first source.
@@ -147,6 +155,11 @@ async fn fields(
         audience = audience.batches(batches);
     }
     Ok((!audience.is_empty()).then_some(audience))
+}
+
+fn number(text: &str) -> Result<u64, String> {
+    text.parse()
+        .map_err(|_| "must be a whole number, or none".to_owned())
 }
 
 fn earlier_rows(text: &str) -> Result<NamedRows, String> {

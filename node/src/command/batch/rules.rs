@@ -85,7 +85,10 @@ impl TimeOptions {
     }
 }
 
-fn or_none<T>(text: &str, parse: impl Fn(&str) -> Result<T, String>) -> Result<OrNone<T>, String> {
+pub(super) fn or_none<T>(
+    text: &str,
+    parse: impl Fn(&str) -> Result<T, String>,
+) -> Result<OrNone<T>, String> {
     (text != NONE).then(|| parse(text)).transpose().map(OrNone)
 }
 

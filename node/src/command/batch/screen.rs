@@ -18,6 +18,20 @@ const COLUMNS: &[Column<BatchDetail>] = &[
     ("first batch", |detail| shown(&detail.first_batch)),
     ("attempts", |detail| shown(&detail.attempts)),
     ("state", |detail| shown(&detail.batch.state)),
+    ("audience", |detail| {
+        steps::sources(detail.batch.audience.as_ref())
+    }),
+    ("without", |detail| {
+        steps::sources(detail.batch.exclude.as_ref())
+    }),
+    ("audience mode", |detail| {
+        let has_sources = detail.batch.audience.is_some() || detail.batch.exclude.is_some();
+        shown(&detail.batch.audience_mode.as_ref().filter(|_| has_sources))
+    }),
+    ("checked", |detail| {
+        shown_time(detail.batch.audience_checked_at)
+    }),
+    ("max people", |detail| shown(&detail.batch.max_people)),
     ("sealed", |detail| shown(&detail.batch.sealed)),
     ("rows", |detail| shown(&detail.rows_received)),
     ("taken", |detail| shown(&detail.taken)),
@@ -61,6 +75,13 @@ pub fn text(detail: &BatchDetail) -> String {
     let deleted = detail.deleted_instances.iter();
     paragraphs.extend(deleted.map(|name| format!("The instance {} was deleted.\n", shown(name))));
     paragraphs.extend(own_pause(detail).map(|pause| paused(pause, instance)));
+    paragraphs.extend(detail.audience_check.as_ref().map(|check| {
+        let details = lines(&[("The last attempt failed", shown(&check.error))]);
+        format!(
+            "Checking the audience: {} rows so far.\n{details}",
+            check.rows_processed
+        )
+    }));
     paragraphs.extend(obstacles(detail).map(waiting));
     paragraphs.extend(detail.waiting.iter().flat_map(faults));
     if let rows @ 1.. = detail.held_back {

@@ -8,8 +8,7 @@ use anyhow::{Context, Result, ensure};
 use clap::Args;
 use serde_json::Value;
 use zajil_contract::batches::{
-    Audience, BatchChange, CancelBatch, CreateBatch, GetBatch, NewBatch, SealBatch, StartBatch,
-    UpdateBatch,
+    Audience, BatchChange, CancelBatch, CreateBatch, GetBatch, NewBatch, SealBatch, UpdateBatch,
 };
 use zajil_contract::channel_templates::BatchTemplate;
 use zajil_contract::route::Fields;
@@ -31,7 +30,7 @@ use crate::{input, output};
 #[derive(Args, Debug)]
 pub struct SendArgs {
     /// List of recipients, or `-` for standard input.
-    #[arg(required_unless_present_any = ["group", "from_batch"])]
+    #[arg(required_unless_present_any = ["group", "from_batch"], conflicts_with_all = ["group", "from_batch"])]
     pub file: Option<PathBuf>,
     /// Groups and earlier batches.
     #[command(flatten)]
@@ -110,7 +109,7 @@ pub struct SendArgs {
     #[arg(long, short)]
     pub yes: bool,
     /// Resume the interrupted upload of this batch.
-    #[arg(long, value_name = "ID", conflicts_with_all = ["instance", "content", "media", "template", "channel_template", "ttl", "country", "RuleOptions", "end_at", "no_account_rules"])]
+    #[arg(long, value_name = "ID", conflicts_with_all = ["instance", "content", "media", "template", "channel_template", "ttl", "country", "RuleOptions", "end_at", "no_account_rules", "exclude_group", "exclude_batch", "audience_mode", "max_people"])]
     pub resume: Option<u64>,
     /// Show how the file is read and what would be sent. Sends nothing.
     #[arg(long, conflicts_with = "resume")]
@@ -222,7 +221,7 @@ async fn start(client: &NodeClient, id: u64, times: &TimeOptions) -> Result<()> 
                 format!("the batch stays a draft; try zajil batch set {id} --start-at TIME")
             })?
         }
-        None => client.call(StartBatch::call(id)).await?,
+        None => return super::start::after_upload(client, id).await,
     };
     output::warnings(&reply);
     Ok(())
@@ -281,6 +280,12 @@ pub(super) fn request(
         .recipient_column(&args.column)
         .duplicates(duplicates)
         .given(excluded, |body, people| body.exclude(people))
+        .given(args.audience.max_people.as_ref(), |body, max| {
+            body.max_people(max)
+        })
+        .given(args.audience.audience_mode.as_ref(), |body, mode| {
+            body.audience_mode(mode)
+        })
         .given(rules.sending_hours(), |body, hours| {
             body.sending_hours(hours)
         })
@@ -299,6 +304,7 @@ async fn create(client: &NodeClient, args: &SendArgs, body: Fields<NewBatch>) ->
         .await;
     let created = created.map_err(|error| explain_instances(error, "instances", "--instance"))?;
     let id = created.data.batch.id;
+    args.audience.ensure_applied(&created.data.batch)?;
     if args.audience.excludes() {
         output::warnings(&created);
         // A command does not check the version of its node, and one before 0.4 ignores the field.

@@ -1,13 +1,23 @@
 //! `zajil batch set`: changes a draft, or the rules of a running batch.
 
-use anyhow::{Result, ensure};
-use clap::Args;
-use zajil_contract::batches::{BatchChange, UpdateBatch};
+use std::collections::BTreeMap;
 
+use anyhow::{Context, Result, ensure};
+use clap::Args;
+use serde_json::Value;
+use zajil_contract::batches::{BatchChange, BatchReplacement, ReplaceBatch, UpdateBatch};
+use zajil_contract::channel_templates::BatchTemplate;
+use zajil_contract::route::Fields;
+
+use super::audience::AudienceOptions;
 use super::rules::{RuleOptions, TimeOptions};
-use crate::client::NodeClient;
+use super::screen;
+use crate::client::{Client, NodeClient};
 use crate::command::id;
+use crate::command::instance::pair;
+use crate::command::media::choice::Choice;
 use crate::exit::UsageError;
+use crate::{input, output};
 
 /// Options of `zajil batch set`.
 #[derive(Args, Debug)]
@@ -18,6 +28,37 @@ pub struct SetArgs {
     /// New name.
     #[arg(long)]
     pub name: Option<String>,
+    /// New text of a draft, or `-` for standard input.
+    #[arg(long, group = "text")]
+    pub content: Option<String>,
+    /// Id of a template to use instead of --content.
+    #[arg(long, value_name = "ID", group = "text")]
+    pub template: Option<u64>,
+    /// Name of a template that WhatsApp approved, to use instead of --content.
+    #[arg(long, value_name = "NAME", group = "text")]
+    pub channel_template: Option<String>,
+    /// Language of the approved template, if it has several.
+    #[arg(long, requires = "channel_template")]
+    pub language: Option<String>,
+    /// Parameter of the approved template, such as 1={{name}}. Repeat it for all its parameters.
+    #[arg(long = "parameter", value_name = "KEY=VALUE", requires = "channel_template",
+          value_parser = pair)]
+    pub parameters: Vec<(String, String)>,
+    /// JSON file with the parameters in Meta's format, instead of --parameter.
+    #[arg(long, value_name = "FILE", requires = "channel_template", value_parser = input::named_json_file())]
+    pub components: Option<Value>,
+    /// Send spaces instead of line breaks in cells, which approved templates do not allow.
+    #[arg(long, requires = "channel_template")]
+    pub replace_line_breaks: bool,
+    /// File for the new text or template: a path, the id of a stored file, or a URL.
+    #[arg(long, value_name = "FILE|ID|URL", requires = "text")]
+    pub media: Option<String>,
+    /// New people and exclusions of a draft, which replace all that it has.
+    #[command(flatten)]
+    pub audience: AudienceOptions,
+    /// Remove the exclusions of a draft.
+    #[arg(long, conflicts_with_all = ["exclude_group", "exclude_batch"])]
+    pub no_exclusions: bool,
     /// New start and end.
     #[command(flatten)]
     pub times: TimeOptions,
@@ -27,19 +68,73 @@ pub struct SetArgs {
 }
 
 pub(super) async fn run(client: &NodeClient, args: SetArgs, json: bool) -> Result<()> {
-    let (rules, times) = (args.rules, args.times);
-    let body = BatchChange::fields()
+    let (change, replacement) = (change(&args), Box::pin(replacement(client, &args)).await?);
+    ensure!(
+        !change.is_empty() || !replacement.is_empty(),
+        UsageError("name what to change, such as --rate 600/min".to_owned())
+    );
+    if replacement.is_empty() {
+        return super::show(client, UpdateBatch::call(args.id, change), json).await;
+    }
+    // The replacement comes first: an earlier start time must not send the old text.
+    let replaced = client
+        .call(ReplaceBatch::call(args.id, replacement))
+        .await?;
+    let id = replaced.data.batch.id;
+    eprintln!("batch {id} has taken the place of batch {}", args.id);
+    output::warnings(&replaced);
+    if change.is_empty() {
+        return Ok(output::print_reply(&replaced, json, screen::text)?);
+    }
+    let changed = super::show(client, UpdateBatch::call(id, change), json).await;
+    changed.with_context(|| format!("set the other options again: zajil batch set {id}"))
+}
+
+fn change(args: &SetArgs) -> Fields<BatchChange> {
+    let (rules, times, audience) = (&args.rules, &args.times, &args.audience);
+    BatchChange::fields()
         .given(rules.sending_hours(), |body, hours| {
             body.sending_hours(hours)
         })
-        .given(rules.rate, |body, rate| body.rate(rate))
-        .given(rules.auto_pause, |body, rules| body.auto_pause(rules))
-        .given(times.start_at, |body, time| body.start_at(time))
-        .given(times.end_at, |body, time| body.end_at(time))
-        .given(args.name, |body, name| body.name(name));
-    ensure!(
-        !body.is_empty(),
-        UsageError("name what to change, such as --rate 600/min".to_owned())
-    );
-    super::show(client, UpdateBatch::call(args.id, body), json).await
+        .given(rules.rate.as_ref(), |body, rate| body.rate(rate))
+        .given(rules.auto_pause.as_ref(), |body, rules| {
+            body.auto_pause(rules)
+        })
+        .given(times.start_at.as_ref(), |body, time| body.start_at(time))
+        .given(times.end_at.as_ref(), |body, time| body.end_at(time))
+        .given(audience.max_people.as_ref(), |body, max| {
+            body.max_people(max)
+        })
+        .given(audience.audience_mode.as_ref(), |body, mode| {
+            body.audience_mode(mode)
+        })
+        .given(args.name.as_ref(), |body, name| body.name(name))
+}
+
+async fn replacement(client: &NodeClient, args: &SetArgs) -> Result<Fields<BatchReplacement>> {
+    let template = args.channel_template.as_ref().map(|name| {
+        BatchTemplate::fields()
+            .name(name)
+            .language(&args.language)
+            .parameters(BTreeMap::from_iter(args.parameters.clone()))
+            .components(&args.components)
+            .replace_line_breaks(args.replace_line_breaks)
+    });
+    let media = match &args.media {
+        Some(media) => Some(Choice::new(client, media, None).await?.fields()),
+        None => None,
+    };
+    let body = BatchReplacement::fields()
+        .content(args.content.clone().map(input::text).transpose()?)
+        .template_id(args.template)
+        .channel_template(template)
+        .media(media)
+        .audience(args.audience.taken(client).await?)
+        .exclude(args.audience.excluded(client).await?)
+        .without_nulls();
+    Ok(
+        body.given(args.no_exclusions.then_some(Value::Null), |body, null| {
+            body.exclude(null)
+        }),
+    )
 }

@@ -49,6 +49,10 @@ pub(super) const LEFT_OUT: &[(&str, &str)] = &[
         "add_draft_rows test_draft",
     ),
     (
+        "It is made of `create_batch`, `add_batch_audience` and `cancel_batch`.",
+        "replace_batch",
+    ),
+    (
         "They need a linked phone.",
         "start_pairing cancel_pairing logout_instance check_numbers send_typing edit_message delete_message",
     ),

@@ -106,6 +106,7 @@ pub(crate) fn message(number: u64) -> Message {
         client_ref: number
             .is_multiple_of(3)
             .then(|| format!("ref-{}", number % 5).into()),
+        copied_from: None,
         on_ambiguous: OnAmbiguous::Unknown,
         purpose: None,
         reply_to: None,

@@ -118,6 +118,36 @@ async fn names_in_the_phone_column_hide_no_refused_rows() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn start_with_more_people_than_its_button_asks_again() -> Result<()> {
+    let scenario = Scenario::start_default().await?;
+    let user = Browser::signed_in(&scenario, scenario.account.id, "sender").await;
+    let join = async |person: u8| {
+        let contact = json!({ "phone_number": format!("+96650111000{person}"), "group_id": 1 });
+        api(&scenario, "POST", "/contacts", contact).await;
+    };
+    join(1).await;
+    let draft = prepare(&user, "step=recipients&source=groups&group_ids=1").await;
+    let review = async || user.get(&format!("{draft}?step=review")).await.text();
+    let press = async |people: u8| {
+        let form = format!("revision=1&people={people}");
+        target(user.post(&format!("{draft}/start"), &form).await)
+    };
+    assert!(review().await.contains(r#"name="people" value="1""#));
+    join(2).await;
+
+    assert_eq!(press(1).await, draft);
+    assert_eq!(
+        api(&scenario, "GET", "/batches", Value::Null).await["total"],
+        0
+    );
+
+    assert!(review().await.contains(r#"name="people" value="2""#));
+    let started = batch(&scenario, &press(2).await).await;
+    assert!(started["started_at"].is_string() && started["taken"] == 2);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn groups_exclusions_and_copies_choose_the_people() -> Result<()> {
     let scenario = Scenario::start_default().await?;
     let user = Browser::signed_in(&scenario, scenario.account.id, "sender").await;

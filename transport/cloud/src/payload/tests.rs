@@ -19,6 +19,7 @@ fn message(to: &str, payload: Payload) -> Message {
         send_at: None,
         ttl_seconds: 60,
         client_ref: None,
+        copied_from: None,
         on_ambiguous: zajil_model::message::OnAmbiguous::Unknown,
         purpose: None,
         reply_to: None,

@@ -324,6 +324,7 @@ pub(crate) fn frame_with(id: u32, payload: Payload) -> Outbound {
         send_at: None,
         ttl_seconds: 60,
         client_ref: None,
+        copied_from: None,
         on_ambiguous: OnAmbiguous::Unknown,
         purpose: None,
         reply_to: None,

@@ -57,6 +57,7 @@ fn frames(instance: InstanceId, first: u64, count: u64) -> Vec<Outbound> {
         send_at: None,
         ttl_seconds: 60,
         client_ref: None,
+        copied_from: None,
         on_ambiguous: OnAmbiguous::Unknown,
         purpose: None,
         reply_to: None,

@@ -153,7 +153,7 @@ impl Inbox {
                 Gate::Cancelled => entry.reader.schedule_scan(LAST),
                 // Its rows leave the window.
                 Gate::Closed(_) => entry.reader.reload(),
-                Gate::Open | Gate::Held => {}
+                Gate::Open | Gate::Unchecked | Gate::Held => {}
             }
             changed.push((*queue, entry.gate));
         }

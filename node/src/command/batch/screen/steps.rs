@@ -10,6 +10,9 @@ pub(super) fn text(detail: &BatchDetail) -> String {
     if let Some(why) = &batch.unconfirmed {
         return format!("{}\n", shown(why));
     }
+    if let Some(cause) = &batch.start_refusal {
+        return format!("{}\n", shown(&cause.message));
+    }
     if let (Some(source), BatchState::Cancelled, None) =
         (batch.retry_of, &batch.state, batch.started_at)
     {
@@ -28,6 +31,15 @@ pub(super) fn text(detail: &BatchDetail) -> String {
         .iter()
         .map(|option| retry(detail, option));
     others.into_iter().flatten().chain(retries).collect()
+}
+
+/// Describes the sources of an audience, such as `group 5, batch 4711:not_read`.
+pub(super) fn sources(audience: Option<&Exclusion>) -> String {
+    let options = audience.map(options).unwrap_or_default();
+    let words = options
+        .replace(" --group=", ", group ")
+        .replace(" --from-batch ", ", batch ");
+    words.trim_start_matches(", ").to_owned()
 }
 
 fn complete(batch: &BatchSummary) -> Option<String> {

@@ -1,0 +1,189 @@
+//! Checks the rows of a batch against its audience and its exclusions, as they are now.
+//!
+//! A check is a task of the batch's actor. It stores nothing but the outcomes of the rows that it
+//! skips, and the rows of new members. So it can be ended at any point and begun again, which
+//! happens after an error, a takeover, and every change of the batch. Only a complete check is
+//! noted in the batch, and the instances hold the rows back while that note is missing or too old.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use ractor::ActorRef;
+use serde::{Deserialize, Serialize};
+use tokio::time::timeout;
+use tokio_util::task::AbortOnDropHandle;
+use zajil_model::backoff::Backoff;
+use zajil_model::batch::BatchState;
+use zajil_model::batch::audience::{AudienceMode, SourceKind};
+use zajil_model::batch::check::{Checked, CountedStart, TooManyPeople};
+use zajil_model::id::{AccountId, BatchId, Epoch};
+use zajil_model::problem::Problem;
+use zajil_model::time::Timestamp;
+
+use super::actor::{BatchActor, BatchMsg};
+use super::job::BatchJob;
+use super::{BatchError, BatchRecord, BatchShared, BatchView, Batches};
+use crate::runtime::retry::{retry, wait_until};
+
+mod apply;
+mod findings;
+
+/// Maximum number of checks that run on a node at a time. Each needs about 70 bytes for every row
+/// of its batch. There are several, so that a long check does not delay the start of small batches.
+pub(super) const MAX_CONCURRENT_CHECKS: usize = 4;
+
+/// Pauses before a failed check begins again. It may read millions of rows each time.
+const AFTER_FAILURE: Backoff = Backoff::doubling(Duration::from_secs(1), Duration::from_secs(60));
+
+/// How long a start or a resume waits for its check. Most checks end much sooner, and the request
+/// stays far below its time limit.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+/// Interval at which such a request looks whether the check has ended. That reads only memory.
+const LOOK_INTERVAL: Duration = Duration::from_millis(10);
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct CheckProgress {
+    /// Rows of the batch, of its sources and of its exclusions that were read or changed so far.
+    pub rows_processed: u64,
+    /// Why the last attempt has failed.
+    pub error: Option<String>,
+}
+
+/// Dropping it ends the check.
+pub(super) struct RunningCheck {
+    /// The revision of the batch for which the check was begun.
+    revision: u64,
+    task: AbortOnDropHandle<()>,
+}
+
+struct Check {
+    batches: Batches,
+    epoch: Epoch,
+    shared: Arc<BatchShared>,
+    /// The batch as it was when the check was begun.
+    record: Arc<BatchRecord>,
+}
+
+impl BatchRecord {
+    /// Whether the batch has rows that a check could skip. Other batches are never checked.
+    pub fn is_checked(&self) -> bool {
+        let can_lose = |kind| self.audience.can_lose(kind);
+        self.rules.audience_mode != AudienceMode::Fixed
+            && (!self.exclude.is_empty()
+                || can_lose(SourceKind::Group)
+                || can_lose(SourceKind::Batch))
+    }
+
+    /// A retry has the definition of its first batch, but sends only to people of that batch.
+    pub(super) fn adds_new_members(&self) -> bool {
+        self.rules.audience_mode == AudienceMode::Growing
+            && !self.audience.groups.is_empty()
+            && self.retry_of.is_none()
+    }
+
+    pub(super) fn needs_check(&self, now: Timestamp) -> bool {
+        let is_due = self.life.is_counting() || (self.is_checked() && self.life.is_check_due(now));
+        is_due && self.life.doubt.is_none()
+    }
+
+    /// Whether no row may leave until the check has ended.
+    pub(super) fn awaits_check(&self, now: Timestamp) -> bool {
+        self.needs_check(now)
+            && (self.life.state == BatchState::Draft || self.life.checked_until() <= now)
+    }
+}
+
+impl Batches {
+    /// Waits a few seconds for the end of a check, and then returns the batch.
+    pub(super) async fn view_after_check(
+        &self,
+        account: AccountId,
+        id: BatchId,
+    ) -> Result<BatchView, BatchError> {
+        let shared = &self.find(account, id).await?.shared;
+        let has_ended = || {
+            let has_failed = shared.check.lock().error.is_some();
+            has_failed || !shared.record().needs_check(self.0.ports.clock.now())
+        };
+        // If the check takes longer, the view shows its progress.
+        timeout(PATIENCE, wait_until(LOOK_INTERVAL, has_ended))
+            .await
+            .ok();
+        self.view(shared).await
+    }
+}
+
+impl BatchActor {
+    /// Begins the check that the batch needs now, and ends any other.
+    pub(super) fn follow_check(
+        &self,
+        myself: &ActorRef<BatchMsg>,
+        running: &mut Option<RunningCheck>,
+    ) {
+        let record = self.shared.record();
+        let (revision, is_needed) = (
+            record.life.revision,
+            record.needs_check(self.ports.clock.now()),
+        );
+        running
+            .take_if(|check| !is_needed || check.revision != revision || check.task.is_finished());
+        if is_needed
+            && running.is_none()
+            && let Some(batches) = self.batches.upgrade()
+        {
+            *self.shared.check.lock() = CheckProgress::default();
+            let check = Check {
+                batches: Batches(batches),
+                epoch: self.epoch,
+                shared: Arc::clone(&self.shared),
+                record,
+            };
+            let myself = myself.clone();
+            let task = AbortOnDropHandle::new(self.ports.tracker.spawn(async move {
+                let checked = retry(AFTER_FAILURE, || Box::pin(check.attempt())).await;
+                // Ignore an error: if the actor has stopped, the next one checks again.
+                myself
+                    .send_message(BatchMsg::Command(BatchJob::Checked(checked)))
+                    .ok();
+            }));
+            *running = Some(RunningCheck { revision, task });
+        }
+    }
+}
+
+impl Check {
+    async fn attempt(&self) -> Option<Checked> {
+        let _permit = self.batches.0.checks.acquire().await;
+        self.shared.check.lock().rows_processed = 0;
+        let note = |error: BatchError| {
+            tracing::warn!(batch = %self.record.id, %error, "cannot check the audience of a batch");
+            self.shared.check.lock().error = Some(Problem::from(error).to_string());
+        };
+        self.run().await.map_err(note).ok()
+    }
+
+    async fn run(&self) -> Result<Checked, BatchError> {
+        let (life, began_at) = (&self.record.life, self.batches.0.ports.clock.now());
+        let mut limit = None;
+        if let Some(CountedStart::Counting { max_people }) = life.counted_start {
+            self.record.check_complete()?;
+            limit = max_people;
+        }
+        let findings = Box::pin(self.read_findings()).await?;
+        let refusal = limit.and_then(|_| TooManyPeople::of(findings.recipients(), limit));
+        if refusal.is_none() {
+            Box::pin(self.skip_rows(&findings)).await?;
+            Box::pin(self.add_new_members(findings)).await?;
+        }
+        Ok(Checked {
+            revision: life.revision,
+            began_at,
+            refusal,
+        })
+    }
+
+    fn note_progress(&self, rows: usize) {
+        self.shared.check.lock().rows_processed += rows as u64;
+    }
+}

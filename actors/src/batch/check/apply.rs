@@ -1,0 +1,82 @@
+//! The writing half of a check: skips the rows of people who have left, and adds new members.
+
+use zajil_model::batch::audience::Audience;
+use zajil_model::batch::check::Standing;
+use zajil_model::refusal::Reason;
+
+use super::Check;
+use super::findings::{Findings, WaitingRow};
+use crate::batch::upload::Uploader;
+use crate::batch::{BLOCK_ROWS, BatchError};
+
+impl Check {
+    pub(super) async fn skip_rows(&self, findings: &Findings) -> Result<(), BatchError> {
+        let (ports, account) = (&self.batches.0.ports, self.record.account);
+        let has_left = |row: &&WaitingRow| findings.reason_to_skip(row) == Some(Reason::LeftGroup);
+        let phones = findings
+            .all_rows()
+            .filter(has_left)
+            .filter_map(|row| row.phone)
+            .collect();
+        let deleted = ports
+            .directory
+            .phones_without_contact(account, phones)
+            .await?;
+        let skip = |row: &WaitingRow| match findings.reason_to_skip(row)? {
+            Reason::LeftGroup if row.phone.is_some_and(|phone| deleted.contains(&phone)) => {
+                Some((row.id, Reason::ContactDeleted))
+            }
+            reason => Some((row.id, reason)),
+        };
+        for (instance, rows) in &findings.rows {
+            // The oldest rows come first, because they are the next to leave.
+            let skips = Vec::from_iter(rows.iter().rev().filter_map(&skip));
+            for page in skips.chunks(BLOCK_ROWS) {
+                // The next owner may have given the batch further sources.
+                if !ports.may_answer(self.record.id.shard(), self.epoch) {
+                    return Err(BatchError::Moved);
+                }
+                ports
+                    .instances
+                    .skip_rows(account, *instance, page.to_vec())
+                    .await?;
+                self.note_progress(page.len());
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads the groups again for the columns of the new members. Somebody who has joined since the
+    /// people were counted is not added, so the batch stays within its limit.
+    pub(super) async fn add_new_members(&self, mut findings: Findings) -> Result<(), BatchError> {
+        let mut missing = findings.new_members();
+        if missing == 0 {
+            return Ok(());
+        }
+        let (account, id) = (self.record.account, self.record.id);
+        let groups = Audience {
+            groups: self.record.audience.groups.clone(),
+            batches: Vec::new(),
+        };
+        let mut reader = self.batches.read_audience(account, &groups);
+        let mut upload = self
+            .batches
+            .begin_upload_by(Uploader::Check, account, id)
+            .await?;
+        while missing > 0
+            && let Some(block) = self.next_people(&mut reader).await?
+        {
+            let mut rows = Vec::new();
+            for (row, person) in block {
+                if findings.people.remove(&person.key()) == Some(Standing::NewMember) {
+                    rows.push(row);
+                }
+            }
+            missing -= rows.len();
+            if !rows.is_empty() {
+                Box::pin(upload.append_rows(rows)).await?;
+            }
+        }
+        Ok(())
+    }
+}

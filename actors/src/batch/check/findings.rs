@@ -1,0 +1,217 @@
+//! The reading half of a check: finds out what has become of the people of a batch.
+//!
+//! The waiting rows are read first, and the sources and exclusions are then streamed past them. So
+//! each is read once, and memory depends on the batch, however large a group has become.
+
+use std::collections::BTreeMap;
+
+use rustc_hash::FxHashMap;
+use zajil_model::batch::audience::SourceKind;
+use zajil_model::batch::check::Standing;
+use zajil_model::id::{InstanceId, MessageId};
+use zajil_model::phone::Phone;
+use zajil_model::refusal::Reason;
+use zajil_storage::{ListFilter, ListRequest, MessageQueries};
+
+use super::Check;
+use crate::batch::people::Person;
+use crate::batch::{AudienceReader, BLOCK_ROWS, BatchError, UploadRow, Wording};
+use crate::opt_outs::SuppressionSet;
+
+#[derive(Debug, Default)]
+pub(super) struct Findings {
+    /// The rows of each instance, newest first.
+    pub(super) rows: BTreeMap<InstanceId, Vec<WaitingRow>>,
+    /// By [`Person::key`].
+    pub(super) people: FxHashMap<u64, Standing>,
+}
+
+#[derive(Debug)]
+pub(super) struct WaitingRow {
+    pub(super) id: MessageId,
+    pub(super) phone: Option<Phone>,
+    person: u64,
+    /// `None` if only the exclusions apply to the row.
+    source: Option<SourceKind>,
+}
+
+impl Findings {
+    pub(super) fn reason_to_skip(&self, row: &WaitingRow) -> Option<Reason> {
+        self.people.get(&row.person)?.reason_to_skip(row.source)
+    }
+
+    pub(super) fn all_rows(&self) -> impl Iterator<Item = &WaitingRow> {
+        self.rows.values().flatten()
+    }
+
+    pub(super) fn new_members(&self) -> usize {
+        let people = self.people.values();
+        people
+            .filter(|person| **person == Standing::NewMember)
+            .count()
+    }
+
+    /// Returns the number of messages that the batch sends once the findings are applied.
+    pub(super) fn recipients(&self) -> u64 {
+        let kept = self
+            .all_rows()
+            .filter(|row| self.reason_to_skip(row).is_none());
+        (kept.count() + self.new_members()) as u64
+    }
+
+    /// Records a finding about a person who is known already. Returns whether they are.
+    fn note(&mut self, person: &Person, found: Standing) -> bool {
+        let mut is_known = false;
+        for key in person.keys() {
+            if let Some(standing) = self.people.get_mut(&key) {
+                (*standing, is_known) = (found.max(*standing), true);
+            }
+        }
+        is_known
+    }
+}
+
+impl Check {
+    pub(super) async fn read_findings(&self) -> Result<Findings, BatchError> {
+        let mut findings = self.read_waiting_rows().await?;
+        if self.seeks_new_members() || findings.all_rows().any(|row| row.source.is_some()) {
+            self.read_sources(&mut findings).await?;
+        }
+        if self.record.is_checked() && !findings.people.is_empty() {
+            self.read_exclusions(&mut findings).await?;
+        }
+        Ok(findings)
+    }
+
+    /// Returns the next rows of an audience, each with its person.
+    pub(super) async fn next_people(
+        &self,
+        reader: &mut AudienceReader<'_>,
+    ) -> Result<Option<Vec<(UploadRow, Person)>>, BatchError> {
+        let Some(rows) = reader.next_block().await? else {
+            return Ok(None);
+        };
+        let people = self.batches.people_of(self.record.account, &rows).await?;
+        self.note_progress(rows.len());
+        Ok(Some(rows.into_iter().zip(people).collect()))
+    }
+
+    fn seeks_new_members(&self) -> bool {
+        self.record.life.is_counting() && self.record.adds_new_members()
+    }
+
+    /// Leaves out erased people, whose rows are cancelled at their turn.
+    async fn read_waiting_rows(&self) -> Result<Findings, BatchError> {
+        let (record, queries) = (&*self.record, self.batches.shown());
+        let filter = ListFilter {
+            instances: record.totals_filter().instances,
+            batch: Some(record.id),
+            ..ListFilter::default()
+        };
+        let judged = [SourceKind::Group, SourceKind::Batch].map(|kind| {
+            Some(kind).filter(|_| record.is_checked() && record.audience.can_lose(kind))
+        });
+        let mut request = ListRequest::new(filter, None, BLOCK_ROWS);
+        let mut findings = Findings::default();
+        loop {
+            let mut page = queries.list(request.clone()).await?;
+            self.note_progress(page.messages.len());
+            // Somebody whose row was cancelled by hand must not come back as a new member.
+            page.messages
+                .retain(|row| !row.state.status.is_settled() || record.life.is_counting());
+            let addresses = page
+                .messages
+                .iter()
+                .map(|row| row.message().recipient.clone());
+            let addresses = Vec::from_iter(addresses);
+            let people = self.batches.people(record.account, &addresses).await?;
+            for (row, person) in page.messages.iter().zip(people) {
+                findings.people.insert(person.key(), Standing::Absent);
+                if !row.state.status.is_settled() {
+                    let message = row.message();
+                    findings
+                        .rows
+                        .entry(row.chunk.instance)
+                        .or_default()
+                        .push(WaitingRow {
+                            id: row.id(),
+                            phone: message.recipient.phone(),
+                            person: person.key(),
+                            source: message
+                                .copied_from
+                                .filter(|kind| judged.contains(&Some(*kind))),
+                        });
+                }
+            }
+            let Some(next) = page.next else {
+                return Ok(findings);
+            };
+            request.before = Some(next);
+        }
+    }
+
+    async fn read_sources(&self, findings: &mut Findings) -> Result<(), BatchError> {
+        let (account, wording) = (self.record.account, Wording::parse(&self.record.text));
+        let opt_outs = self.batches.0.ports.opt_outs.suppressions(account).await?;
+        let reader = self.batches.read_audience(account, &self.record.audience);
+        let mut reader = reader.for_exclusion();
+        while let Some(block) = self.next_people(&mut reader).await? {
+            for (row, person) in block {
+                if !findings.note(&person, Standing::Member) && self.seeks_new_members() {
+                    let standing = self.standing_without_row(&row, &wording, &opt_outs);
+                    findings.people.insert(person.key(), standing);
+                }
+            }
+        }
+        if !reader.gaps.deleted.is_empty() {
+            // Retention has deleted rows of a source, so nobody knows their outcomes any more.
+            for row in findings.rows.values_mut().flatten() {
+                row.source = row.source.filter(|kind| *kind != SourceKind::Batch);
+            }
+        }
+        Ok(())
+    }
+
+    /// A person of an earlier batch is never new, even if they are in a group, too: the copy has
+    /// left them out, perhaps for a column of consent. Nor is a contact whose row would not be
+    /// taken.
+    fn standing_without_row(
+        &self,
+        copy: &UploadRow,
+        wording: &Wording,
+        opt_outs: &SuppressionSet,
+    ) -> Standing {
+        let text = &self.record.text;
+        let is_new = copy.source.copied_from == Some(SourceKind::Group)
+            && copy.row.as_ref().is_ok_and(|row| {
+                !opt_outs.suppresses(&row.recipient, text.purpose())
+                    && (text.is_file_alone()
+                        || wording.payload(&row.variables, &text.variables).is_ok())
+            });
+        if is_new {
+            Standing::NewMember
+        } else {
+            Standing::Member
+        }
+    }
+
+    async fn read_exclusions(&self, findings: &mut Findings) -> Result<(), BatchError> {
+        let reader = self
+            .batches
+            .read_audience(self.record.account, &self.record.exclude);
+        let mut reader = reader.for_exclusion();
+        while let Some(block) = self.next_people(&mut reader).await? {
+            for (_, person) in block {
+                findings.note(&person, Standing::Excluded);
+            }
+        }
+        if !reader.gaps.deleted.is_empty() {
+            // Any member without a row may be one of the excluded people whom retention has
+            // deleted.
+            findings
+                .people
+                .retain(|_, standing| *standing != Standing::NewMember);
+        }
+        Ok(())
+    }
+}

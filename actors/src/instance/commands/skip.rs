@@ -1,0 +1,69 @@
+//! Skips the rows of a batch whose people have left its audience.
+
+use std::sync::Arc;
+
+use zajil_model::id::{AccountId, InstanceId, MessageId};
+use zajil_model::problem::Problem;
+use zajil_model::refusal::Reason;
+
+use super::NO_ANSWER;
+use super::cancel::CancelError;
+use crate::instance::actor::InstanceMsg;
+use crate::instance::{Instances, call_actor};
+use crate::rows::read_all;
+use crate::runtime::EngineError;
+use crate::runtime::shard_router::owner_request;
+use crate::runtime::stored_format::all_nodes_read_newest;
+
+owner_request!(
+    /// Asks the owner of an instance to skip rows that have not left yet.
+    pub struct SkipRows {
+        instance: InstanceId,
+        rows: Vec<(MessageId, Reason)>,
+    }
+
+    // A repetition finds the rows settled.
+    #[retry(Always)]
+    async fn execute(self, instances: &Instances) -> Result<(), EngineError> {
+        // A deleted instance sends nothing any more.
+        let Some(guard) = instances.acquire(self.instance).await? else {
+            return Ok(());
+        };
+        // The check has read the rows some time ago, so many may have left since.
+        let (ids, reasons): (Vec<_>, Vec<_>) = self.rows.into_iter().unzip();
+        let records = instances.node.store.messages(&ids).await?.into_iter();
+        let mut rows = Vec::new();
+        for (record, reason) in records.zip(reasons) {
+            let unsettled = record.filter(|record| !record.state.status.is_settled());
+            rows.extend(unsettled.map(|record| (record, reason)));
+        }
+        let skipped = call_actor(&guard, |reply| InstanceMsg::Skip(rows.clone(), reply)).await;
+        skipped
+            .filter(|()| instances.node.may_answer(self.instance.shard()))
+            .ok_or(NO_ANSWER)
+    }
+);
+
+impl Instances {
+    /// A node of version 0.4 cannot read the reasons for skipping a row. While the cluster has such
+    /// a node, the rows are cancelled instead, which keeps them from being sent just as well.
+    pub(in crate::instance) async fn skip_or_cancel(
+        &self,
+        account: AccountId,
+        instance: InstanceId,
+        rows: Vec<(MessageId, Reason)>,
+    ) -> Result<(), Problem> {
+        if all_nodes_read_newest(Arc::clone(&self.node)).await? {
+            let skipped = self.ask_owner(instance, SkipRows { instance, rows }).await;
+            return Ok(skipped.map_err(EngineError::from)??);
+        }
+        let cancel = |(id, _): (MessageId, Reason)| async move {
+            match self.cancel(account, id).await {
+                Err(CancelError::Engine(error)) => Err(error),
+                _ => Ok(()),
+            }
+        };
+        read_all(rows.into_iter().map(cancel)).await?;
+        Ok(())
+    }
+}

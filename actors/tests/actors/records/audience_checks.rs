@@ -1,0 +1,237 @@
+//! Tests of when a batch checks its audience, and of checks that are interrupted.
+
+use zajil_actors::batch::{
+    BatchError, BatchSettings, BatchView, Progress, Revision, RowSource, UploadRow, part_state,
+};
+use zajil_actors::directory::Membership;
+use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome, SourceKind};
+use zajil_model::batch::{BatchCommand, BatchState};
+use zajil_model::id::{BatchId, ContactId};
+use zajil_model::refusal::Reason;
+use zajil_model::time::{Clock, Timestamp};
+use zajil_storage::{RowKey, RowWrite, Table};
+
+use crate::records::batch_fixture::{BatchFixture, row, rows};
+use crate::records::support::seconds;
+use crate::support::batches::{club, copy_audience};
+
+const HOUR: u64 = 3_600;
+
+impl BatchFixture {
+    /// Returns a draft of the first instance to a group of ten, and the ids of the members.
+    async fn draft_to_club(&self) -> (BatchId, Vec<ContactId>) {
+        let (account, mut new) = (self.account.id, self.new_batch());
+        new.instances.truncate(1);
+        let id = self.batches.create(account, new).await.unwrap().record.id;
+        let (members, audience) = club(&self.node.directory, account, 10).await;
+        copy_audience(&self.batches, account, id, &audience).await;
+        (id, members)
+    }
+
+    async fn leave(&self, member: ContactId) {
+        let directory = &self.node.directory;
+        let left = directory.change_members(self.account.id, 5, vec![member], Membership::Leave);
+        left.await.unwrap();
+    }
+
+    async fn view(&self, id: BatchId) -> BatchView {
+        self.batches.get(self.account.id, id).await.unwrap()
+    }
+
+    /// Returns the time from which the instance holds the rows back, as it would read it.
+    async fn checked_until(&self, id: BatchId) -> Option<Timestamp> {
+        let part = part_state(&*self.node.store, id, self.instances[0].id).await;
+        part.unwrap().unwrap().rules.checked_until
+    }
+
+    async fn let_pass(&self, time: u64) {
+        self.node.clock.pass(seconds(time));
+        tokio::time::sleep(seconds(3)).await;
+    }
+
+    /// Begins a start that has to count, and whose check cannot skip the row of a former member.
+    async fn stuck_start(&self) -> BatchId {
+        let (id, members) = self.draft_to_club().await;
+        self.leave(members[0]).await;
+        *self.listeners.unresponsive.lock() = Some(self.instances[0].id);
+        let record = self.batches.record(self.account.id, id).await.unwrap();
+        let start = self
+            .batches
+            .command_with_limit(&record, BatchCommand::Start, Some(9));
+        let view = start.await.unwrap().view;
+        assert!(view.record.life.is_counting() && view.check.unwrap().error.is_some());
+        id
+    }
+
+    fn reasons(&self) -> Vec<Reason> {
+        self.listeners.skipped.lock().values().copied().collect()
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn running_batch_is_checked_again_before_its_check_ends() {
+    let fixture = BatchFixture::new().await;
+    let (id, members) = fixture.draft_to_club().await;
+    fixture.command(id, BatchCommand::Start).await;
+    let started = fixture.node.clock.now();
+    fixture.leave(members[3]).await;
+
+    fixture.let_pass(11 * HOUR).await;
+    assert_eq!(fixture.reasons(), []);
+    assert_eq!(
+        fixture.checked_until(id).await,
+        Some(started + seconds(24 * HOUR))
+    );
+    fixture.let_pass(HOUR).await;
+
+    assert_eq!(fixture.reasons(), [Reason::LeftGroup]);
+    assert_eq!(
+        fixture.checked_until(id).await,
+        Some(started + seconds(36 * HOUR))
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn resumed_batch_is_checked_first() {
+    let fixture = BatchFixture::new().await;
+    let (id, members) = fixture.draft_to_club().await;
+    fixture.command(id, BatchCommand::Start).await;
+    fixture.command(id, BatchCommand::Pause).await;
+    let directory = &fixture.node.directory;
+    directory
+        .delete_contact(fixture.account.id, members[3])
+        .await
+        .unwrap();
+    assert!(fixture.checked_until(id).await < Some(fixture.node.clock.now()));
+
+    fixture.command(id, BatchCommand::Resume).await;
+
+    assert_eq!(fixture.reasons(), [Reason::ContactDeleted]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn plain_list_is_never_checked() {
+    let fixture = BatchFixture::new().await;
+    let id = fixture.draft().await;
+    fixture.upload(id, 0, rows(0..10)).await;
+
+    fixture.command(id, BatchCommand::Start).await;
+    fixture.let_pass(13 * HOUR).await;
+
+    assert_eq!(fixture.checked_until(id).await, None);
+    assert_eq!(fixture.view(id).await.record.life.checked_at, None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn counted_start_goes_on_after_a_restart() {
+    let fixture = BatchFixture::new().await;
+    let id = fixture.stuck_start().await;
+    fixture.batches.stop().await;
+
+    let fixture = fixture.restarted().await;
+    tokio::time::sleep(seconds(3)).await;
+
+    assert_eq!(fixture.reasons(), [Reason::LeftGroup]);
+    assert_eq!(fixture.state(id).await, BatchState::Running);
+}
+
+#[tokio::test(start_paused = true)]
+async fn pause_or_cancel_ends_a_counted_start() {
+    for (command, state) in [
+        (BatchCommand::Pause, BatchState::Draft),
+        (BatchCommand::Cancel, BatchState::Cancelled),
+    ] {
+        let fixture = BatchFixture::new().await;
+        let id = fixture.stuck_start().await;
+
+        fixture.command(id, command).await;
+        *fixture.listeners.unresponsive.lock() = None;
+        tokio::time::sleep(seconds(70)).await;
+
+        assert_eq!(
+            (fixture.state(id).await, fixture.reasons()),
+            (state, Vec::new())
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn rows_stay_if_retention_has_deleted_their_source() {
+    for (deleted, expected) in [(0, vec![Reason::OutcomeChanged]), (1, Vec::new())] {
+        let fixture = BatchFixture::new().await;
+        let (account, batches) = (fixture.account.id, &fixture.batches);
+        let (source, id) = (fixture.draft().await, fixture.draft().await);
+        // The source counts rows that it no longer has.
+        let progress = Progress {
+            accepted: deleted,
+            ..Progress::default()
+        };
+        let partition = [&b"progress"[..], &source.get().to_be_bytes()[..]].concat();
+        let key = RowKey::new(Table::Batches, partition, Vec::new());
+        let write = RowWrite::put(key, rmp_serde::to_vec_named(&progress).unwrap());
+        fixture.node.store.write(vec![write]).await.unwrap();
+        let unread = EarlierRows {
+            batch: source,
+            outcome: RowOutcome::NotRead,
+            button: None,
+        };
+        let audience = Audience {
+            groups: Vec::new(),
+            batches: vec![unread],
+        };
+        copy_audience(batches, account, id, &audience).await;
+        let source = RowSource {
+            copied_from: Some(SourceKind::Batch),
+            ..RowSource::default()
+        };
+        let mut upload = batches.upload(account, id, 0).await.unwrap();
+        upload
+            .append_rows(vec![UploadRow {
+                row: row(1),
+                source,
+            }])
+            .await
+            .unwrap();
+        drop(upload);
+
+        fixture.command(id, BatchCommand::Start).await;
+
+        assert_eq!(fixture.reasons(), expected);
+        assert!(fixture.view(id).await.record.life.checked_at.is_some());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn draft_that_begins_during_its_replacement_stays() {
+    let fixture = BatchFixture::new().await;
+    let (account, batches, id) = (fixture.account.id, &fixture.batches, fixture.draft().await);
+    let record = batches.record(account, id).await.unwrap();
+    let settings = BatchSettings {
+        start_at: Some(fixture.node.clock.now() + seconds(60)),
+        ..record.settings()
+    };
+    let old = batches.change(&record, settings).await.unwrap().view;
+    let revision = Revision {
+        text: old.record.text.clone(),
+        audience: Audience::default(),
+        exclude: Audience::default(),
+    };
+    let new = batches
+        .begin_replacement(&old.record, revision)
+        .await
+        .unwrap();
+
+    fixture.let_pass(60).await;
+    let ended = batches.end_replacement(&old, new.id).await;
+
+    assert!(
+        matches!(ended, Err(BatchError::NotPossible(_))),
+        "{ended:?}"
+    );
+    assert_eq!(fixture.state(id).await, BatchState::Running);
+    let started = batches.command(account, new.id, BatchCommand::Start).await;
+    assert!(
+        matches!(started, Err(BatchError::NotPossible(_))),
+        "{started:?}"
+    );
+}

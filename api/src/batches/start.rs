@@ -1,0 +1,84 @@
+//! Route that starts a batch, unless it has more people than expected.
+
+use http::StatusCode;
+use zajil_actors::batch::{BatchRecord, BatchUpdate, BatchView};
+use zajil_contract::batches::{BatchDetail, StartBatch};
+use zajil_model::batch::check::TooManyPeople;
+use zajil_model::batch::{BatchCommand, BatchState};
+use zajil_model::problem::{self, Problem};
+
+use super::view::show_batch_detail;
+use super::{find_record, warnings};
+use crate::call::{Call, Context, Reply};
+use crate::error::Answer;
+use crate::state::ApiState;
+
+pub(super) async fn start_batch(call: &Call<StartBatch>) -> Answer<Reply<BatchDetail>> {
+    call.run_once(Box::pin(async {
+        let record = find_record(call, call.id).await?;
+        // Earlier versions ignore the body, so released clients send anything, such as `null`.
+        let max_people = match call.body() {
+            Ok(body) => body.max_people.map(|max| max.0),
+            Err(error) if call.body_mentions("max_people") => return Err(error),
+            Err(_) => None,
+        };
+        start(call, &record, max_people).await
+    }))
+    .await
+}
+
+/// Warns if a scheduled start is going to be refused, or if the batch may not be checked.
+pub(super) async fn warnings_of_audience(api: &ApiState, view: &BatchView) -> Vec<Problem> {
+    let (record, mut warnings) = (&view.record, Vec::new());
+    let limit = record.rules.max_people;
+    if record.life.state == BatchState::Draft
+        && !record.life.is_counting()
+        && let Some(above) = TooManyPeople::of(view.progress.accepted, limit)
+    {
+        warnings.push(problem::above_max_people(above.people, above.max_people));
+    }
+    if record.is_checked() && Box::pin(api.webhooks().is_upgraded()).await == Ok(false) {
+        warnings.push(problem::audience_needs_upgrade());
+    }
+    warnings
+}
+
+async fn start(
+    call: &Context,
+    record: &BatchRecord,
+    max_people: Option<u64>,
+) -> Answer<BatchDetail> {
+    check_limit_during_upgrade(call, record, max_people.or(record.rules.max_people)).await?;
+    let batches = call.batches();
+    let started = batches.command_with_limit(record, BatchCommand::Start, max_people);
+    let BatchUpdate { view, barrier } = started.await.map_err(|error| call.doubting(error))?;
+    if let Some(refusal) = view.record.life.refused_start() {
+        return Err(refusal.problem().into());
+    }
+    if view.record.life.is_counting() {
+        call.set_status(StatusCode::ACCEPTED);
+        call.set_message("Batch starts when its people are counted");
+    }
+    call.warn(Box::pin(warnings::at_start(call, &view)).await);
+    call.warn(warnings_of_audience(call, &view).await);
+    call.confirmed_by(&barrier);
+    Ok(show_batch_detail(call, &view, barrier.missing).await)
+}
+
+/// If a node of version 0.4 owns the batch, it starts the batch whatever the limit is. So while
+/// there may be such a node, all rows are compared with the limit here.
+async fn check_limit_during_upgrade(
+    api: &ApiState,
+    record: &BatchRecord,
+    max_people: Option<u64>,
+) -> Answer<()> {
+    if max_people.is_none()
+        || record.life.state != BatchState::Draft
+        || Box::pin(api.webhooks().is_upgraded()).await == Ok(true)
+    {
+        return Ok(());
+    }
+    let view = api.batches().get(record.account, record.id).await?;
+    let refusal = TooManyPeople::of(view.progress.accepted, max_people);
+    refusal.map_or(Ok(()), |refusal| Err(refusal.problem().into()))
+}

@@ -1,0 +1,142 @@
+//! Decides when a batch checks its audience, which rows a check skips, and whether a batch with a
+//! limit of people may start.
+//!
+//! Most batches start at once, and their rows wait for the first check. A batch whose number of
+//! people may be above its limit, or may still grow, has a *counted start* instead: it stays a
+//! draft until a check has counted its people.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::audience::SourceKind;
+use super::{Batch, BatchState, CommandEffect};
+use crate::problem::{self, Problem};
+use crate::refusal::Reason;
+use crate::time::Timestamp;
+
+/// Time from the beginning of a check for which rows may leave without another check.
+const CHECK_LASTS: Duration = Duration::from_secs(24 * 3_600);
+
+/// Time after which a running batch is checked again. It is half of [`CHECK_LASTS`], so the batch
+/// keeps sending while the next check runs, even if that check fails for hours.
+const CHECK_INTERVAL: Duration = Duration::from_secs(12 * 3_600);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum CountedStart {
+    /// The draft starts as soon as a check has found no more than this many people.
+    Counting { max_people: Option<u64> },
+    /// The draft has not started. This is shown until it is started or its start is changed.
+    Refused(TooManyPeople),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TooManyPeople {
+    pub people: u64,
+    pub max_people: u64,
+}
+
+/// The result of a check that has ended.
+#[derive(Clone, Copy, Debug)]
+pub struct Checked {
+    /// The [`Batch::revision`] for which the check was made.
+    pub revision: u64,
+    pub began_at: Timestamp,
+    /// Set if a counted start has too many people. The check has then changed no row.
+    pub refusal: Option<TooManyPeople>,
+}
+
+/// What a check has found out about a person. Of two findings, the later one in this list counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Standing {
+    /// The person has a row, and has not been found in a source of the audience.
+    Absent,
+    /// The person is in a source of the audience.
+    Member,
+    /// The person is in a group of the audience, and has no row yet.
+    NewMember,
+    Excluded,
+}
+
+impl Standing {
+    /// Returns why a row of this person is skipped. `source` is `None` if only the exclusions apply
+    /// to the row, as they do to a row of an uploaded list.
+    pub const fn reason_to_skip(self, source: Option<SourceKind>) -> Option<Reason> {
+        match (self, source) {
+            (Self::Excluded, _) => Some(Reason::Excluded),
+            (Self::Absent, Some(SourceKind::Group)) => Some(Reason::LeftGroup),
+            (Self::Absent, Some(SourceKind::Batch)) => Some(Reason::OutcomeChanged),
+            _ => None,
+        }
+    }
+}
+
+impl TooManyPeople {
+    /// Returns `None` if there is no limit, or if the people are within it.
+    pub fn of(people: u64, max_people: Option<u64>) -> Option<Self> {
+        let max_people = max_people.filter(|max| people > *max)?;
+        Some(Self { people, max_people })
+    }
+
+    pub fn problem(self) -> Problem {
+        problem::too_many_people(self.people, self.max_people)
+    }
+}
+
+impl Batch {
+    /// Whether the batch is a draft that starts as soon as its people are counted.
+    pub const fn is_counting(&self) -> bool {
+        matches!(self.counted_start, Some(CountedStart::Counting { .. }))
+    }
+
+    pub const fn refused_start(&self) -> Option<TooManyPeople> {
+        match self.counted_start {
+            Some(CountedStart::Refused(refusal)) => Some(refusal),
+            _ => None,
+        }
+    }
+
+    /// Returns the time from which rows wait for another check. That time has always passed if the
+    /// batch was not checked since it was started or resumed.
+    pub fn checked_until(&self) -> Timestamp {
+        let until = self.checked_at.map(|at| at + CHECK_LASTS);
+        until.unwrap_or_default()
+    }
+
+    /// Whether a running batch needs its next check. A check that is dated in the future shows that
+    /// the clock was set back, so its age is not known.
+    pub fn is_check_due(&self, now: Timestamp) -> bool {
+        let is_recent = |at| (at..at + CHECK_INTERVAL).contains(&now);
+        self.state == BatchState::Running && !self.checked_at.is_some_and(is_recent)
+    }
+
+    /// Begins the counted start of a draft.
+    pub fn begin_counting(&mut self, max_people: Option<u64>) -> CommandEffect {
+        let counting = Some(CountedStart::Counting { max_people });
+        if self.counted_start == counting {
+            return CommandEffect::Unchanged;
+        }
+        self.counted_start = counting;
+        self.revision += 1;
+        CommandEffect::Changed
+    }
+
+    /// Applies the result of a check, unless the batch has changed since the check began.
+    pub fn on_checked(&mut self, checked: Checked, now: Timestamp) -> CommandEffect {
+        if checked.revision != self.revision {
+            return CommandEffect::Unchanged;
+        }
+        if let Some(refusal) = checked.refusal {
+            self.counted_start = Some(CountedStart::Refused(refusal));
+            self.count_change();
+            return CommandEffect::Changed;
+        }
+        if self.is_counting() {
+            self.enter(BatchState::Running);
+            self.started_at = Some(now);
+        }
+        self.checked_at = Some(checked.began_at);
+        self.revision += 1;
+        CommandEffect::Changed
+    }
+}

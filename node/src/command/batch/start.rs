@@ -1,0 +1,87 @@
+//! `zajil batch start`: starts a draft, and waits while the node counts its people.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result, anyhow, bail, ensure};
+use zajil_client::Reply;
+use zajil_contract::batches::{
+    BatchDetail, BatchStart, BatchSummary, GetBatch, SealBatch, StartBatch,
+};
+use zajil_contract::words::BatchState;
+
+use super::screen;
+use crate::client::{Client, NodeClient};
+use crate::output::{self, shown};
+use crate::progress::Progress;
+
+/// Only a count of several seconds is followed, and each request takes from the quota of the key.
+const POLL_INTERVAL: Duration = Duration::from_secs(3);
+
+pub(super) async fn run(
+    client: &NodeClient,
+    id: u64,
+    max_people: Option<u64>,
+    json: bool,
+) -> Result<()> {
+    if max_people.is_some() {
+        ensure_new_node(&client.call(GetBatch::call(id)).await?.data.batch)?;
+    }
+    let started = start(client, id, max_people).await?;
+    Ok(output::print_reply(&started, json, screen::text)?)
+}
+
+/// Starts the batch of `zajil batch send`. If it has too many people, seals it all the same, so
+/// that it finishes after a later start.
+pub(super) async fn after_upload(client: &NodeClient, id: u64) -> Result<()> {
+    let Err(error) = start(client, id, None).await else {
+        return Ok(());
+    };
+    let batch = client.call(GetBatch::call(id)).await;
+    if !batch.is_ok_and(|batch| batch.data.batch.start_refusal.is_some()) {
+        return Err(error);
+    }
+    client.call(SealBatch::call(id)).await?;
+    Err(error).with_context(|| format!("batch {id} stays a draft for `zajil batch start {id}`"))
+}
+
+/// A command does not check the version of its node, and one of version 0.4 ignores the fields.
+pub(super) fn ensure_new_node(batch: &BatchSummary) -> Result<()> {
+    ensure!(
+        batch.audience_mode.is_some(),
+        "this node knows neither --max-people nor --audience-mode: upgrade it; batch {} was not started",
+        batch.id
+    );
+    Ok(())
+}
+
+async fn start(
+    client: &NodeClient,
+    id: u64,
+    max_people: Option<u64>,
+) -> Result<Reply<BatchDetail>> {
+    let body = BatchStart::fields().max_people(max_people);
+    let mut reply = client.call(StartBatch::call(id, body)).await?;
+    output::warnings(&reply);
+    if reply.data.batch.state != BatchState::Draft {
+        return Ok(reply);
+    }
+    let mut progress = Progress::new(None, "rows checked");
+    while reply.data.batch.state == BatchState::Draft
+        && let Some(check) = &reply.data.audience_check
+    {
+        progress.set(check.rows_processed, &shown(&check.error));
+        tokio::time::sleep(POLL_INTERVAL).await;
+        reply = client.call(GetBatch::call(id)).await.map_err(|error| {
+            anyhow!("batch {id} starts when its people are counted, see `zajil batch show {id}`: {error}")
+        })?;
+    }
+    progress.finish();
+    match &reply.data.batch {
+        batch if batch.started_at.is_some() => Ok(reply),
+        BatchSummary {
+            start_refusal: Some(cause),
+            ..
+        } => bail!("{}", cause.message),
+        _ => bail!("another request has stopped the start of batch {id}"),
+    }
+}

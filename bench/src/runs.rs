@@ -129,7 +129,7 @@ const OF_SINGLE_NODES: &[Benchmark] = &[
     },
     Benchmark {
         name: "audience",
-        what: "take a million rows from an earlier batch, beside their upload as CSV",
+        what: "copy a million rows, beside their upload as CSV; check them, beside their copy",
         run: |run| Box::pin(audience::run(run)),
     },
     Benchmark {

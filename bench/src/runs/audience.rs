@@ -1,7 +1,7 @@
 //! Benchmark `audience`: the time in which a batch takes the rows of an earlier one, beside their
-//! upload as CSV.
+//! upload as CSV, and the time in which it checks an audience, beside the copy of that audience.
 //!
-//! Both take turns on one node, so that neither always finds the emptier store.
+//! What is compared takes turns on one node, so that neither always finds the emptier store.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use http::Method;
 use serde_json::{Value, json};
 use zajil_tests::http::RequestOptions;
 use zajil_tests::load::phone_number;
-use zajil_tests::wait::seconds;
+use zajil_tests::wait::{eventually, seconds};
 
 use crate::cloud_node::CloudNode;
 use crate::graph::Graph;
@@ -32,7 +32,7 @@ const MAX_ROWS: u32 = 1_000_000;
 /// Enough for a build without optimisation.
 const FILL_TIMEOUT: Duration = seconds(900);
 
-struct Filled {
+struct Measured {
     batch: Value,
     seconds: f64,
     /// CPU time of the node per row, in microseconds.
@@ -63,7 +63,62 @@ pub(super) async fn run(run: BenchOptions) -> Result<()> {
             .with_goal(Goal::AtMost(1.0))
             .with_cpu(copy.cpu),
     );
+    // The outcome `all` alone would need no check. With a second one, both are read.
+    let outcomes =
+        ["all", "replied"].map(|outcome| json!({ "batch_id": upload.batch, "outcome": outcome }));
+    compare_check(
+        &node,
+        "check of a batch",
+        &json!({ "batches": outcomes }),
+        rows,
+    )
+    .await?;
+    let contacts = RequestOptions::bytes("text/csv", list(rows)).timeout(FILL_TIMEOUT);
+    let imported = node
+        .customer
+        .call(Method::POST, "/contacts/import?group_id=1", contacts);
+    imported.await?.expect_status(200);
+    compare_check(&node, "check of a group", &json!({ "group_id": 1 }), rows).await
+}
+
+async fn compare_check(
+    node: &CloudNode,
+    name: &'static str,
+    audience: &Value,
+    rows: u32,
+) -> Result<()> {
+    let (mut copies, mut checks) = (Vec::new(), Vec::new());
+    for _ in 0..ROUNDS {
+        let copy = fill(node, "audience", RequestOptions::json(audience), rows).await?;
+        checks.push(check(node, copy.batch.clone(), rows).await?);
+        copies.push(copy);
+    }
+    let (copy, check) = (median(copies), median(checks));
+    let details = json!({ "rows": rows, "rounds": ROUNDS, "copy_cpu_us_per_row": copy.cpu });
+    print_result(
+        &BenchResult::new(BENCH, name, check.seconds, "s", details)
+            .with_baseline("the copy of the same audience", copy.seconds)
+            .with_goal(Goal::AtMost(1.0))
+            .with_cpu(check.cpu),
+    );
     Ok(())
+}
+
+/// Measures a start whose limit is one too low. It checks the whole audience, and sends nothing.
+async fn check(node: &CloudNode, batch: Value, rows: u32) -> Result<Measured> {
+    let (path, process) = (format!("/batches/{batch}"), node.process()?);
+    let (began, before) = (now(), cpu_of(process)?);
+    let limit = json!({ "max_people": rows - 1 });
+    node.customer.post(&format!("{path}/start"), &limit).await;
+    eventually(FILL_TIMEOUT, json!(rows.to_string()), async || {
+        node.customer.get(&path).await.data()["start_refusal"]["values"]["people"].take()
+    })
+    .await;
+    Ok(Measured {
+        batch,
+        seconds: (now() - began).as_secs_f64(),
+        cpu: each(cpu_of(process)?.saturating_sub(before), u64::from(rows)),
+    })
 }
 
 fn list(rows: u32) -> String {
@@ -74,7 +129,7 @@ fn list(rows: u32) -> String {
 }
 
 /// Creates a batch, and measures the request that adds its rows.
-async fn fill(node: &CloudNode, route: &str, body: RequestOptions, rows: u32) -> Result<Filled> {
+async fn fill(node: &CloudNode, route: &str, body: RequestOptions, rows: u32) -> Result<Measured> {
     let new = json!({ "name": BENCH, "instance": "number-0", "content": "Dear {{name}}" });
     let created = node.customer.post("/batches", &new).await;
     let batch = created.expect_status(201).data()["id"].take();
@@ -88,14 +143,14 @@ async fn fill(node: &CloudNode, route: &str, body: RequestOptions, rows: u32) ->
     let cpu = each(cpu_of(process)?.saturating_sub(before), u64::from(rows));
     let counts = added.expect_status(200).data();
     ensure!(counts["taken"] == rows, "not all rows were taken: {counts}");
-    Ok(Filled {
+    Ok(Measured {
         batch,
         seconds,
         cpu,
     })
 }
 
-fn median(mut rounds: Vec<Filled>) -> Filled {
+fn median(mut rounds: Vec<Measured>) -> Measured {
     rounds.sort_by(|one, other| one.seconds.total_cmp(&other.seconds));
     rounds.swap_remove(ROUNDS / 2)
 }

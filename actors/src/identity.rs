@@ -18,6 +18,7 @@ use crate::rows::read_all;
 
 mod earlier;
 pub(crate) mod lasting;
+pub(crate) mod moves;
 pub(crate) mod passing;
 pub(crate) mod recent;
 

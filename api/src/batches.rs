@@ -129,13 +129,19 @@ async fn cancel_batch(call: &Call<CancelBatch>) -> Answer<Reply<BatchDetail>> {
 
 async fn change(call: &Context, id: BatchId, command: BatchCommand) -> Answer<Reply<BatchDetail>> {
     call.run_once(async {
-        let id = find_record(call, id).await?.id;
+        let record = find_record(call, id).await?;
+        let used_limit = if command == BatchCommand::Seal {
+            warnings::used_daily_limit(call, &record, None).await
+        } else {
+            None
+        };
         let BatchUpdate { view, barrier } = call
             .batches()
             .command(call.account, id, command)
             .await
             .map_err(|error| call.doubting(error))?;
         call.warn(warnings::late(&view, call.now()));
+        call.warn(used_limit);
         // A scheduled batch starts without a request, and rows can follow a start.
         if command == BatchCommand::Seal {
             call.warn(clocks::of_batch(call, &view).await);

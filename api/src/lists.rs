@@ -13,10 +13,12 @@ pub(crate) mod columns;
 pub(crate) mod consent;
 pub(crate) mod import;
 mod media_type;
+mod only;
 pub(crate) mod reads;
 mod recipient;
 pub(crate) mod rows;
 pub(crate) mod source;
+mod survey;
 mod text_list;
 mod workbook;
 

@@ -81,6 +81,7 @@ async fn get_person(call: &Call<GetPerson>) -> Answer<PersonDetail> {
         .find(|record| record.message.sender.name.is_some());
     Ok(PersonDetail {
         name: name_of(call, &search.addresses, named).await?,
+        moved_to: Box::pin(new_address(call, &address)).await?,
         written_to,
         addresses: search.addresses.iter().map(Address::to_string).collect(),
         opt_outs: opt_outs.await?.into_iter().map(show_opt_out).collect(),
@@ -95,6 +96,18 @@ async fn get_person(call: &Call<GetPerson>) -> Answer<PersonDetail> {
         messages,
         next_cursor,
     })
+}
+
+/// Returns the address to which a person has moved, unless they were erased there.
+async fn new_address(caller: &Caller, old: &Address) -> Answer<Option<String>> {
+    let moved = caller.identity().moved_to(caller.account, old).await?;
+    let opt_outs = caller
+        .opt_outs()
+        .list()
+        .suppressions(caller.account)
+        .await?;
+    let moved = moved.filter(|(new, at)| !opt_outs.is_erased(new, *at));
+    Ok(moved.map(|(new, _)| new.to_string()))
 }
 
 /// Returns the name of a person's contact, or else the one in their latest message.

@@ -78,11 +78,17 @@ impl Form {
             .finish()
     }
 
+    /// The values of checkboxes with one name. Unlike those of `list`, they may contain commas.
+    pub(crate) fn all(&self, name: &str) -> Vec<&str> {
+        let fields = self.fields.iter().filter(|field| field.0 == name);
+        fields.map(|field| field.1.as_str()).collect()
+    }
+
     /// The values of checkboxes with one name, or the items of a text with commas.
     pub(crate) fn list(&self, name: &str) -> Vec<&str> {
-        let values = self.fields.iter().filter(|field| field.0 == name);
-        values
-            .flat_map(|field| field.1.split([',', '،']))
+        self.all(name)
+            .into_iter()
+            .flat_map(|value| value.split([',', '،']))
             .map(str::trim)
             .filter(|item| !item.is_empty())
             .collect()

@@ -88,7 +88,9 @@ impl From<Problem> for ListError {
 /// columns with long names.
 const LISTED: (usize, usize) = (20, 40);
 
-pub(crate) fn quoted(names: &[String]) -> String {
+/// Lists the first names between backticks, for a sentence.
+#[must_use]
+pub fn quoted(names: &[String]) -> String {
     let (count, length) = LISTED;
     let short = |name: &String| format!("`{}`", name.chars().take(length).collect::<String>());
     let mut list = names

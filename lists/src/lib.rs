@@ -32,7 +32,7 @@ mod workbook;
 
 pub use cell_fault::CellFault;
 pub use corrections::{FIELD_COLUMNS, LINE_COLUMN};
-pub use error::ListError;
+pub use error::{ListError, quoted};
 pub use excel::ExcelCsv;
 pub use file::{read_list, read_list_within};
 pub use header::{ColumnReason, RecipientColumn};
@@ -41,5 +41,5 @@ pub use number_format::Language;
 pub use reader::{ListOptions, ListReader};
 pub use row::{FlaggedCells, Row, RowContent, RowError};
 pub use summary::{Format, HiddenRows, Summary};
-pub use warnings::{RepeatedWarnings, ignored_columns_warning, left_out_warning};
+pub use warnings::{ignored_columns_warning, left_out_warning};
 pub use workbook::is_workbook;

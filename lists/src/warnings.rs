@@ -1,41 +1,11 @@
 //! Warnings about a list that can be read. The API and the command line use the same words.
 
 use zajil_model::phone::Country;
-use zajil_model::problem::{self, Problem, code};
+use zajil_model::problem::{self, Problem};
 
 use crate::error::quoted;
 use crate::number_format::Language;
 use crate::summary::{Format, HiddenRows, Summary};
-
-/// The codes of the warnings that each block of a list can repeat.
-const REPEATED: [&str; 6] = [
-    code::COUNTRY_COLUMN_IGNORED,
-    code::NUMBERS_ALSO_ABROAD,
-    code::CONSENT_DOUBTED,
-    code::CONSENT_REFUSED_LATE,
-    code::OPT_OUTS_TOO_WIDE,
-    code::OPT_INS_AS_OPT_OUTS,
-];
-
-/// Warnings that each block of a list can repeat. A command shows the first of each kind.
-#[derive(Debug, Default)]
-pub struct RepeatedWarnings([Option<String>; REPEATED.len()]);
-
-impl RepeatedWarnings {
-    /// Takes the code and the sentence of each warning of a block. Drops those of other kinds.
-    pub fn add<'w>(&mut self, warnings: impl Iterator<Item = (&'w str, &'w str)>) {
-        for (code, sentence) in warnings {
-            if let Some(kind) = REPEATED.iter().position(|repeated| *repeated == code) {
-                self.0[kind].get_or_insert_with(|| sentence.to_owned());
-            }
-        }
-    }
-
-    /// Returns the first warning of each kind.
-    pub fn into_texts(self) -> impl Iterator<Item = String> {
-        self.0.into_iter().flatten()
-    }
-}
 
 impl Summary {
     /// Returns a warning if a batch without a `language` reads an Excel workbook in English, although

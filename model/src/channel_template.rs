@@ -19,7 +19,9 @@ mod slots;
 
 pub use changes::{MovedToMarketing, TemplateChanges};
 pub use command::TemplateCommand;
-pub use components::{Button, ButtonKind, Component, ComponentKind, NewButton, TemplateComponents};
+pub use components::{
+    Button, ButtonKind, Component, ComponentKind, LinkButton, NewButton, TemplateComponents,
+};
 pub use draft::{HeaderFile, TemplateDraft};
 pub use news::{TemplateNews, TemplateState};
 pub use pattern::{ComponentsPattern, MAX_COMPONENTS};

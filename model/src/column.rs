@@ -3,12 +3,16 @@
 use std::cmp::Reverse;
 use std::sync::LazyLock;
 
+mod answers;
+mod condition;
 mod consent;
 mod consent_words;
 mod contact;
 mod date;
 
-pub use consent::{Consent, ConsentColumn, Medium, says_stop};
+pub use answers::{ColumnValues, is_question};
+pub use condition::Condition;
+pub use consent::{Consent, ConsentColumn, Medium, says_stop, says_yes};
 pub use contact::{ContactColumn, person_name};
 
 /// Returns whether two names differ only in details, such as `Phone_Number` and `phone number`, or
@@ -74,6 +78,15 @@ impl Words {
         self.0.iter().any(|word| key.contains(word))
     }
 
+    /// Removes these words from both ends of a key.
+    fn trim<'k>(&self, mut key: &'k str) -> &'k str {
+        let without = |key: &'k str, word: &str| key.strip_prefix(word).or(key.strip_suffix(word));
+        while let Some(shorter) = self.0.iter().find_map(|word| without(key, word)) {
+            key = shorter;
+        }
+        key
+    }
+
     /// Returns whether `key` is one of the words, with nothing but `qualifiers` around it.
     fn stands_among(&self, key: &str, qualifiers: &[&Self]) -> bool {
         let is_qualifiers = |mut rest: &str| {
@@ -96,9 +109,18 @@ fn key(name: &str) -> String {
 }
 
 fn letters(name: &str) -> impl Iterator<Item = char> {
-    let letters = name.chars().filter(|it| !is_accent(*it));
-    let letters = letters.flat_map(char::to_lowercase).map(plain_letter);
-    letters.filter(|it| it.is_alphanumeric())
+    plain(name).filter(|it| it.is_alphanumeric())
+}
+
+/// Returns a text in small letters and without accents.
+fn plain(text: &str) -> impl Iterator<Item = char> {
+    let letters = text.chars().filter(|it| !is_accent(*it));
+    letters.flat_map(char::to_lowercase).map(plain_letter)
+}
+
+/// Splits a cell that lists several things, such as the tags `VIP, Newsletter`.
+fn items(cell: &str) -> impl Iterator<Item = &str> {
+    cell.split([',', ';', '|', '،', '\n'])
 }
 
 /// Returns whether a character is a combining accent, an Arabic vowel sign or the Arabic extender.

@@ -89,6 +89,20 @@ impl FirstContactUsage {
         self.limit.saturating_sub(kept as u32).max(1)
     }
 
+    /// Estimates how many places other messages have taken or will need at `start`. `batches` has
+    /// the start and the unsent rows of each other batch. One that starts later is left out, and
+    /// an earlier one sends as many rows a day as the limit allows.
+    pub fn taken_at(&self, start: Timestamp, batches: &[(Timestamp, u64)]) -> u64 {
+        let limit = u64::from(self.limit);
+        let rows_left = |(from, rows): &(Timestamp, u64)| {
+            let days = start.since(*from).as_secs() / COUNTED_FOR.as_secs();
+            rows.saturating_sub(days * limit)
+        };
+        let earlier = batches.iter().filter(|(from, _)| *from <= start);
+        let used = if start < self.frees.1 { self.used } else { 0 };
+        limit.min(u64::from(used) + earlier.map(rows_left).sum::<u64>())
+    }
+
     pub fn is_full(&self, kept_percent: u8) -> bool {
         self.used >= self.limit_beside(kept_percent)
     }
@@ -218,6 +232,21 @@ mod tests {
     fn used(contacts: &mut FirstContacts, now: Timestamp) -> u32 {
         contacts.advance(now);
         contacts.usage(now).unwrap().used
+    }
+
+    #[test]
+    fn places_are_taken_by_sent_and_by_waiting_rows() {
+        let usage = FirstContactUsage {
+            limit: 250,
+            used: 100,
+            frees: (NOW + HOUR, NOW + 2 * HOUR),
+        };
+        let (soon, tomorrow) = (NOW + 3 * HOUR, NOW + 25 * HOUR);
+
+        assert_eq!(usage.taken_at(NOW, &[(soon, 40)]), 100);
+        assert_eq!(usage.taken_at(soon, &[(soon, 40)]), 40);
+        assert_eq!(usage.taken_at(NOW, &[(NOW, 300)]), 250);
+        assert_eq!(usage.taken_at(tomorrow, &[(NOW, 300)]), 50);
     }
 
     #[test]

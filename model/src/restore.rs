@@ -188,11 +188,10 @@ fn outcomes_of(id: MessageId, old: &MessageState, now: Timestamp) -> Vec<Outcome
         old.read_at.map(|at| (at, MessageEvent::Read)),
         end.map(|event| (old.ended_at.unwrap_or(now), event)),
     ];
-    let replied_at = old.results.replied_at().unwrap_or(now);
-    let results = old
-        .results
-        .all()
-        .map(|result| (replied_at, MessageEvent::Result(result)));
+    let results = old.results.all().map(|result| {
+        let at = old.results.time_for(result).unwrap_or(now);
+        (at, MessageEvent::Result(result))
+    });
     let events = events.into_iter().flatten().chain(results);
     events
         .map(|(at, event)| Outcome { id, at, event })

@@ -17,6 +17,10 @@ pub use prices::{Amount, MAX_PRICES, Prices};
 /// Maximum number of different buttons that are counted. A carousel has up to 20.
 const MAX_BUTTONS: usize = 32;
 
+/// Number of counts from which no further pair of a first and a last tap is added. The buttons of
+/// a real template give far fewer pairs.
+const MAX_COUNTS: usize = 2 * MAX_BUTTONS * MAX_BUTTONS;
+
 /// A message has at most one of each kind. Stored from format 3 on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum MessageResult {
@@ -24,6 +28,12 @@ pub enum MessageResult {
     OptedOut,
     Tapped(ButtonKey),
     Billed(Charge),
+    /// The button that was tapped last, beside the one of `Tapped`. Unlike the other results, a
+    /// later one replaces it. Stored from format 5 on, so earlier taps have only `Tapped`.
+    LastTap {
+        first: ButtonKey,
+        last: ButtonKey,
+    },
 }
 
 /// A hash of the label of a button, which is too long to be kept with each message.
@@ -39,14 +49,18 @@ impl ButtonKey {
     }
 }
 
-/// The first result of each kind, in ten bytes: every message in memory has them.
+/// The first result of each kind and the last tap, in 16 bytes: every message in memory has them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct MessageResults {
     /// Seconds since 1970, which last until 2106. As bytes, they need no padding.
     replied_at: [u8; 4],
     pub opted_out: bool,
+    /// The first tap that has arrived.
     pub button: Option<ButtonKey>,
     pub charge: Option<Charge>,
+    /// With its time, in the form of `replied_at`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    last_tap: Option<(ButtonKey, [u8; 4])>,
 }
 
 impl MessageResults {
@@ -54,26 +68,50 @@ impl MessageResults {
         match result {
             MessageResult::Replied => {
                 let first = self.replied_at().map_or(at, |before| before.min(at));
-                self.replied_at =
-                    (first.as_seconds().clamp(1, u32::MAX.into()) as u32).to_be_bytes();
+                self.replied_at = seconds_of(first);
             }
             MessageResult::OptedOut => self.opted_out = true,
             MessageResult::Tapped(button) => self.button = self.button.or(Some(button)),
             MessageResult::Billed(charge) => self.charge = self.charge.or(Some(charge)),
+            // Taps can arrive in any order. Of two in the same second, the later arrival counts.
+            MessageResult::LastTap { first, last } => {
+                self.button = self.button.or(Some(first));
+                if self
+                    .last_tap
+                    .is_none_or(|(_, before)| before <= seconds_of(at))
+                {
+                    self.last_tap = Some((last, seconds_of(at)));
+                }
+            }
         }
     }
 
     pub fn replied_at(self) -> Option<Timestamp> {
-        let seconds = NonZeroU32::new(u32::from_be_bytes(self.replied_at))?;
-        Some(Timestamp::from_seconds(seconds.get().into()))
+        time_of(self.replied_at)
+    }
+
+    /// Returns the button that was tapped last. If only the first tap is known, it is that one.
+    pub fn last_button(self) -> Option<ButtonKey> {
+        self.last_tap.map(|(button, _)| button).or(self.button)
+    }
+
+    /// Returns the time with which one of [`Self::all`] must be added to give the same results
+    /// again.
+    pub fn time_for(self, result: MessageResult) -> Option<Timestamp> {
+        match result {
+            MessageResult::LastTap { .. } => time_of(self.last_tap?.1),
+            _ => self.replied_at(),
+        }
     }
 
     pub fn all(self) -> impl Iterator<Item = MessageResult> {
+        let taps = self.button.zip(self.last_tap);
         let all = [
             self.replied_at().map(|_| MessageResult::Replied),
             self.opted_out.then_some(MessageResult::OptedOut),
             self.button.map(MessageResult::Tapped),
             self.charge.map(MessageResult::Billed),
+            taps.map(|(first, (last, _))| MessageResult::LastTap { first, last }),
         ];
         all.into_iter().flatten()
     }
@@ -97,7 +135,17 @@ impl ResultCounts {
         {
             result = MessageResult::Tapped(ButtonKey(NonZeroU16::MIN));
         }
-        *self.0.entry(result).or_default() += count;
+        let is_pair = matches!(result, MessageResult::LastTap { .. });
+        if !is_pair || self.0.len() < MAX_COUNTS || self.of(result) > 0 {
+            *self.0.entry(result).or_default() += count;
+        }
+    }
+
+    /// Takes back the result of one message, which a later result has replaced.
+    pub fn remove_one(&mut self, result: MessageResult) {
+        if let Some(count @ 2..) = self.0.remove(&result) {
+            self.0.insert(result, count - 1);
+        }
     }
 
     pub fn add_all(&mut self, other: &Self) {
@@ -121,10 +169,68 @@ impl ResultCounts {
         })
     }
 
+    /// Returns the numbers of messages by the button that was tapped last.
+    pub fn last_taps(&self) -> impl Iterator<Item = (ButtonKey, u64)> {
+        let mut counts = BTreeMap::from_iter(self.taps());
+        for (result, count) in self.all() {
+            if let MessageResult::LastTap { first, last } = result {
+                let of_first = counts.entry(first).or_default();
+                *of_first = of_first.saturating_sub(count);
+                *counts.entry(last).or_default() += count;
+            }
+        }
+        counts.into_iter().filter(|(_, count)| *count > 0)
+    }
+
     pub fn charges(&self) -> impl Iterator<Item = (Charge, u64)> {
         self.all().filter_map(|(result, count)| match result {
             MessageResult::Billed(charge) => Some((charge, count)),
             _ => None,
         })
+    }
+}
+
+/// The bytes are big-endian, so they compare as the times do.
+fn seconds_of(time: Timestamp) -> [u8; 4] {
+    (time.as_seconds().clamp(1, u32::MAX.into()) as u32).to_be_bytes()
+}
+
+fn time_of(seconds: [u8; 4]) -> Option<Timestamp> {
+    let seconds = NonZeroU32::new(u32::from_be_bytes(seconds))?;
+    Some(Timestamp::from_seconds(seconds.get().into()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn yes_and_no() -> [ButtonKey; 2] {
+        ["Yes", "No"].map(ButtonKey::of)
+    }
+
+    #[test]
+    fn tap_that_arrives_late_does_not_become_the_last() {
+        let ([yes, no], mut results) = (yes_and_no(), MessageResults::default());
+
+        for (last, second) in [(no, 300), (yes, 255)] {
+            let tap = MessageResult::LastTap { first: no, last };
+            results.add(tap, Timestamp::from_seconds(second));
+        }
+
+        assert_eq!(results.last_button(), Some(no));
+    }
+
+    #[test]
+    fn rows_without_a_last_tap_count_with_their_first() {
+        let ([yes, no], mut counts) = (yes_and_no(), ResultCounts::default());
+        counts.add(MessageResult::Tapped(yes), 31);
+        counts.add(MessageResult::Tapped(no), 2);
+
+        for (last, rows) in [(yes, 20), (no, 3)] {
+            counts.add(MessageResult::LastTap { first: yes, last }, rows);
+        }
+
+        let last = BTreeMap::from_iter(counts.last_taps());
+        assert_eq!(last, [(yes, 28), (no, 5)].into());
     }
 }

@@ -130,6 +130,16 @@ impl Template {
         })
     }
 
+    /// Returns the names of the placeholders that get their default because no column fits them.
+    pub fn defaults_without_column(&self, columns: &[&str]) -> impl Iterator<Item = &str> {
+        self.parts.iter().filter_map(move |part| match part {
+            Part::Placeholder(placeholder) if placeholder.find(columns) == Ok(None) => {
+                placeholder.or_default(None).map(|_| &*placeholder.name)
+            }
+            Part::Placeholder(_) | Part::Text(_) => None,
+        })
+    }
+
     /// Finds the column of each placeholder, once for all rows with these columns.
     ///
     /// An exact match takes precedence. Otherwise, case, surrounding spaces and invisible

@@ -21,6 +21,7 @@ use super::people::PersonSet;
 use super::record::{BatchRecord, Progress, RefusedRow};
 use super::refusal_counts::RefusalCounts;
 use super::row_conversion::RowConverter;
+use super::row_notes::{RowNotes, RowWatch};
 use super::source::UploadRow;
 use super::upload::channels;
 use super::wording::Wording;
@@ -46,6 +47,7 @@ pub struct BatchPreview {
     suppressed: Arc<SuppressionSet>,
     recipients: PersonSet,
     excluded: PersonSet,
+    watch: RowWatch,
     zones: BTreeMap<Option<Zone>, u64>,
     /// Messages that would be sent, by instance and zone.
     parts: BTreeMap<InstanceId, BTreeMap<Option<Zone>, u64>>,
@@ -92,6 +94,7 @@ impl Batches {
             capped: 0,
             record,
             recipients: PersonSet::default(),
+            watch: RowWatch::default(),
             zones: BTreeMap::new(),
             parts: BTreeMap::new(),
             countries: FxHashMap::default(),
@@ -107,6 +110,10 @@ impl Batches {
 impl BatchPreview {
     pub const fn record(&self) -> &BatchRecord {
         &self.record
+    }
+
+    pub const fn notes(&self) -> &RowNotes {
+        &self.watch.notes
     }
 
     pub fn zones(&self, now: Timestamp) -> Vec<ZoneRows> {
@@ -146,6 +153,8 @@ impl BatchPreview {
     /// `Field` if a placeholder of the text has no column.
     pub async fn add_rows(&mut self, rows: Vec<UploadRow>) -> Result<(), BatchError> {
         let people = self.batches.people_of(self.record.account, &rows).await?;
+        let ports = &self.batches.0.ports;
+        Box::pin(self.watch.prepare(ports, self.record.account, &rows)).await?;
         let converter = RowConverter {
             record: &self.record,
             wording: &self.wording,
@@ -160,6 +169,7 @@ impl BatchPreview {
         let from = self.progress.rows_received;
         let converted = converter.convert(self.progress, from, rows, people, &mut self.recipients);
         self.progress = converted.progress;
+        self.watch.note(&converted, true);
         let messages: Vec<_> = converted.messages.values().flatten().collect();
         let mut capped = self.are_capped(&messages).await?.into_iter();
         let instances = converted

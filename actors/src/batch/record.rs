@@ -10,6 +10,7 @@ use zajil_model::batch::auto_pause::PauseCause;
 use zajil_model::batch::retry::RetryOf;
 use zajil_model::batch::{Batch, BatchRules, BatchState};
 use zajil_model::channel_template::ChannelTemplate;
+use zajil_model::column::Condition;
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, TemplateId};
 use zajil_model::instance::{Instance, TransportKind};
 use zajil_model::message::{MediaMessage, OnAmbiguous, Payload, Purpose};
@@ -47,6 +48,9 @@ pub struct BatchText {
     /// Language of the amounts and dates that workbooks fill in, such as `pt-BR`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub list_language: Option<String>,
+    /// The rows that lists and audiences may add, by their cells. Stored from format 5 on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub only: Vec<Condition>,
 }
 
 impl BatchText {

@@ -199,6 +199,7 @@ impl Upload {
         let request = AppendBatchRows::new((self.account, self.id), self.next, rows);
         let added = self.batches.send_rows(request).await?;
         (self.progress.progress, self.next) = (added.progress, end);
+        self.progress.notes = added.notes;
         self.progress.refusals.append(added.refusals.into());
         let first_refusals = &mut self.progress.first_refusals;
         let room = SHOWN_REFUSALS.saturating_sub(first_refusals.len());

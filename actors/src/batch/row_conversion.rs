@@ -61,6 +61,8 @@ pub(super) struct ConvertedRows {
     /// Messages with their row numbers, by instance and in the order of the rows.
     pub(super) messages: FxHashMap<InstanceId, Vec<(u64, Message)>>,
     pub(super) refused: Vec<RefusedRow>,
+    /// The messages that skipped duplicates would have been.
+    pub(super) duplicates: Vec<Message>,
     pub(super) zones: RowZones,
     pub(super) cells: CellWriter,
 }
@@ -133,8 +135,10 @@ impl RowConverter<'_> {
                 converted.progress.excluded += 1;
                 return;
             }
-            Ok(_) if is_in(recipients) => {
+            Ok(row) if is_in(recipients) => {
                 converted.progress.duplicates += 1;
+                let message = self.message(row, number, &source, filler);
+                converted.duplicates.extend(message);
                 return;
             }
             Ok(row) if self.is_suppressed(&row.recipient, &source) => {

@@ -25,6 +25,7 @@ use super::people::{Excluded, PersonSet};
 use super::record::{BatchRecord, Progress, RefusedRow, Sender};
 use super::refusal_counts::RefusalCounts;
 use super::row_conversion::{ConvertedRows, RowConverter};
+use super::row_notes::{RowNotes, RowWatch};
 use super::source::UploadRow;
 use super::wording::Wording;
 use super::{BatchError, BatchHandle, BatchPorts, BatchShared, Batches, store};
@@ -38,6 +39,10 @@ pub const BLOCK_ROWS: usize = 1_000;
 /// of an append. Without it, a block of the longest rows would take 128 MiB.
 pub const BLOCK_BYTES: usize = 4 << 20;
 
+/// Number of a batch's first messages in which the links of headers are checked. That shows a wrong
+/// column, and takes a few hundredths of a second. A preview checks all.
+const ROWS_WITH_CHECKED_LINKS: u64 = 10_000;
+
 #[derive(Debug, Default)]
 pub(super) struct UploadCache {
     /// Recipients of accepted rows; `None` if they must be read from the store.
@@ -46,6 +51,7 @@ pub(super) struct UploadCache {
     /// The repeated audience brings them at other row numbers, where their part would add another.
     uncounted: FxHashSet<Address>,
     excluded: Excluded,
+    watch: RowWatch,
     /// Content of the progress row, as last read or written.
     progress_row: Version,
 }
@@ -55,6 +61,7 @@ impl UploadCache {
     pub(super) fn forget(&mut self) {
         self.recipients = None;
         self.excluded = Excluded::default();
+        self.watch = RowWatch::default();
     }
 }
 
@@ -112,6 +119,9 @@ pub struct UploadProgress {
     /// All rows that this upload refused. An owner of version 0.4 does not count them.
     #[serde(default)]
     pub refusals: RefusalCounts,
+    /// An owner of version 0.4 takes none.
+    #[serde(default)]
+    pub notes: RowNotes,
 }
 
 impl LocalUpload {
@@ -241,6 +251,7 @@ impl LocalUpload {
             progress: *self.shared.progress.lock(),
             first_refusals: self.first_refusals.clone(),
             refusals: self.refusals.clone(),
+            notes: self.cache.watch.notes.clone(),
         }
     }
 
@@ -258,6 +269,7 @@ impl LocalUpload {
         let people = self.batches.people_of(self.record.account, &rows).await?;
         let senders = self.senders(before).await?;
         let cache = &mut *self.cache;
+        Box::pin(cache.watch.prepare(&self.ports, self.record.account, &rows)).await?;
         let converter = RowConverter {
             record: &self.record,
             wording: &self.wording,
@@ -271,6 +283,8 @@ impl LocalUpload {
         }
         let recipients = cache.recipients.get_or_insert_default();
         let mut converted = converter.convert(before, from, rows, people, recipients);
+        let checks_links = before.accepted < ROWS_WITH_CHECKED_LINKS;
+        cache.watch.note(&converted, checks_links);
         if !cache.uncounted.is_empty() {
             for rows in converted.messages.values_mut() {
                 rows.retain(|(_, row)| !cache.uncounted.remove(&row.recipient.duplicate_key()));

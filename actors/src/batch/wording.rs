@@ -1,5 +1,7 @@
 //! Text or template of a batch or a bulk request: parsed once, and filled in for each recipient.
 
+use std::collections::BTreeSet;
+
 use zajil_model::channel_template::{ComponentsPattern, TemplateSlots};
 use zajil_model::message::Payload;
 use zajil_model::template::Template;
@@ -45,7 +47,7 @@ impl Wording {
             return Self::Components {
                 name: chosen.template.name.clone(),
                 language: chosen.template.language.clone(),
-                pattern: ComponentsPattern::parse(components),
+                pattern: ComponentsPattern::parse(components, &chosen.template.components()),
                 replaces_line_breaks: chosen.replaces_line_breaks,
             };
         }
@@ -90,6 +92,18 @@ impl Wording {
             Self::Text(_) => "content",
             Self::Channel { .. } | Self::Components { .. } => "channel_template",
         }
+    }
+
+    /// Returns the names of the placeholders that get their default because no column fits them.
+    /// Optional variables of a template, such as the payload of a quick reply, need no column.
+    pub fn defaults_without_column(&self, columns: &[&str]) -> BTreeSet<String> {
+        let texts = self.templates();
+        let names = texts.flat_map(|text| text.defaults_without_column(columns));
+        let mut names = BTreeSet::from_iter(names.map(str::to_owned));
+        if let Self::Channel { variables, .. } = self {
+            names.retain(|name| variables.optional_names().all(|optional| optional != name));
+        }
+        names
     }
 
     /// Returns the text, or that of each parameter.

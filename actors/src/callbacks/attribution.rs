@@ -50,6 +50,10 @@ impl Callbacks {
             tracing::warn!(instance = %instance.id, %error, "cannot count replies for their batches");
             Vec::new()
         });
+        // A node of 0.4 could not read a last tap. Its rows keep only their first.
+        let stores_last_taps = rows.iter().any(Option::is_some)
+            && replies.iter().any(|reply| tapped_button(reply).is_some())
+            && Box::pin(self.webhooks.is_upgraded()).await == Ok(true);
         let (mut found, mut seen) = (Attribution::default(), FxHashSet::default());
         for (reply, row) in replies.iter().zip(rows) {
             found
@@ -61,12 +65,15 @@ impl Callbacks {
             let news = after
                 .since(row.state.results)
                 .filter(|result| seen.insert((id, *result)));
+            // Every tap is stored, because only the row can tell which was the last.
+            let taps = after.button.zip(tapped_button(reply));
+            let tap = taps.map(|(first, last)| MessageResult::LastTap { first, last });
+            let events = news
+                .chain(tap.filter(|_| stores_last_taps))
+                .map(MessageEvent::Result);
             found
                 .outcomes
-                .extend(
-                    news.map(MessageEvent::Result)
-                        .map(|event| Outcome { id, at, event }),
-                );
+                .extend(events.map(|event| Outcome { id, at, event }));
         }
         found
     }
@@ -178,20 +185,20 @@ fn is_response(reply: &Reply) -> bool {
 }
 
 fn results(reply: &Reply, words: &StopWords) -> impl Iterator<Item = MessageResult> {
-    let message = match reply {
-        Reply::Message(message) => Some(message),
-        Reply::Notice { .. } => None,
-    };
     let stop = reply
         .request(words)
         .filter(|request| matches!(request.wish, Wish::Stop(_)));
-    let button = message
-        .and_then(|message| message.template_button())
-        .map(ButtonKey::of);
     let all = [
-        message.map(|_| MessageResult::Replied),
-        button.map(MessageResult::Tapped),
+        matches!(reply, Reply::Message(_)).then_some(MessageResult::Replied),
+        tapped_button(reply).map(MessageResult::Tapped),
         stop.map(|_| MessageResult::OptedOut),
     ];
     all.into_iter().flatten()
+}
+
+fn tapped_button(reply: &Reply) -> Option<ButtonKey> {
+    match reply {
+        Reply::Message(message) => message.template_button().map(ButtonKey::of),
+        Reply::Notice { .. } => None,
+    }
 }

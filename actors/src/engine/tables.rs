@@ -101,6 +101,7 @@ const OF_FEATURES: &[Declaration] = &[
     idempotency::sweep::RESPONSES.declaration,
     identity::lasting::JOINED_RANGES.declaration,
     identity::lasting::LINKS.declaration,
+    identity::moves::LEFT_NUMBERS.declaration,
     identity::passing::LINKS.declaration,
     inbound::by_person::BY_PERSON.declaration,
     inbound::changes::BY_PERSON.declaration,

@@ -9,7 +9,7 @@ use zajil_model::phone::Phone;
 use zajil_model::time::Timestamp;
 use zajil_storage::{Row, RowKey, RowStore, RowWrite, StoreError, Table};
 
-use super::{Links, earlier};
+use super::{Links, earlier, moves};
 use crate::rows::{Export, Kept, OnErasure, PersonKey, Personal, TypedTable};
 
 /// Leading digits that make a range of numbers: about a country and its carrier.
@@ -59,6 +59,7 @@ pub(crate) fn rows_of(account: AccountId, links: &[AddressLink]) -> Vec<RowWrite
         );
         let joined = link.from.phone().filter(|_| link.joins_numbers());
         rows.extend(joined.map(|phone| JOINED_RANGES.row(account, range_of(phone)).put(&())));
+        rows.extend(moves::row_of(account, link));
     }
     rows
 }

@@ -25,6 +25,8 @@ pub(super) fn count(result: MessageResult) {
     let counter = match result {
         MessageResult::Replied => counter!(RESPONSES, "kind" => "reply"),
         MessageResult::Tapped(_) => counter!(RESPONSES, "kind" => "button_tap"),
+        // The row is counted already, with its first tap.
+        MessageResult::LastTap { .. } => return,
         MessageResult::OptedOut => counter!(RESPONSES, "kind" => "opt_out"),
         MessageResult::Billed(charge) => {
             let country = charge.country().unwrap_or(UNKNOWN_COUNTRY).to_owned();

@@ -2,6 +2,7 @@
 //!
 //! Format 5 adds what a node of 0.4 would misread: relayed changes in the feed, and echoes and
 //! calls among the inbound messages. Nothing of it is written while such a node is running.
+//! The same holds for the last tap of a row, and for the option `only` of a batch.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -3,11 +3,23 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::openapi::{RefOr, Schema};
+use utoipa::{PartialSchema, ToSchema};
+use zajil_model::column::Condition;
+use zajil_model::problem::{self, Problem};
 
 use crate::causes::Cause;
 use crate::contacts::ImportedContacts;
+use crate::json::JsonValue;
+use crate::validate::field;
+use crate::validate::typed::FromValue;
 use crate::validate::values::{Text, Whole, choice};
+
+/// Maximum number of conditions in `only`. Each is compared with every row.
+const MAX_CONDITIONS: usize = 50;
+
+/// Maximum length of a condition in characters: the question of a form, and a long answer.
+const MAX_CONDITION: usize = 2_000;
 
 /// Values of `hidden_rows`, and whether they include such rows.
 pub const HIDDEN_ROWS: &[(&str, IncludesHiddenRows)] = &[
@@ -35,7 +47,8 @@ pub struct UploadResult {
     /// Hidden or filtered rows that this upload left out. They are not among `rows_received`.
     #[schema(required = false)]
     pub hidden: u64,
-    /// Rows of this upload that a column of consent left out. They are among `suppressed`.
+    /// Rows of this upload that a column of consent or `only` left out. They are among
+    /// `suppressed`.
     #[serde(default)]
     pub left_out: u64,
     /// Columns that were read as consent.
@@ -96,7 +109,8 @@ pub struct Imported {
     /// Hidden or filtered rows that were left out. They are not among `rows`.
     #[schema(required = false)]
     pub hidden: u64,
-    /// Rows that a column of consent left out: contacts without consent, or opt-outs with it.
+    /// Rows that `only` or a column of consent left out: contacts without consent, or opt-outs with
+    /// it.
     #[serde(default)]
     pub left_out: u64,
     /// Columns that were read as consent.
@@ -123,3 +137,28 @@ pub type RowNumber = Whole<u64, 0, { i64::MAX }>;
 pub struct IncludesHiddenRows(pub bool);
 
 choice!(IncludesHiddenRows, "HiddenRows", HIDDEN_ROWS);
+
+/// The field or parameter `only`: texts of the form `COLUMN=VALUE`.
+#[derive(Clone, Debug, Default)]
+pub struct Conditions(pub Vec<Condition>);
+
+impl FromValue for Conditions {
+    const IS_LIST: bool = true;
+
+    fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {
+        let items = field::list(value)?;
+        if items.len() > MAX_CONDITIONS {
+            return Err(problem::too_many(MAX_CONDITIONS));
+        }
+        let read = |item| Condition::parse(&field::text(1, MAX_CONDITION)(item)?);
+        items
+            .into_iter()
+            .map(read)
+            .collect::<Result<_, _>>()
+            .map(Self)
+    }
+
+    fn value_schema() -> RefOr<Schema> {
+        Vec::<String>::schema()
+    }
+}

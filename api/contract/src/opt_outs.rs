@@ -7,7 +7,7 @@ use zajil_model::address::Address;
 use zajil_model::phone::Country;
 use zajil_model::suppression::OptOutScope;
 
-use crate::lists::{Imported, IncludesHiddenRows, ListName};
+use crate::lists::{Conditions, Imported, IncludesHiddenRows, ListName};
 use crate::page::Paged;
 use crate::route::Access::{KeyOrUser, User};
 use crate::route::{Content, Grant, Nothing, about, routes};
@@ -82,6 +82,7 @@ routes! {
             scope: OptOutScope = "What the recipients opt out of. Default: all",
             reason: Text<0, MAX_REASON> = "Reason for the opt-outs, for your records",
             recipient_column: ListName = (about::LIST_COLUMN),
+            only: Conditions = (about::ONLY),
             worksheet: ListName = (about::WORKSHEET),
             country: Country = (about::COUNTRY),
             hidden_rows: IncludesHiddenRows = "What happens to hidden and filtered rows of \
@@ -111,6 +112,7 @@ routes! {
         query: [
             scope: OptOutScope = "What the recipients opt out of. Default: all",
             recipient_column: ListName = (about::LIST_COLUMN),
+            only: Conditions = (about::ONLY),
             worksheet: ListName = (about::WORKSHEET),
             country: Country = (about::COUNTRY),
             hidden_rows: IncludesHiddenRows = "What happens to hidden and filtered rows of \

@@ -120,6 +120,17 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
         parse(value).map_err(|error| self.error(name, error)).ok()
     }
 
+    /// Reads a parameter of a query. Only that of a list may be repeated.
+    pub(crate) fn parameter<T: typed::FromValue>(&mut self, name: &str) -> Option<T> {
+        if T::IS_LIST {
+            let own = self.members.extract_if(.., |(member, _)| member == name);
+            let items = own.filter_map(|(_, value)| value.present()).collect();
+            self.members
+                .push((name.to_owned().into(), JsonValue::List(items)));
+        }
+        self.optional(name, T::from_value)
+    }
+
     pub fn required<T>(
         &mut self,
         name: &str,

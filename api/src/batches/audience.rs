@@ -151,6 +151,7 @@ pub(super) async fn copy_rows(
     let uploaded = upload.progress();
     call.set_message(upload_message(&uploaded));
     call.warn(rows.warnings());
+    call.warn(uploaded.notes.warnings());
     Ok(UploadResult {
         left_out: rows.cells.consent.left_out,
         consent_columns: rows.cells.consent.columns,
@@ -200,6 +201,7 @@ impl<'a> AudienceRows<'a> {
         for row in block.iter_mut().flatten() {
             self.cells.check_copy(row);
         }
+        self.cells.check_only()?;
         Ok(block)
     }
 

@@ -129,6 +129,10 @@ pub(super) async fn complete_batch(
     }
     text.variables = body.template_variables.unwrap_or_default().0;
     text.purpose = body.purpose;
+    text.only = body.only.unwrap_or_default().0;
+    if !text.only.is_empty() && !Box::pin(caller.webhooks().is_upgraded()).await? {
+        return Err(problem::field_needs_upgrade("only").into());
+    }
     text.list_language = body
         .list_language
         .map(|language| language.to_string())

@@ -4,7 +4,7 @@ use std::ops::{ControlFlow, Deref};
 
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
-use zajil_actors::batch::{BatchPreview, NewBatch, Progress};
+use zajil_actors::batch::{BatchError, BatchPreview, NewBatch, Progress};
 use zajil_contract::batches::{Cost, CreateBatch, Preview, PreviewBatch, PreviewCounts};
 use zajil_contract::channel_templates::StopButton;
 use zajil_contract::route::BodyRoute;
@@ -21,7 +21,9 @@ use super::clocks;
 use super::create::complete_batch;
 use super::results::estimate_cost;
 use super::view::show_time_zone_rows;
-use super::warnings::{beyond_estimates, closed_windows, of_forecast, united_states};
+use super::warnings::{
+    beyond_estimates, closed_windows, of_forecast, united_states, used_daily_limit,
+};
 use crate::auth::Caller;
 use crate::call::{Call, Context};
 use crate::channel_templates::stop_buttons;
@@ -133,6 +135,7 @@ fn show_preview(
         hidden: list.hidden,
         left_out: consent.left_out,
         capped: preview.capped,
+        answer_columns: consent.answer_columns(),
         consent_columns: consent.columns,
         counts: PreviewCounts {
             taken: accepted,
@@ -189,6 +192,8 @@ impl Trial {
         let (preview, mut warnings) = (self.preview, self.warnings);
         let (people, rows) = (&preview.people, preview.progress.accepted);
         warnings.extend(closed_windows(call, preview.record(), people, rows).await);
+        warnings.extend(preview.notes().warnings());
+        warnings.extend(used_daily_limit(call, preview.record(), Some(rows)).await);
         let zones = preview.zones(call.now());
         warnings.extend(clocks::of_rows(
             preview.record(),
@@ -246,6 +251,7 @@ async fn try_out(
         reader.origin = reading.origin;
         let mut add = |rows: Vec<Row>| {
             let rows = rows.into_iter().map(|row| reader.read(row)).collect();
+            reader.check_only().map_err(BatchError::from)?;
             let added = Handle::current().block_on(preview.add_rows(rows));
             added.map(|()| reading.extent.is_reached(&preview))
         };

@@ -6,7 +6,7 @@ use zajil_actors::batch::{BatchRecord, Campaign, CellReader, ListOrder};
 use zajil_actors::engine::MessageRecord;
 use zajil_contract::batches::GetBatchReport;
 use zajil_contract::route::File;
-use zajil_model::column::are_same;
+use zajil_model::column::{are_same, is_among};
 use zajil_model::lifecycle::Status;
 use zajil_model::problem;
 use zajil_model::zone::Zone;
@@ -19,7 +19,7 @@ use super::results::find_campaign;
 use crate::call::{Call, Reply};
 use crate::error::Answer;
 use crate::response::{StreamError, streamed};
-use outcomes::{OutcomeColumns, REPORT_HEADER};
+use outcomes::{LAST_BUTTON, OutcomeColumns, REPORT_HEADER};
 
 mod outcomes;
 
@@ -113,8 +113,9 @@ impl Report {
                 None => None,
             };
             let cells = self.columns.arrange(cells.unwrap_or_default());
+            let line = self.outcomes.of(&record, &best).into_iter().chain(cells);
             self.csv
-                .write(self.outcomes.of(&record, &best).into_iter().chain(cells))?;
+                .write(line.chain([self.outcomes.last_button(&best)]))?;
         }
         self.csv.take()
     }
@@ -145,10 +146,10 @@ impl Report {
             reader.visit_headers(add).await.map_err(broken)?;
         }
         let of_list = self.columns.names.iter().map(|name| {
-            let is_taken = REPORT_HEADER.iter().any(|own| are_same(name, own));
+            let is_taken = is_among(name, &REPORT_HEADER) || are_same(name, LAST_BUTTON);
             format!("{}{name}", if is_taken { "list_" } else { "" })
         });
-        self.csv
-            .write(REPORT_HEADER.map(str::to_owned).into_iter().chain(of_list))
+        let header = REPORT_HEADER.map(str::to_owned).into_iter().chain(of_list);
+        self.csv.write(header.chain([LAST_BUTTON.to_owned()]))
     }
 }

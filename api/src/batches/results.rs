@@ -36,7 +36,9 @@ pub(super) async fn show_with_attempts(
     detail.per_instance = by_instance
         .map(|(id, counts)| show_instance_stats(names.name(*id), counts, 0))
         .collect();
-    detail.button_taps = ButtonLabels::of_all(&campaign.members).taps(&view.results);
+    let labels = ButtonLabels::of_all(&campaign.members);
+    detail.button_taps = labels.taps(&view.results);
+    detail.last_button_taps = labels.last_taps(&view.results);
     Ok(detail)
 }
 
@@ -120,10 +122,19 @@ impl ButtonLabels {
         }
     }
 
-    /// Returns the most frequent first.
+    /// Counts rows by their first tap.
     pub(super) fn taps(&self, results: &ResultCounts) -> Vec<ButtonTaps> {
+        self.labelled(results.taps())
+    }
+
+    pub(super) fn last_taps(&self, results: &ResultCounts) -> Vec<ButtonTaps> {
+        self.labelled(results.last_taps())
+    }
+
+    /// Returns the most frequent first.
+    fn labelled(&self, taps: impl Iterator<Item = (ButtonKey, u64)>) -> Vec<ButtonTaps> {
         let mut counts = BTreeMap::new();
-        for (key, count) in results.taps() {
+        for (key, count) in taps {
             *counts.entry(self.label(key)).or_default() += count;
         }
         let mut taps: Vec<_> = counts

@@ -75,8 +75,12 @@ impl SourceLookup<'_> {
             found => found?,
         };
         record.check_not_replaced()?;
-        if rows.button.is_some() && rows.outcome != RowOutcome::Tapped {
+        let is_last_tap = rows.outcome == RowOutcome::LastTapped;
+        if rows.button.is_some() && rows.outcome != RowOutcome::Tapped && !is_last_tap {
             return Err(wrong("button", problem::button_needs_tapped()));
+        }
+        if is_last_tap && !Box::pin(self.caller.webhooks().is_upgraded()).await? {
+            return Err(problem::last_tap_needs_upgrade().into());
         }
         let button = rows
             .button

@@ -49,6 +49,8 @@ async fn start(
     max_people: Option<u64>,
 ) -> Answer<BatchDetail> {
     check_limit_during_upgrade(call, record, max_people.or(record.rules.max_people)).await?;
+    // This comes first, because a batch that has started takes places itself.
+    let used_limit = warnings::used_daily_limit(call, record, None).await;
     let batches = call.batches();
     let started = batches.command_with_limit(record, BatchCommand::Start, max_people);
     let BatchUpdate { view, barrier } = started.await.map_err(|error| call.doubting(error))?;
@@ -61,6 +63,7 @@ async fn start(
     }
     call.warn(Box::pin(warnings::at_start(call, &view)).await);
     call.warn(warnings_of_audience(call, &view).await);
+    call.warn(used_limit);
     call.confirmed_by(&barrier);
     Ok(show_batch_detail(call, &view, barrier.missing).await)
 }

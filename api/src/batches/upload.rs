@@ -33,6 +33,7 @@ pub(super) fn show_upload_result(
         progress,
         first_refusals,
         refusals,
+        ..
     } = upload;
     UploadResult {
         rows_received: progress.rows_received,
@@ -108,8 +109,12 @@ pub(super) async fn store_rows(
     while let Some(block) = list.next_block().await? {
         rows += block.len() as u64;
         call.metrics.rows(block.len() as u64);
-        let read = |row| reader.read(row);
-        Box::pin(upload.append_rows(block.into_iter().map(read).collect()))
+        let block = Vec::from_iter(block.into_iter().map(|row| reader.read(row)));
+        // JSON rows may leave out an empty cell, so a later part of a list can lack a column.
+        if from_row == 0 {
+            reader.check_only()?;
+        }
+        Box::pin(upload.append_rows(block))
             .await
             .map_err(|error| call.doubting(error))?;
         report_rows(call, id, stored, &upload);
@@ -117,7 +122,7 @@ pub(super) async fn store_rows(
     let uploaded = upload.progress();
     let skipped = rows.min(stored.saturating_sub(from_row));
     call.warn(list.warnings());
-    call.warn(reader.warnings());
+    call.warn(uploaded.notes.warnings().chain(reader.warnings()));
     if let Some(summary) = &list.summary {
         let language = batch.text.list_language.as_deref();
         call.warn(summary.language_warning(language, query.country));

@@ -89,6 +89,17 @@ pub(super) async fn beyond_estimates(
         .collect()
 }
 
+/// Warns if other messages leave too little of the daily limit for a draft. `rows` is `None` if its
+/// rows are stored. A failed read gives no warning: it must not fail the request.
+pub(super) async fn used_daily_limit(
+    api: &ApiState,
+    record: &BatchRecord,
+    rows: Option<u64>,
+) -> Option<Problem> {
+    let used = api.batches().used_daily_limit(record, rows);
+    Box::pin(used).await.ok()?
+}
+
 async fn bulk_depth(api: &ApiState, record: &BatchRecord, id: InstanceId) -> Option<u64> {
     let instance = api
         .directory()
@@ -133,6 +144,7 @@ pub(super) async fn at_start(api: &ApiState, view: &BatchView) -> Vec<Problem> {
         warnings.push(problem::rows_cancelled(rows, view.record.id));
     }
     warnings.extend(last_windows(api, view).await);
+    warnings.extend(used_daily_limit(api, &view.record, None).await);
     let beyond = beyond_estimates(api, &view.record, view.eta, view.progress.accepted);
     warnings.extend(Box::pin(beyond).await);
     warnings.extend(clocks::of_batch(api, view).await);

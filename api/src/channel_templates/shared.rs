@@ -7,7 +7,9 @@ use zajil_actors::batch::{BatchText, ChosenTemplate};
 use zajil_contract::channel_templates::{BatchTemplate, Components};
 use zajil_contract::media::MediaChoice;
 use zajil_contract::validate::ValidationReport;
-use zajil_model::channel_template::{ComponentsPattern, HEADER, TemplateSlots, check_value};
+use zajil_model::channel_template::{
+    ComponentsPattern, HEADER, TemplateComponents, TemplateSlots, check_value,
+};
 use zajil_model::instance::Instance;
 use zajil_model::message::link;
 use zajil_model::problem;
@@ -81,15 +83,19 @@ pub(crate) async fn find(
         path_prefix: PATH_PREFIX,
     };
     let file = header.choose(&slots, report);
-    match &chosen.components {
-        Some(components) => check_components(slots, components, file.is_some(), report),
-        None => check_parameters(&slots, &parameters, report),
-    }
+    let components = if let Some(components) = &chosen.components {
+        let parts = template.components();
+        check_components(&parts, slots, components, file.is_some(), report);
+        Some(components.with_short_links(&parts, PATH_PREFIX, report))
+    } else {
+        check_parameters(&slots, &parameters, report);
+        None
+    };
     let text = BatchText {
         channel_template: Some(Box::new(ChosenTemplate {
             template,
             parameters,
-            components: chosen.components.map(|components| components.0),
+            components,
             replaces_line_breaks: chosen.replace_line_breaks.unwrap_or(false),
         })),
         ..BatchText::default()
@@ -99,6 +105,7 @@ pub(crate) async fn find(
 
 /// `has_file` says whether a stored file fills the header.
 fn check_components(
+    template: &TemplateComponents,
     mut slots: TemplateSlots,
     components: &Components,
     has_file: bool,
@@ -116,7 +123,7 @@ fn check_components(
         slots.remove_header_file();
     }
     components.require_parts(&slots, &path, report);
-    if let Some(fault) = ComponentsPattern::parse(&components.0).error() {
+    if let Some(fault) = ComponentsPattern::parse(&components.0, template).error() {
         let path = fault.field().unwrap_or_default();
         report.add_error(format_args!("{PATH_PREFIX}{path}"), fault.clone());
     }

@@ -2,7 +2,7 @@
 
 use zajil_actors::directory::{ImportOptions, ImportOutcome};
 use zajil_contract::contacts::{ImportContacts, ImportedContacts, PreviewContactImport};
-use zajil_contract::lists::Imported;
+use zajil_contract::lists::{Conditions, Imported};
 use zajil_lists::ListOptions;
 use zajil_model::column::ContactColumn;
 use zajil_model::phone::Country;
@@ -27,6 +27,7 @@ pub(super) async fn import_contacts(call: &Call<ImportContacts>) -> Answer<Impor
         call,
         reading,
         query.country,
+        query.only.as_ref(),
         query.group_id,
         query.update_names,
         Mode::Store,
@@ -47,6 +48,7 @@ pub(super) async fn preview_contact_import(call: &Call<PreviewContactImport>) ->
         call,
         reading,
         query.country,
+        query.only.as_ref(),
         query.group_id,
         query.update_names,
         Mode::Preview,
@@ -58,6 +60,7 @@ async fn run(
     call: &Context,
     reading: ListOptions,
     country: Option<Country>,
+    only: Option<&Conditions>,
     group: Option<i64>,
     update_names: Option<bool>,
     mode: Mode,
@@ -68,12 +71,13 @@ async fn run(
     };
     let mut list = ListSource::open(call, call.upload(), reading).await?;
     let reads = |name: &str| ContactColumn::named(name).is_some();
-    let mut import = Import::new(Subject::Contacts, country, reads);
+    let mut import = Import::new(Subject::Contacts, country, only, reads);
     let mut contacts = call.directory().import_contacts(call.account, options);
     let (mut reader, mut counts) = (ContactReader::default(), ImportedContacts::default());
     while let Some(block) = list.next_block().await? {
         let read = |row| import.read(row, |row| reader.read(&row));
         let mut rows: Vec<_> = block.into_iter().filter_map(read).collect();
+        import.reader.check_only()?;
         for row in &mut rows {
             row.group_id = row.group_id.or(group);
             counts.other_group += u64::from(group.is_some() && row.group_id != group);
@@ -98,6 +102,7 @@ async fn run(
     import.result.ignored_columns = reader.passed_over;
     let (imported, warnings) = import.finish(&list)?;
     call.warn(warnings);
+    call.warn((imported.left_out > 0).then(problem::left_out_contacts_stay));
     call.warn(counts.warnings());
     call.warn((imported.left_out > 0).then(problem::contacts_stay_in_groups));
     Ok(imported)

@@ -1,12 +1,16 @@
 //! Matches the columns of a list with the fields and placeholders of a batch.
 
+use std::collections::BTreeSet;
+
 use zajil_actors::batch::Wording;
 use zajil_lists::limits::MAX_COLUMNS;
 use zajil_lists::{CallingCodeName, RowContent};
-use zajil_model::column::ConsentColumn;
+use zajil_model::column::{ConsentColumn, ContactColumn};
 use zajil_model::phone::Phone;
+use zajil_model::problem::{self, Problem};
 use zajil_model::template::ColumnUse;
 
+use super::only::Only;
 use super::recipient::CodeCell;
 
 #[derive(Debug)]
@@ -14,10 +18,33 @@ pub(super) struct Column {
     pub(super) name: String,
     pub(super) usage: ColumnUse,
     pub(super) calling_code: Option<CallingCodeName>,
+    /// `None` if the column has another purpose, so that its cells say nothing about consent.
     pub(super) consent: Option<ConsentColumn>,
+    /// The place of its conditions in [`Only`].
+    pub(super) conditions: Option<usize>,
 }
 
 impl Column {
+    fn new(name: &str, usage: ColumnUse) -> Self {
+        let calling_code = CallingCodeName::of(name);
+        let unknown = || {
+            let is_name_or_group =
+                ContactColumn::named(name).is_some_and(|column| column != ContactColumn::Label);
+            (calling_code.is_none() && !is_name_or_group).then(|| ConsentColumn::unknown(name))
+        };
+        // A `status` that the message shows is its subject.
+        let consent = ConsentColumn::named(name)
+            .or_else(unknown)
+            .filter(|consent| consent.is_certain() || usage == ColumnUse::Unused);
+        Self {
+            name: name.to_owned(),
+            usage,
+            calling_code,
+            consent,
+            conditions: None,
+        }
+    }
+
     /// Returns a cell of this column, if it may have a calling code.
     pub(super) fn code_cell<'r>(&'r self, text: &'r str) -> Option<CodeCell<'r>> {
         let has_plus = text.starts_with('+');
@@ -45,13 +72,19 @@ impl Column {
 /// The columns of the last row. Nearly all rows of a list have the same, so their names are looked
 /// up only once.
 #[derive(Debug, Default)]
-pub(crate) struct Columns(Vec<Column>);
+pub(crate) struct Columns {
+    columns: Vec<Column>,
+    pub(super) has_rows: bool,
+    /// Placeholders with a default, for which no row has had a column so far.
+    pub(super) unfilled: BTreeSet<String>,
+}
 
 impl Columns {
     /// An import has no `wording`.
-    pub(super) fn adopt(&mut self, row: &RowContent, wording: Option<&Wording>) {
+    pub(super) fn adopt(&mut self, row: &RowContent, wording: Option<&Wording>, only: &mut Only) {
         let names = || cells(row).map(|(name, _)| name.as_str());
-        if self.0.iter().map(|column| column.name.as_str()).eq(names()) {
+        self.has_rows = true;
+        if self.names().eq(names()) {
             return;
         }
         let names: Vec<_> = names().collect();
@@ -61,15 +94,21 @@ impl Columns {
                 uses[column] = uses[column].max(usage);
             }
         }
-        let column = |(name, usage): (&str, ColumnUse)| Column {
-            name: name.to_owned(),
-            usage,
-            calling_code: CallingCodeName::of(name),
-            // A `status` that the message shows is its subject.
-            consent: ConsentColumn::named(name)
-                .filter(|consent| consent.is_certain() || usage == ColumnUse::Unused),
+        let column = |(name, usage): (&&str, ColumnUse)| Column::new(name, usage);
+        self.columns = names.iter().zip(uses).map(column).collect();
+        only.mark(&names, &mut self.columns);
+        if let Some(wording) = wording.filter(|_| !self.unfilled.is_empty()) {
+            self.unfilled = &self.unfilled & &wording.defaults_without_column(&names);
+        }
+    }
+
+    /// Adds the names of the columns to a problem about a column that the rows lack.
+    pub(super) fn listed_after(&self, problem: Problem) -> Problem {
+        let columns = match &Vec::from_iter(self.names())[..] {
+            [] => problem::no_columns(),
+            names => problem::listed_columns(names.join(", ")),
         };
-        self.0 = names.into_iter().zip(uses).map(column).collect();
+        problem::followed_by(problem, columns)
     }
 
     /// Returns the variables of the adopted row, and then its faulty cells.
@@ -77,7 +116,12 @@ impl Columns {
         &'r self,
         row: &'r RowContent,
     ) -> impl Iterator<Item = (&'r Column, &'r str)> + Clone {
-        self.0.iter().zip(cells(row).map(|(_, text)| text.trim()))
+        let texts = cells(row).map(|(_, text)| text.trim());
+        self.columns.iter().zip(texts)
+    }
+
+    fn names(&self) -> impl Iterator<Item = &str> {
+        self.columns.iter().map(|column| column.name.as_str())
     }
 }
 

@@ -1,16 +1,20 @@
-//! Obeys the columns of consent in a list, and counts the rows that they leave out.
+//! Obeys the columns of consent in a list and the option `only`, and counts the rows that they
+//! leave out.
 
 use std::collections::HashSet;
 
 use zajil_actors::batch::RowErrors;
+use zajil_contract::batches::AnswerColumn;
 use zajil_lists::{CellFault, left_out_warning};
 use zajil_model::address::Address;
-use zajil_model::column::{Consent, Medium, says_stop};
+use zajil_model::column::{Consent, ConsentColumn, Medium, is_question, says_stop, says_yes};
 use zajil_model::problem::{self, Problem};
 use zajil_model::suppression::OptOutScope;
 use zajil_model::template::ColumnUse;
 
 use super::columns::{Column, note_name};
+use super::only::Only;
+use super::survey::{Survey, SurveyedColumn};
 
 /// Number of people with consent, and of those without, whom a request remembers: about 10 MB.
 const MAX_PEOPLE: usize = 200_000;
@@ -27,8 +31,28 @@ pub(super) enum Wanted {
 /// Reason why a row is not taken.
 pub(super) struct Objection {
     pub(super) errors: RowErrors,
-    /// If not, the cell is unclear, and the row is refused.
-    pub(super) is_left_out: bool,
+    ground: Ground,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Ground {
+    /// A cell is unclear, so the row is refused.
+    Unclear,
+    /// The person is not wanted, so their later rows are left out, too.
+    Person,
+    /// The row does not meet a condition of `only`. Another row of the person may.
+    Condition,
+}
+
+impl Objection {
+    fn new(ground: Ground, problem: Problem, column: &str) -> Self {
+        let errors = vec![problem.at(format_args!("variables.{column}"))];
+        Self { errors, ground }
+    }
+
+    pub(super) fn is_left_out(&self) -> bool {
+        self.ground != Ground::Unclear
+    }
 }
 
 #[derive(Debug, Default)]
@@ -37,17 +61,101 @@ pub(crate) struct ConsentCheck {
     pub(crate) left_out: u64,
     /// Columns in which a cell was obeyed.
     pub(crate) columns: Vec<String>,
-    doubted: Vec<String>,
+    pub(super) survey: Survey,
     taken: HashSet<Address>,
     denied: HashSet<Address>,
-    /// The first person who was denied after being taken.
-    late_refusal: Option<Address>,
+    /// The warning about the first person who had a row left out after another was taken.
+    late_refusal: Option<Problem>,
     has_widened_scope: bool,
     has_dated_opt_ins: bool,
 }
 
 impl ConsentCheck {
     pub(super) fn check<'r>(
+        &mut self,
+        cells: impl Iterator<Item = (&'r Column, &'r str)> + Clone,
+        only: &mut Only,
+    ) -> Option<Objection> {
+        let unmet = only.unmet(&cells);
+        for name in only.columns() {
+            note_name(&mut self.columns, name);
+        }
+        let only = &*only;
+        let undecided = cells.filter(|(column, text)| !only.decides(column, text));
+        let mut objection = self.check_answers(undecided);
+        if let Some(name) = unmet
+            && !objection.as_ref().is_some_and(Objection::is_left_out)
+        {
+            let problem = problem::consent_refused(&name);
+            objection = Some(Objection::new(Ground::Condition, problem, &name));
+        }
+        self.left_out += u64::from(objection.as_ref().is_some_and(Objection::is_left_out));
+        objection
+    }
+
+    /// Remembers the person of a row that is not taken.
+    pub(super) fn remember(&mut self, recipient: &Address, objection: &Objection) {
+        let person = recipient.consent_key();
+        if self.late_refusal.is_none() && self.taken.contains(&person) {
+            self.late_refusal = match objection.ground {
+                Ground::Unclear => None,
+                Ground::Person => Some(problem::consent_refused_late(recipient)),
+                Ground::Condition => Some(problem::condition_unmet_late(recipient)),
+            };
+        }
+        if objection.ground == Ground::Person && self.denied.len() < MAX_PEOPLE {
+            self.denied.insert(person);
+        }
+    }
+
+    /// Leaves out a row without a fault of its own if an earlier row of the person denied consent.
+    pub(super) fn check_person(&mut self, recipient: &Address) -> Option<Objection> {
+        let may_deny = !self.columns.is_empty() || !self.survey.0.is_empty();
+        if !may_deny || self.wants_opt_outs() {
+            return None;
+        }
+        let person = recipient.consent_key();
+        if self.denied.contains(&person) {
+            self.left_out += 1;
+            return Some(Objection {
+                errors: vec![problem::consent_refused_earlier().at("recipient")],
+                ground: Ground::Person,
+            });
+        }
+        if self.taken.len() < MAX_PEOPLE {
+            self.taken.insert(person);
+        }
+        None
+    }
+
+    /// Returns the columns about which the sender may want to decide with `only`.
+    pub(crate) fn answer_columns(&self) -> Vec<AnswerColumn> {
+        let is_open = |column: &&SurveyedColumn| {
+            let is_certain = column.consent.is_some_and(ConsentColumn::is_certain);
+            self.is_ignored(column) || (!is_certain && self.columns.contains(&column.name))
+        };
+        let show = |column: &SurveyedColumn| AnswerColumn {
+            column: column.name.clone(),
+            values: column.values.first().to_vec(),
+        };
+        self.survey.0.iter().filter(is_open).map(show).collect()
+    }
+
+    pub(super) fn warnings(&self) -> impl Iterator<Item = Problem> {
+        let ignored = self.survey.0.iter().filter(|it| self.is_ignored(it));
+        // The names are not shortened, because the sender copies them into `only`.
+        let ignored = Vec::from_iter(ignored.map(|column| format!("`{}`", column.name)));
+        let all = [
+            left_out_warning(self.left_out, &self.columns),
+            (!ignored.is_empty()).then(|| problem::answers_ignored(ignored.join(", "))),
+            self.late_refusal.clone(),
+            self.has_widened_scope.then(problem::opt_outs_too_wide),
+            self.has_dated_opt_ins.then(problem::opt_ins_as_opt_outs),
+        ];
+        all.into_iter().flatten()
+    }
+
+    fn check_answers<'r>(
         &mut self,
         cells: impl Iterator<Item = (&'r Column, &'r str)> + Clone,
     ) -> Option<Objection> {
@@ -59,7 +167,7 @@ impl ConsentCheck {
             Some((self.read(column, text)?, is_for_all, &column.name))
         });
         let (consent, is_for_all, name) = answers.max()?;
-        let wants_opt_outs = matches!(self.wanted, Wanted::OptedOut(_));
+        let wants_opt_outs = self.wants_opt_outs();
         self.has_dated_opt_ins |= wants_opt_outs && consent == Consent::Dated;
         self.has_widened_scope |= self.wanted == Wanted::OptedOut(OptOutScope::All)
             && consent == Consent::Denied
@@ -69,78 +177,18 @@ impl ConsentCheck {
             && let Some((other, _)) = cells.find(|cell| suggests_opt_out(*cell))
         {
             let problem = problem::consent_contradicts(name, &other.name);
-            return Some(Objection {
-                errors: vec![problem.at(format_args!("variables.{name}"))],
-                is_left_out: false,
-            });
+            return Some(Objection::new(Ground::Unclear, problem, name));
         }
-        let is_left_out = match (consent, wants_opt_outs) {
-            (Consent::Denied, false) | (Consent::Given, true) => true,
-            (Consent::Unclear, _) | (Consent::Probable, true) => false,
+        let (ground, problem) = match (consent, wants_opt_outs) {
+            (Consent::Denied, false) | (Consent::Given, true) => {
+                (Ground::Person, problem::consent_refused(name))
+            }
+            (Consent::Unclear, _) | (Consent::Probable, true) => {
+                (Ground::Unclear, problem::consent_unclear(name))
+            }
             _ => return None,
         };
-        self.left_out += u64::from(is_left_out);
-        let problem = if is_left_out {
-            problem::consent_refused(name)
-        } else {
-            problem::consent_unclear(name)
-        };
-        Some(Objection {
-            errors: vec![problem.at(format_args!("variables.{name}"))],
-            is_left_out,
-        })
-    }
-
-    /// Remembers the person of a row that is left out.
-    pub(super) fn deny(&mut self, recipient: &Address) {
-        let person = recipient.consent_key();
-        if self.late_refusal.is_none() && self.taken.contains(&person) {
-            self.late_refusal = Some(recipient.clone());
-        }
-        if self.denied.len() < MAX_PEOPLE {
-            self.denied.insert(person);
-        }
-    }
-
-    /// Leaves out a row without a fault of its own if an earlier row of the person denied consent.
-    pub(super) fn check_person(&mut self, recipient: &Address) -> Option<Objection> {
-        if self.columns.is_empty() || matches!(self.wanted, Wanted::OptedOut(_)) {
-            return None;
-        }
-        let person = recipient.consent_key();
-        if self.denied.contains(&person) {
-            self.left_out += 1;
-            let problem = problem::consent_refused_earlier();
-            return Some(Objection {
-                errors: vec![problem.at("recipient")],
-                is_left_out: true,
-            });
-        }
-        if self.taken.len() < MAX_PEOPLE {
-            self.taken.insert(person);
-        }
-        None
-    }
-
-    pub(super) fn warnings(&self) -> impl Iterator<Item = Problem> {
-        let doubted = (!self.doubted.is_empty())
-            .then(|| problem::consent_doubted(format_args!("`{}`", self.doubted.join("`, `"))));
-        let late = self
-            .late_refusal
-            .as_ref()
-            .map(problem::consent_refused_late);
-        left_out_warning(self.left_out, &self.columns)
-            .into_iter()
-            .chain(doubted)
-            .chain(late)
-            .chain(
-                self.has_widened_scope
-                    .then_some(problem::opt_outs_too_wide()),
-            )
-            .chain(
-                self.has_dated_opt_ins
-                    .then_some(problem::opt_ins_as_opt_outs()),
-            )
+        Some(Objection::new(ground, problem, name))
     }
 
     fn read(&mut self, column: &Column, text: &str) -> Option<Consent> {
@@ -148,16 +196,36 @@ impl ConsentCheck {
         if kind.is_for_marketing && self.wanted == Wanted::ForService {
             return None;
         }
-        let consent = match kind.read(text)? {
-            Consent::Unclear if is_content(column, text) => Consent::Doubted,
-            consent => consent,
+        let consent = match self.effect(kind, text) {
+            Some(Consent::Unclear) if is_content(column, text) => return None,
+            // The question of a form may ask for consent, and opt-outs are removed only one by one.
+            None if self.wants_opt_outs() && is_question(&column.name) && says_yes(text) => {
+                Consent::Unclear
+            }
+            effect => effect?,
         };
-        let names = match consent {
-            Consent::Doubted => &mut self.doubted,
-            _ => &mut self.columns,
-        };
-        note_name(names, &column.name);
+        // In a list of opt-outs, a mark such as `STOP` changes nothing.
+        if consent != Consent::Stopped {
+            note_name(&mut self.columns, &column.name);
+        }
         Some(consent)
+    }
+
+    /// Returns what a cell means for the people whom this list is meant to have.
+    fn effect(&self, kind: ConsentColumn, text: &str) -> Option<Consent> {
+        match (kind.read(text)?, self.wanted) {
+            (Consent::Stopped, Wanted::ForMarketing) => Some(Consent::Denied),
+            (Consent::Stopped, Wanted::ForService) => None,
+            (consent, _) => Some(consent),
+        }
+    }
+
+    fn is_ignored(&self, column: &SurveyedColumn) -> bool {
+        column.is_ignored(|kind, text| self.effect(kind, text))
+    }
+
+    const fn wants_opt_outs(&self) -> bool {
+        matches!(self.wanted, Wanted::OptedOut(_))
     }
 }
 
@@ -177,7 +245,7 @@ fn is_answer_for_whatsapp((column, text): (&Column, &str)) -> bool {
 fn suggests_opt_out((column, text): (&Column, &str)) -> bool {
     match column.consent {
         Some(kind) if kind.is_certain() || kind.medium == Some(Medium::Email) => false,
-        Some(kind) if kind.read(text) == Some(Consent::Doubted) => true,
+        Some(kind) if kind.read(text) == Some(Consent::Stopped) => true,
         _ => says_stop(text),
     }
 }

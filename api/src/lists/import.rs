@@ -2,7 +2,7 @@
 //! ones and the ignored columns.
 
 use zajil_actors::batch::{NewRow, RefusedRow, RowErrors};
-use zajil_contract::lists::Imported;
+use zajil_contract::lists::{Conditions, Imported};
 use zajil_lists::{ListError, Row, ignored_columns_warning};
 use zajil_model::phone::Country;
 use zajil_model::problem::{self, Problem};
@@ -33,15 +33,20 @@ pub(crate) enum Mode {
 
 pub(crate) struct Import {
     pub(crate) result: Imported,
-    reader: RowReader,
+    pub(crate) reader: RowReader,
     reads: fn(&str) -> bool,
     columns: Vec<String>,
 }
 
 impl Import {
     /// `reads` returns whether the caller uses the column with a name.
-    pub(crate) fn new(subject: Subject, country: Option<Country>, reads: fn(&str) -> bool) -> Self {
-        let mut reader = RowReader::new(country, None);
+    pub(crate) fn new(
+        subject: Subject,
+        country: Option<Country>,
+        only: Option<&Conditions>,
+        reads: fn(&str) -> bool,
+    ) -> Self {
+        let mut reader = RowReader::new(country, only.map_or(&[], |only| &only.0[..]));
         reader.consent.wanted = match subject {
             Subject::Contacts => Wanted::ForMarketing,
             Subject::OptOuts(scope) => Wanted::OptedOut(scope),

@@ -8,7 +8,7 @@ use zajil_actors::opt_outs::SuppressionSet;
 use zajil_lists::limits::MAX_COLUMNS;
 use zajil_lists::{CellFault, FIELD_COLUMNS, ListError, Row, RowContent, is_time_of_sending};
 use zajil_model::address::Address;
-use zajil_model::column::ConsentColumn;
+use zajil_model::column::{Condition, ConsentColumn};
 use zajil_model::message::Purpose;
 use zajil_model::phone::{Country, Phone};
 use zajil_model::problem::{self, Problem};
@@ -16,7 +16,8 @@ use zajil_model::template::ColumnUse;
 use zajil_model::time::Timestamp;
 
 use super::columns::{Columns, note_name};
-use super::consent::{ConsentCheck, Wanted};
+use super::consent::{ConsentCheck, Objection, Wanted};
+use super::only::Only;
 use super::recipient;
 use crate::error::ApiError;
 
@@ -46,6 +47,7 @@ pub(crate) struct RowReader {
     /// `None` in an import, which sends no messages.
     wording: Option<Wording>,
     columns: Columns,
+    only: Only,
     /// A column that may name the countries of numbers which were read as those of `country`.
     ignored_countries: Option<String>,
     /// The first recipient whose digits are also a mobile number abroad, and that number.
@@ -60,16 +62,19 @@ pub(crate) struct RowReader {
 }
 
 impl RowReader {
-    pub(crate) fn new(country: Option<Country>, wording: Option<Wording>) -> Self {
+    pub(super) fn new(country: Option<Country>, only: &[Condition]) -> Self {
         Self {
             country,
-            wording,
+            only: Only::new(only),
             ..Self::default()
         }
     }
 
     pub(crate) fn for_batch(country: Option<Country>, text: &BatchText) -> Self {
-        let mut reader = Self::new(country, Some(Wording::parse(text)));
+        let (mut reader, wording) = (Self::new(country, &text.only), Wording::parse(text));
+        let variables = Vec::from_iter(text.variables.iter().map(|(name, _)| name.as_str()));
+        reader.columns.unfilled = wording.defaults_without_column(&variables);
+        reader.wording = Some(wording);
         if text.purpose() != Purpose::Marketing {
             reader.consent.wanted = Wanted::ForService;
         }
@@ -103,6 +108,20 @@ impl RowReader {
         UploadRow { row, source }
     }
 
+    /// Fails if `only` names a column that none of the rows so far has. Call it before the first
+    /// rows are stored: with a misspelt name, a condition on empty cells would take everybody.
+    pub(crate) fn check_only(&self) -> Result<(), Problem> {
+        match self.only.missing_column().filter(|_| self.columns.has_rows) {
+            Some(name) => {
+                let unknown = self
+                    .columns
+                    .listed_after(problem::condition_column_unknown(name));
+                Err(unknown.in_field("only"))
+            }
+            None => Ok(()),
+        }
+    }
+
     pub(crate) fn warnings(&self) -> impl Iterator<Item = Problem> {
         let countries = self
             .ignored_countries
@@ -117,14 +136,33 @@ impl RowReader {
             .chain(empty.map(|(column, rows)| problem::empty_cells(column, rows)))
             .chain(abroad)
             .chain(self.consent.warnings())
+            .chain(self.unmatched_names())
+    }
+
+    /// Warns of the conditions and the placeholders that fit no row.
+    fn unmatched_names(&self) -> Vec<Problem> {
+        if !self.columns.has_rows {
+            return Vec::new();
+        }
+        let mut warnings = self
+            .only
+            .warnings(|name| self.consent.survey.values_of(name));
+        let unfilled = self
+            .columns
+            .unfilled
+            .iter()
+            .map(problem::default_hides_column);
+        warnings.extend(unfilled.map(|warning| self.columns.listed_after(warning)));
+        warnings
     }
 
     /// Returns the recipient, or all errors of the row.
     fn check(&mut self, row: &RowContent, source: &mut RowSource) -> Result<Address, RowErrors> {
-        self.columns.adopt(row, self.wording.as_ref());
-        let mut errors = self.faulty_cells(row);
-        if let Some(objection) = self.consent.check(self.columns.with_cells(row)) {
-            source.is_left_out = objection.is_left_out;
+        self.columns
+            .adopt(row, self.wording.as_ref(), &mut self.only);
+        let (mut errors, recipient) = (self.faulty_cells(row), self.recipient(row));
+        if let Some(objection) = self.check_consent(row, recipient.as_ref().ok()) {
+            source.is_left_out = objection.is_left_out();
             errors.extend(objection.errors);
         }
         errors.extend(self.ignored_instruction(row));
@@ -133,18 +171,40 @@ impl RowReader {
         if row.send_at.is_some() {
             errors.push(problem::row_has_time().in_raw_field("send_at"));
         }
-        match self.recipient(row) {
+        match recipient {
             Ok(recipient) if errors.is_empty() => {
                 let Some(objection) = self.consent.check_person(&recipient) else {
                     return Ok(recipient);
                 };
-                (source.is_left_out, errors) = (objection.is_left_out, objection.errors);
+                (source.is_left_out, errors) = (objection.is_left_out(), objection.errors);
             }
-            Ok(recipient) if source.is_left_out => self.consent.deny(&recipient),
             Ok(_) => {}
             Err(error) => errors.push(error.in_field("recipient")),
         }
         Err(errors)
+    }
+
+    /// Judges the adopted row by its own cells.
+    fn check_consent(
+        &mut self,
+        row: &RowContent,
+        recipient: Option<&Address>,
+    ) -> Option<Objection> {
+        // A preview shows the surveyed values, so those of an erased person stay out.
+        if !recipient.is_some_and(|recipient| self.is_erased(recipient)) {
+            self.consent.survey.add(self.columns.with_cells(row));
+        }
+        let cells = self.columns.with_cells(row);
+        let objection = self.consent.check(cells, &mut self.only)?;
+        if let Some(recipient) = recipient {
+            self.consent.remember(recipient, &objection);
+        }
+        Some(objection)
+    }
+
+    fn is_erased(&self, address: &Address) -> bool {
+        let origin = self.origin.as_ref();
+        origin.is_some_and(|origin| origin.opt_outs.is_erased(address, origin.at))
     }
 
     fn recipient(&mut self, row: &RowContent) -> Result<Address, Problem> {
@@ -166,11 +226,9 @@ impl RowReader {
         match (codes.iter().find(|code| code.is_certain), address.phone()) {
             (Some(code), _) => note_name(&mut self.code_columns, code.column),
             (None, Some(phone)) if self.two_readings.is_none() => {
-                let is_erased =
-                    |origin: &ListOrigin| origin.opt_outs.is_erased(&address, origin.at);
                 self.two_readings = phone
                     .other_reading(&row.recipient)
-                    .filter(|_| !self.origin.as_ref().is_some_and(is_erased))
+                    .filter(|_| !self.is_erased(&address))
                     .map(|other| (phone, other));
             }
             _ => {}
@@ -221,16 +279,14 @@ impl RowReader {
             variables: std::mem::take(&mut row.variables),
             ..RowContent::default()
         };
-        self.columns.adopt(&content, self.wording.as_ref());
-        let objection = self.consent.check(self.columns.with_cells(&content));
+        self.columns
+            .adopt(&content, self.wording.as_ref(), &mut self.only);
+        let objection = self.check_consent(&content, Some(&row.recipient));
         if let Some(objection) = objection.or_else(|| self.consent.check_person(&row.recipient)) {
-            if objection.is_left_out {
-                self.consent.deny(&row.recipient);
-            }
             (content.recipient, content.client_ref) =
                 (row.recipient.to_string(), row.client_ref.take());
             (copy.source.fields, copy.source.cells) = cells(content);
-            copy.source.is_left_out = objection.is_left_out;
+            copy.source.is_left_out = objection.is_left_out();
             copy.row = Err(objection.errors);
         } else {
             self.count_empty_values(&content);

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use http::StatusCode;
 use zajil_actors::opt_outs::Suppression;
-use zajil_contract::lists::Imported;
+use zajil_contract::lists::{Conditions, Imported};
 use zajil_contract::opt_outs::{ImportSuppressions, PreviewSuppressionImport};
 use zajil_lists::ListOptions;
 use zajil_model::phone::Country;
@@ -33,6 +33,7 @@ pub(super) async fn import_suppressions(call: &Call<ImportSuppressions>) -> Answ
         call,
         options,
         query.country,
+        query.only.as_ref(),
         query.scope,
         query.reason.as_deref(),
         Mode::Store,
@@ -57,6 +58,7 @@ pub(super) async fn preview_suppression_import(
         call,
         options,
         query.country,
+        query.only.as_ref(),
         query.scope,
         query.reason.as_deref(),
         Mode::Preview,
@@ -68,6 +70,7 @@ async fn run(
     call: &Context,
     options: ListOptions,
     country: Option<Country>,
+    only: Option<&Conditions>,
     scope: Option<OptOutScope>,
     reason: Option<&str>,
     mode: Mode,
@@ -75,7 +78,7 @@ async fn run(
     let country = country.or(default_country(call).await?);
     let scope = scope.unwrap_or_default();
     let mut list = ListSource::open(call, call.upload(), options).await?;
-    let mut import = Import::new(Subject::OptOuts(scope), country, |_| false);
+    let mut import = Import::new(Subject::OptOuts(scope), country, only, |_| false);
     let (mut group, mut seen) = (Vec::new(), HashSet::new());
     while let Some(block) = list.next_block().await? {
         let rows = block.into_iter().filter_map(|row| import.read(row, Ok));
@@ -86,6 +89,7 @@ async fn run(
             source: call.source().to_owned(),
             created_at: call.now(),
         }));
+        import.reader.check_only()?;
         if group.len() >= GROUP {
             take(call, &group, mode, &mut seen, &mut import.result).await?;
             group.clear();

@@ -13,7 +13,7 @@ use zajil_contract::page::{PageSize, PairsCursor};
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::lifecycle::Status;
 use zajil_model::refusal::Failure;
-use zajil_model::results::MessageResult;
+use zajil_model::results::{ButtonKey, MessageResult};
 use zajil_model::time::{Day, Timestamp};
 
 use crate::batches::results::ButtonLabels;
@@ -139,18 +139,22 @@ impl Query {
             Some(Figure::Status(status)) => wanted.statuses = vec![status],
             Some(Figure::Statuses(statuses)) => wanted.statuses = statuses.into(),
             Some(Figure::Result(result)) => wanted.results = Some(vec![result]),
-            Some(Figure::Taps) => {
+            Some(figure @ (Figure::Taps | Figure::LastTaps)) => {
                 let labels = batch
                     .map(|batch| ButtonLabels::of(&batch.text))
                     .unwrap_or_default();
-                let (keys, button) = (
-                    totals.results.taps().map(|(key, _)| key),
-                    self.button.as_deref(),
-                );
-                let keys = keys.filter(|key| {
+                let button = self.button.as_deref();
+                let is_wanted = |key: &ButtonKey| {
                     button.is_none_or(|only| labels.label(*key).trim() == only.trim())
-                });
-                wanted.results = Some(keys.map(MessageResult::Tapped).collect());
+                };
+                let mut first = Vec::from_iter(totals.results.taps().map(|(key, _)| key));
+                if matches!(figure, Figure::LastTaps) {
+                    let last = totals.results.last_taps().map(|(key, _)| key);
+                    wanted.last_buttons = Some(last.filter(is_wanted).collect());
+                } else {
+                    first.retain(is_wanted);
+                }
+                wanted.results = Some(first.into_iter().map(MessageResult::Tapped).collect());
             }
         }
         if wanted.results.is_some() {
@@ -162,6 +166,11 @@ impl Query {
 
 impl Listing<'_> {
     fn total(&self) -> u64 {
+        if let Some(buttons) = &self.wanted.last_buttons {
+            let taps = self.totals.results.last_taps();
+            let wanted = taps.filter(|(button, _)| buttons.contains(button));
+            return wanted.map(|(_, count)| count).sum();
+        }
         match (&self.wanted.results, self.wanted.failure) {
             (Some(results), _) => results.iter().map(|one| self.totals.results.of(*one)).sum(),
             (None, Some(failure)) => self.totals.failures.of(failure),

@@ -28,8 +28,8 @@ pub(super) async fn send_template(call: &Call<SendTemplate>) -> Answer<Reply<Sen
         _ => None,
     };
     let (template, slots) = found.unzip();
-    let (components, file) = match slots {
-        Some(slots) => fill(slots, &body, report),
+    let (components, file) = match template.as_ref().zip(slots) {
+        Some((template, slots)) => fill(template, slots, &body, report),
         None => (None, None),
     };
     message.file = file;
@@ -54,6 +54,7 @@ pub(super) async fn send_template(call: &Call<SendTemplate>) -> Answer<Reply<Sen
 /// Returns the template parameters of a message as JSON, and the stored file of its header. Reports
 /// an error for each missing or invalid parameter.
 fn fill(
+    template: &ChannelTemplate,
     mut slots: TemplateSlots,
     body: &TemplateRequest,
     report: &mut ValidationReport,
@@ -64,7 +65,8 @@ fn fill(
             report.add_error("parameters", problem::beside("components"));
         }
         components.require_parts(&slots, "components", report);
-        return (Some(components.0.clone()), None);
+        let json = components.with_short_links(&template.components(), "", report);
+        return (Some(json), None);
     }
     if let Some(part) = slots.unsupported_part() {
         report.add_error("components", problem::components_needed(part));

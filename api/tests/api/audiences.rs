@@ -109,11 +109,13 @@ pub(crate) async fn campaign(server: &TestServer) -> BatchId {
     let id = filled(server, new, GUESTS).await;
     let replied = MessageEvent::Result(MessageResult::Replied);
     let tapped = |label| MessageEvent::Result(MessageResult::Tapped(ButtonKey::of(label)));
+    let [first, last] = ["No", "Yes"].map(ButtonKey::of);
+    let changed_to_yes = MessageEvent::Result(MessageResult::LastTap { first, last });
     let events = [
         vec![Acked],
         vec![Delivered],
         vec![Read, replied, tapped("Yes")],
-        vec![Read, replied, tapped("No")],
+        vec![Read, replied, tapped("No"), changed_to_yes],
         vec![Acked, replied],
         vec![Cancelled],
         vec![Expired],
@@ -153,6 +155,8 @@ async fn each_outcome_takes_its_rows_with_their_columns() {
     let earlier = campaign(&server).await;
     let mut said_no = rows_of(earlier, "tapped");
     said_no["batches"][0]["button"] = json!("no");
+    let mut ended_with_yes = rows_of(earlier, "last_tapped");
+    ended_with_yes["batches"][0]["button"] = json!("yes");
 
     for (audience, cities) in [
         (
@@ -167,6 +171,7 @@ async fn each_outcome_takes_its_rows_with_their_columns() {
         (rows_of(earlier, "cancelled"), "Fes"),
         (rows_of(earlier, "expired"), "Giza"),
         (said_no, "Doha"),
+        (ended_with_yes, "Cairo Doha"),
     ] {
         let id = create(&server, batch("{{city}}")).await;
         let taken = take(&server, id, audience).await;
@@ -177,6 +182,20 @@ async fn each_outcome_takes_its_rows_with_their_columns() {
             taken.text
         );
     }
+}
+
+#[tokio::test]
+async fn last_taps_are_shown_beside_the_first() {
+    let server = TestServer::new().await;
+    let id = campaign(&server).await;
+
+    let shown = server.get(&format!("/batches/{id}")).await.data();
+    let report = server.get(&format!("/batches/{id}/report.csv")).await.text;
+
+    let taps = |button, count| json!({ "button": button, "count": count });
+    assert_eq!(shown["button_taps"], json!([taps("No", 1), taps("Yes", 1)]));
+    assert_eq!(shown["last_button_taps"], json!([taps("Yes", 2)]));
+    assert!(report.contains(",No,,,,Yes"), "{report}");
 }
 
 #[tokio::test]

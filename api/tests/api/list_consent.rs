@@ -45,10 +45,25 @@ async fn batch_takes_only_rows_with_consent() {
 #[tokio::test(flavor = "multi_thread")]
 async fn cells_are_obeyed_refused_or_pointed_out() {
     let server = TestServer::new().await;
-    for (column, cell, count, is_doubted) in [
+    for (column, cell, count, is_named) in [
         ("status", "Unsubscribed", "suppressed", false),
         ("status", "shipped", "taken", false),
-        ("status", "blocked", "taken", true),
+        ("status", "blocked", "suppressed", false),
+        ("Status", "Stopped", "suppressed", false),
+        ("SMS Marketing: Status", "pending", "taken", true),
+        ("WhatsApp_Opt_Out__c", "true", "suppressed", false),
+        ("WhatsApp_Opt_Out__c", "false", "taken", false),
+        ("Block WhatsApp Messages", "Yes", "suppressed", false),
+        ("Bloquear mensagens", "Sim", "suppressed", false),
+        ("Tags", "Unsubscribe", "suppressed", false),
+        ("Etiquetas", "VIP; whatsapp-opt-out", "suppressed", false),
+        ("Tags", "VIP", "taken", false),
+        ("Notes", "Will stop by on Monday", "taken", false),
+        ("Last Name", "Stop", "taken", false),
+        ("Block", "7", "taken", false),
+        ("Email status", "unsubscribed", "taken", true),
+        ("Send me offers (opt out at any time)", "Yes", "taken", true),
+        ("هل ترغب في استلام العروض؟", "لا", "taken", true),
         ("do not contact", "x", "suppressed", false),
         ("opt_out", "1", "suppressed", false),
         ("opt_out", "", "taken", false),
@@ -76,7 +91,7 @@ async fn cells_are_obeyed_refused_or_pointed_out() {
             "suppressed",
             false,
         ),
-        ("Unsubscribe", "https://example.com/u", "taken", true),
+        ("Unsubscribe", "https://example.com/u", "taken", false),
         ("$consent", "sms", "taken", true),
         ("Accepts SMS Marketing", "no", "suppressed", false),
         ("Accepts Email Marketing", "no", "taken", true),
@@ -86,7 +101,7 @@ async fn cells_are_obeyed_refused_or_pointed_out() {
         ("Opt-in", "#N/A", "refused", false),
         ("opt_in,opt_out", "yes,yes", "suppressed", false),
         ("unsubscribe_url", "https://example.com/u", "taken", false),
-        ("paid", "no", "taken", false),
+        ("paid", "no", "taken", true),
     ] {
         let shown = preview_cell(&server, "marketing", column, cell).await;
 
@@ -94,7 +109,7 @@ async fn cells_are_obeyed_refused_or_pointed_out() {
         assert_eq!(shown.data()["left_out"], u64::from(count == "suppressed"));
         assert_eq!(
             shown.has_cause("consent_doubted"),
-            is_doubted,
+            is_named,
             "{column} {cell}"
         );
     }
@@ -108,6 +123,49 @@ async fn consent_to_marketing_does_not_stop_service() {
 
         assert_eq!(shown.data()["counts"]["taken"], taken, "{column}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn guessed_stop_only_warns_a_service_batch() {
+    let server = TestServer::new().await;
+    for (column, cell) in [("Status", "Stopped"), ("Blocked", "1"), ("Tags", "DNC")] {
+        let shown = preview_cell(&server, "service", column, cell).await;
+
+        assert_eq!(shown.data()["counts"]["taken"], 1, "{column}");
+        assert!(shown.has_cause("consent_doubted"), "{column}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn upload_names_every_column_of_answers_however_late_they_begin() {
+    let server = TestServer::new().await;
+    let path = batch(&server, "Hi {{Paid}}").await + "/recipients";
+    let question = "Você deseja receber nossas ofertas e novidades pelo WhatsApp";
+    let rows = String::from_iter((0..2_500).map(|row| format!("+96650111{row:04},yes,,Abha,\n")));
+    let list = format!("phone,Paid,{question},City,VIP\n{rows}+966502220000,no,Não,Fes,x\n");
+
+    let uploaded = send(&server, &path, "text/csv", list).await;
+
+    assert_eq!(uploaded.data()["taken"], 2_501);
+    let named = &uploaded.cause("consent_doubted")["values"]["columns"];
+    assert_eq!(*named, format!("`{question}`, `VIP`"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn tags_and_flags_of_json_rows_count() {
+    let server = TestServer::new().await;
+    let path = batch(&server, "Hi").await + "/recipients";
+    let rows = json!([
+        {"phone": "+966501110001", "tags": ["VIP"]},
+        {"phone": "+966501110002", "tags": ["VIP", "Opted out"]},
+        {"phone": "+966501110003", "wantsNews": false},
+    ]);
+
+    let uploaded = send(&server, &path, "application/x-ndjson", rows.to_string()).await;
+
+    assert_eq!(uploaded.data()["left_out"], 1);
+    let named = &uploaded.cause("consent_doubted")["values"]["columns"];
+    assert_eq!(named, "`wantsNews`");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -7,7 +7,7 @@ use crate::audiences::{batch, cancel_and_retry, filled};
 use crate::batches::upload;
 use crate::support::TestServer;
 
-/// Number of the columns that every report has.
+/// Number of the columns that come before those of the list.
 const OWN: usize = 19;
 
 async fn report(server: &TestServer, id: BatchId, query: &str) -> Vec<Vec<String>> {
@@ -45,16 +45,16 @@ async fn only_options_change_order_columns_and_times() {
     )
     .await;
 
-    let newest = "+966501234563,my-instance,pending,,2027-01-15T08:00:00.000000Z,,,,,,2,2,,,,,,";
+    let newest = "+966501234563,my-instance,pending,,2027-01-15T08:00:00.000000Z,,,,,,2,2,,,,,,,";
     assert_eq!(plain[1][1..].join(","), newest);
     let cells: Vec<_> = full.iter().map(|line| line[OWN..].join(",")).collect();
     assert_eq!(
         cells,
         [
-            "note,list_Line,note,city",
-            "a,'3E5,b,",
-            "c,7,d,",
-            "e,,,Abha"
+            "note,list_Line,note,city,last_button",
+            "a,'3E5,b,,",
+            "c,7,d,,",
+            "e,,,Abha,"
         ]
     );
     assert_eq!(full[1][5], "2027-01-15 11:00:00");

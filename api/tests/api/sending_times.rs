@@ -149,6 +149,8 @@ async fn each_figure_lists_as_many_people_as_it_counts() {
         ("tapped", "32"),
         ("tapped&button=No", "3"),
         ("tapped&button=other", ""),
+        ("last_tapped&button=Yes", "32"),
+        ("last_tapped&button=No", ""),
         ("expired", "6"),
         ("opted_out", ""),
     ] {

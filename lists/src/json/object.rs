@@ -7,6 +7,7 @@ use serde_json::value::RawValue;
 use zajil_model::column::are_same;
 use zajil_model::problem;
 
+use crate::limits::MAX_CELL_BYTES;
 use crate::names::{UNSUPPORTED, is_consent, is_time_of_sending};
 use crate::row::{RowContent, RowError, SOURCE_MEMBER, Source};
 use crate::table::check_length;
@@ -100,13 +101,21 @@ fn flat_variable(name: &str, value: &RawValue) -> Result<Option<(String, String)
         _ if is_time_of_sending(name) => problem::member_is_time(name),
         Some(meant) => problem::member_misspelt(name, meant),
         None => {
-            return Ok(match read(name, value)? {
-                Value::Text(text) => Some((name.to_owned(), text)),
-                Value::Absent | Value::Nested => None,
-            });
+            let text = match read(name, value)? {
+                Value::Text(text) => Some(text),
+                Value::Absent => None,
+                Value::Nested => tags(value),
+            };
+            return Ok(text.map(|text| (name.to_owned(), text)));
         }
     };
     Err(RowError::new(name, problem))
+}
+
+/// Joins an array of texts as a spreadsheet would, because a tag may say that a person opted out.
+fn tags(value: &RawValue) -> Option<String> {
+    let tags: Vec<String> = serde_json::from_str(value.get()).ok()?;
+    Some(tags.join(", ")).filter(|text| text.len() <= MAX_CELL_BYTES)
 }
 
 fn variables(value: &RawValue) -> Result<Vec<(String, String)>, RowError> {

@@ -29,7 +29,8 @@ pub struct Audience {
 pub struct EarlierRows {
     pub batch: BatchId,
     pub outcome: RowOutcome,
-    /// Only the rows whose first tap was on the button with this label.
+    /// Only the rows whose first tap, or with `LastTapped` whose last tap, was on the button with
+    /// this label.
     pub button: Option<String>,
     /// Whether each row has the best outcome among its [attempts](super::attempts).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -50,6 +51,8 @@ crate::listed_enum! {
         NotRead => "not_read",
         Replied => "replied",
         Tapped => "tapped",
+        /// Stored from format 5 on.
+        LastTapped => "last_tapped",
         Cancelled => "cancelled",
         /// This and the next outcome are stored from format 5 on.
         Failed => "failed",
@@ -117,7 +120,11 @@ impl EarlierRows {
     }
 
     pub fn selects(&self, state: &MessageState) -> bool {
-        let is_tapped = |label| state.results.button == Some(ButtonKey::of(label));
+        let tapped = match self.outcome {
+            RowOutcome::LastTapped => state.results.last_button(),
+            _ => state.results.button,
+        };
+        let is_tapped = |label| tapped == Some(ButtonKey::of(label));
         self.outcome.is_that_of(state) && self.button.as_deref().is_none_or(is_tapped)
     }
 }
@@ -134,7 +141,7 @@ impl RowOutcome {
     const fn is_reaction(self) -> bool {
         matches!(
             self,
-            Self::Delivered | Self::Read | Self::NotRead | Self::Replied | Self::Tapped
+            Self::Delivered | Self::Read | Self::NotRead | Self::Replied | Self::Tapped | Self::LastTapped
         )
     }
 
@@ -152,7 +159,7 @@ impl RowOutcome {
             Self::Read => is_read,
             Self::NotRead => is_sent && !is_read,
             Self::Replied => is_answered,
-            Self::Tapped => state.results.button.is_some(),
+            Self::Tapped | Self::LastTapped => state.results.button.is_some(),
             _ if state.doubtful => false,
             Self::Cancelled => status == Status::Cancelled,
             Self::Failed => status == Status::Failed && !state.failure.is_some_and(is_unwanted),

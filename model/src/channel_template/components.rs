@@ -14,9 +14,11 @@ use crate::opt_out::button::is_same_label;
 
 mod edit;
 mod examples;
+mod links;
 mod views;
 
 pub use edit::NewButton;
+pub use links::LinkButton;
 pub(super) use views::MEDIA_ID;
 pub use views::{Button, ButtonKind, Component, ComponentKind};
 

@@ -5,7 +5,7 @@
 
 use serde_json::Value;
 
-use super::check_value;
+use super::{TemplateComponents, check_value};
 use crate::message::link;
 use crate::problem::{self, Problem};
 use crate::template::{MAX_PLACEHOLDERS, Template};
@@ -36,6 +36,8 @@ struct Gap {
     path: String,
     text: Template,
     kind: GapKind,
+    /// The link in the template, if the gap is the variable of a button.
+    url: String,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -50,13 +52,16 @@ enum GapKind {
 }
 
 impl ComponentsPattern {
-    pub fn parse(json: &str) -> Self {
-        let mut pattern = Self::default();
-        pattern.add(
-            &serde_json::from_str(json).unwrap_or_default(),
-            "components",
-            false,
-        );
+    /// `template` has the components of the template that the pattern fills.
+    pub fn parse(json: &str, template: &TemplateComponents) -> Self {
+        let (message, mut pattern) = (TemplateComponents::parse(json), Self::default());
+        pattern.add(message.json(), "components", false);
+        for link in template.link_buttons(&message) {
+            let path = link.value.map(|(path, _)| path).unwrap_or_default();
+            if let Some(gap) = pattern.gaps.iter_mut().find(|gap| gap.path == path) {
+                link.button.url().clone_into(&mut gap.url);
+            }
+        }
         pattern
     }
 
@@ -77,7 +82,10 @@ impl ComponentsPattern {
     pub fn fill(&self, values: &[String]) -> Result<Box<str>, Problem> {
         let mut json = String::new();
         for (gap, value) in self.gaps.iter().zip(values) {
-            let value = gap.kind.encode(value).map_err(|error| gap.error(error))?;
+            let value = gap
+                .kind
+                .encode(value, &gap.url)
+                .map_err(|error| gap.error(error))?;
             json.extend([gap.before.as_str(), &value.to_string()]);
             if json.len() + self.end.len() > MAX_COMPONENTS {
                 return Err(gap.error(problem::components_too_long(MAX_COMPONENTS)));
@@ -133,6 +141,7 @@ impl ComponentsPattern {
                     path,
                     text,
                     kind,
+                    url: String::new(),
                 });
             }
         };
@@ -148,7 +157,7 @@ impl Gap {
 }
 
 impl GapKind {
-    fn encode(self, value: &str) -> Result<Value, Problem> {
+    fn encode(self, value: &str, url: &str) -> Result<Value, Problem> {
         check_value(value)?;
         let bare = value.trim();
         match self {
@@ -156,7 +165,7 @@ impl GapKind {
             Self::Text => Ok(value.into()),
             Self::Link if link::is_url(bare) => Ok(link::encoded(bare).replace('#', "%23").into()),
             Self::Link => Err(problem::not_https()),
-            Self::UrlEnd => Ok(link::encoded_end(bare).into()),
+            Self::UrlEnd => link::button_end(url, bare).map(Value::from),
             Self::Time => {
                 let time = bare
                     .parse::<u64>()
@@ -176,7 +185,8 @@ mod tests {
     use super::*;
 
     fn filled(pattern: &Value, value: &str) -> Result<Value, Problem> {
-        let pattern = ComponentsPattern::parse(&pattern.to_string());
+        let pattern =
+            ComponentsPattern::parse(&pattern.to_string(), &TemplateComponents::default());
         let json = pattern.fill(&vec![value.to_owned(); pattern.texts().count()])?;
         Ok(serde_json::from_str(&json).unwrap())
     }
@@ -218,7 +228,7 @@ mod tests {
             (json!(vec!["{{a}}"; MAX_PLACEHOLDERS + 1]), "components.256"),
         ] {
             assert_eq!(
-                ComponentsPattern::parse(&json.to_string())
+                ComponentsPattern::parse(&json.to_string(), &TemplateComponents::default())
                     .error()
                     .and_then(Problem::field),
                 Some(path)

@@ -8,6 +8,8 @@
 //! - `button.0` …: the variable part of a button's URL, the code that the button copies, or what a
 //!   quick reply or flow returns.
 
+use std::collections::BTreeMap;
+
 use super::{
     Button, ButtonKind, ChannelTemplate, Component, ComponentKind, TemplateCategory,
     TemplateComponents,
@@ -33,6 +35,8 @@ pub struct TemplateSlots {
     /// Those of a part follow each other.
     slots: Vec<Slot>,
     lengths: Vec<Length>,
+    /// The links of the buttons that have a variable, by the name of its parameter.
+    urls: BTreeMap<String, String>,
     unsupported: Option<&'static str>,
     has_gif: bool,
     cards: usize,
@@ -212,6 +216,7 @@ impl TemplateSlots {
             _ if is_login => ButtonValue::LoginCode,
             _ => {
                 self.lengths.push(Length::of_url(url, &key));
+                self.urls.insert(key.clone(), url.to_owned());
                 ButtonValue::Url
             }
         };

@@ -1,14 +1,17 @@
 //! Columns that say whether a person wants messages, as the exports of other tools have them.
 
 use super::consent_words::{
-    ACTIVE, DECLINED, MARKETING, MEDIA, NO, OPT_IN, OPT_OUT, PERHAPS_OPT_IN, PERHAPS_OPT_OUT,
-    QUALIFIERS, STATUS, SUBSCRIBED, TIMES, WHATSAPP, YES,
+    ACTIVE, AROUND_STOP_MARKS, BLOCKED, DECLINED, FIELDS, MARKETING, MEDIA, NO, OPT_IN, OPT_OUT,
+    QUALIFIERS, STATUS, STOP_MARKS, SUBSCRIBED, TIMES, WHATSAPP, YES,
 };
 use super::date::{is_date, is_null};
-use super::key;
+use super::{items, key};
 
 /// A longer name is no label or question of a form. Each JSON row can have new names to search.
 const MAX_NAME_BYTES: usize = 512;
+
+/// A longer tag or status is a sentence, in which a word such as "stop" can mean anything.
+const MAX_MARK_BYTES: usize = 64;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ConsentColumn {
@@ -42,8 +45,9 @@ impl Medium {
 /// What a cell says. Of several in a row, the greatest counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Consent {
-    /// The cell may be a refusal, or be about something else, such as emails.
-    Doubted,
+    /// A tag, a status or a flag marks the person as stopped. That it means these messages is a
+    /// guess, so it stops only marketing.
+    Stopped,
     /// The date of an opt-in, which lists keep after the person has opted out.
     Dated,
     /// A state such as `active`: no obstacle to a message, but no reason for an opt-out either.
@@ -60,8 +64,10 @@ enum Kind {
     /// As in `Unsubscribed at`.
     OptOutTime,
     Status,
-    PerhapsOptIn,
-    PerhapsOptOut,
+    /// "Yes" probably forbids messages, as under `Blocked` or `WhatsApp_Opt_Out__c`.
+    Stop,
+    /// The name says nothing, but a cell may have a tag such as `Unsubscribed`.
+    Other,
 }
 
 impl ConsentColumn {
@@ -69,6 +75,8 @@ impl ConsentColumn {
         if name.len() > MAX_NAME_BYTES {
             return None;
         }
+        // Salesforce puts `__` between a field's own name, its package and its suffix.
+        let is_stop = || name.split("__").any(is_name_of_stop_flag);
         let (name, qualifiers) = (key(name), [&*MARKETING, &*QUALIFIERS]);
         let kind = if OPT_OUT.stands_among(&name, &qualifiers) {
             Kind::OptOut
@@ -78,18 +86,25 @@ impl ConsentColumn {
             Kind::OptIn
         } else if STATUS.stands_among(&name, &qualifiers) {
             Kind::Status
-        } else if OPT_OUT.occurs_in(&name) || PERHAPS_OPT_OUT.occurs_in(&name) {
-            Kind::PerhapsOptOut
-        } else if OPT_IN.occurs_in(&name) || PERHAPS_OPT_IN.occurs_in(&name) {
-            Kind::PerhapsOptIn
+        } else if is_stop() {
+            Kind::Stop
         } else {
             return None;
         };
         Some(Self {
             kind,
-            is_for_marketing: MARKETING.occurs_in(&name),
+            is_for_marketing: kind == Kind::Stop || MARKETING.occurs_in(&name),
             medium: Medium::of(&name),
         })
+    }
+
+    /// Returns a column whose name says nothing about consent, so that only its cells can.
+    pub fn unknown(name: &str) -> Self {
+        Self {
+            kind: Kind::Other,
+            is_for_marketing: true,
+            medium: Medium::of(&key(name)),
+        }
     }
 
     /// Whether the name alone shows that the column is about consent.
@@ -99,57 +114,81 @@ impl ConsentColumn {
 
     /// Returns `None` if the cell says nothing about consent.
     pub fn read(self, cell: &str) -> Option<Consent> {
+        if self.kind == Kind::Other {
+            let is_stopped = self.medium != Some(Medium::Email) && has_stop_mark(cell);
+            return is_stopped.then_some(Consent::Stopped);
+        }
         let (cell, word) = (cell.trim(), key(cell));
-        let answer = answer(cell, &word);
+        // A date says when the answer was yes.
+        let answer = yes_or_no(cell, &word).or_else(|| is_date(cell).then_some(true));
+        let is_ticked = || answer == Some(true) || word == "x" || says_stop(cell);
         Some(match self.kind {
-            Kind::PerhapsOptIn if answer == Some(false) => Consent::Doubted,
-            Kind::PerhapsOptOut if answer == Some(true) || word == "x" => Consent::Doubted,
-            Kind::PerhapsOptIn | Kind::PerhapsOptOut => {
-                return OPT_OUT.has(&word).then_some(Consent::Doubted);
+            Kind::Stop if answer == Some(false) || cell.is_empty() || is_null(cell) => {
+                Consent::Probable
             }
+            Kind::Stop => return is_ticked().then_some(Consent::Stopped),
             _ if OPT_OUT.has(&word) => Consent::Denied,
             _ if SUBSCRIBED.has(&word) => Consent::Given,
             Kind::Status if ACTIVE.has(&word) => Consent::Probable,
-            Kind::Status => {
-                let is_doubted = PERHAPS_OPT_OUT.has(&word) || OPT_OUT.occurs_in(&word);
-                return is_doubted.then_some(Consent::Doubted);
-            }
+            Kind::Status => return says_stop(cell).then_some(Consent::Stopped),
             Kind::OptIn if is_date(cell) => Consent::Dated,
             Kind::OptIn if answer == Some(true) || ACTIVE.has(&word) => Consent::Given,
             Kind::OptIn if answer == Some(false) || DECLINED.has(&word) => Consent::Denied,
             Kind::OptIn if MEDIA.stands_among(&word, &[&MEDIA]) => {
-                if WHATSAPP.occurs_in(&word) {
-                    Consent::Given
-                } else {
-                    Consent::Doubted
-                }
+                return WHATSAPP.occurs_in(&word).then_some(Consent::Given);
             }
             // An `x` is a tick or a cross, and an empty cell a refusal or a question never asked.
             Kind::OptIn => Consent::Unclear,
             // In a list of opt-outs, the time may only be unknown.
             Kind::OptOutTime if cell.is_empty() => Consent::Probable,
             _ if is_null(cell) => Consent::Probable,
-            _ if answer == Some(true) || word == "x" || PERHAPS_OPT_OUT.has(&word) => {
-                Consent::Denied
-            }
+            _ if is_ticked() => Consent::Denied,
             _ if answer == Some(false) || cell.is_empty() => Consent::Given,
-            Kind::OptOut | Kind::OptOutTime => Consent::Unclear,
+            _ => Consent::Unclear,
         })
-    }
-}
-
-/// Reads yes or no. A date says when the answer was yes.
-fn answer(cell: &str, word: &str) -> Option<bool> {
-    match cell.trim_end_matches('\u{fe0f}') {
-        "1" | "1.0" | "١" | "✓" | "✔" | "✅" | "☑" => Some(true),
-        "0" | "0.0" | "٠" | "☐" => Some(false),
-        _ if NO.has(word) => Some(false),
-        _ => (YES.has(word) || is_date(cell)).then_some(true),
     }
 }
 
 /// Returns whether a cell of any column, such as `Reason`, points to an opt-out.
 pub fn says_stop(cell: &str) -> bool {
-    let word = key(cell);
-    OPT_OUT.has(&word) || PERHAPS_OPT_OUT.has(&word)
+    BLOCKED.has(&key(cell)) || has_stop_mark(cell)
+}
+
+/// Returns whether a cell begins with yes, as the answer `Yes, please` does.
+pub fn says_yes(cell: &str) -> bool {
+    let first_word = cell.split([' ', ',', '،']).next().unwrap_or_default();
+    yes_or_no(first_word, &key(first_word)) == Some(true)
+}
+
+/// `word` is the key of the cell.
+pub(super) fn yes_or_no(cell: &str, word: &str) -> Option<bool> {
+    match cell.trim_end_matches('\u{fe0f}') {
+        "1" | "1.0" | "١" | "✓" | "✔" | "✅" | "☑" => Some(true),
+        "0" | "0.0" | "٠" | "☐" => Some(false),
+        _ if NO.has(word) => Some(false),
+        _ => YES.has(word).then_some(true),
+    }
+}
+
+/// The word must stand alone. The question "Send me offers (opt out at any time)" also contains
+/// one, but its "yes" means the opposite.
+fn is_name_of_stop_flag(name: &str) -> bool {
+    let (name, qualifiers) = (key(name), [&*FIELDS, &*MARKETING, &*QUALIFIERS, &*TIMES]);
+    OPT_OUT.stands_among(&name, &qualifiers) || BLOCKED.stands_among(&name, &qualifiers)
+}
+
+/// Returns whether a cell, or one of the tags in it, is a word such as `Unsubscribed`.
+///
+/// This runs for every cell that has no other use, so ids, dates and email addresses are skipped
+/// before any letter is converted.
+fn has_stop_mark(cell: &str) -> bool {
+    let is_words = |item: &&str| {
+        (1..=MAX_MARK_BYTES).contains(&item.len())
+            && !item.bytes().any(|it| it.is_ascii_digit() || it == b'@')
+    };
+    let is_mark = |word: &str| OPT_OUT.has(word) || STOP_MARKS.has(word);
+    items(cell).filter(is_words).map(key).any(|word| {
+        let bare = AROUND_STOP_MARKS.trim(&word);
+        is_mark(&word) || (bare.len() < word.len() && is_mark(bare))
+    })
 }

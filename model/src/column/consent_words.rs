@@ -75,20 +75,53 @@ pub(super) static STATUS: LazyLock<Words> = LazyLock::new(|| {
     )
 });
 
-/// Names under which "no" may forbid messages.
-pub(super) static PERHAPS_OPT_IN: LazyLock<Words> = LazyLock::new(|| {
+/// Words that other tools put around the names of their custom fields. They are tried before
+/// [`QUALIFIERS`], so a qualifier that begins with one of them is repeated here.
+pub(super) static FIELDS: LazyLock<Words> = LazyLock::new(|| {
     Words::new(
-        "marketing, newsletter, subscribe, subscription, permission, GDPR, LGPD, accepts, \
-         acepta, aceita, autoriza, inscrito, iscritto, abonné, Zustimmung, berlangganan, \
-         izin, onay, подписка, مشترك, اشتراك",
+        "custom, customer, field, fields, property, properties, attribute, attributes, cf, hs, \
+         by, via, list, texts, promos, alerts, notifications, رسائل",
     )
 });
 
-/// Names under which "yes" may forbid messages, and states that may.
-pub(super) static PERHAPS_OPT_OUT: LazyLock<Words> = LazyLock::new(|| {
+/// Names under which "yes" stops marketing, and statuses that do. The word "block" is not among
+/// them, because it is also a part of an address.
+pub(super) static BLOCKED: LazyLock<Words> = LazyLock::new(|| {
     Words::new(
-        "blocked, banned, stop, stopped, cleaned, do not, baja, bloqueado, bloqué, gesperrt, \
-         محظور, غير مشترك",
+        "blocked, banned, stopped, block WhatsApp, WhatsApp block, block SMS, block messages, \
+         block marketing, block broadcast, stop WhatsApp, stop SMS, stop messages, stop marketing, \
+         stop promotions, baja, bloqueado, bloquear, bloqué, gesperrt, bloccato, geblokkeerd, \
+         engellendi, diblokir, заблокирован, محظور, حظر, موقوف, إيقاف الرسائل",
+    )
+});
+
+/// Tags and cells that stop marketing in any column, as those of [`OPT_OUT`] do.
+pub(super) static STOP_MARKS: LazyLock<Words> = LazyLock::new(|| {
+    Words::new(
+        "stop, stopped, no WhatsApp, no SMS, no messages, no promotions, no offers, descadastrar, \
+         غير مشترك, إيقاف الرسائل",
+    )
+});
+
+/// As in the tags `whatsapp-opt-out` and `Unsubscribed from SMS`.
+pub(super) static AROUND_STOP_MARKS: LazyLock<Words> =
+    LazyLock::new(|| Words::new("WhatsApp, WA, SMS, marketing, promotions, messages, from, of"));
+
+/// Statuses and answers that are neither consent nor a refusal.
+pub(super) static UNDECIDED: LazyLock<Words> = LazyLock::new(|| {
+    Words::new(
+        "pending, unconfirmed, inactive, disabled, cleaned, archived, checked, unchecked, maybe, \
+         pendiente, pendente, inactivo, inativo, inactif, en attente, inaktiv, ausstehend, \
+         غير نشط, قيد الانتظار",
+    )
+});
+
+/// Parts of longer answers, such as "I do not agree".
+pub(super) static AGREEMENT: LazyLock<Words> = LazyLock::new(|| {
+    Words::new(
+        "agree, accept, decline, consent, subscrib, opt in, opted, opt out, acepto, quiero, \
+         suscri, aceito, concordo, autorizo, quero, inscrit, abonné, einverstanden, angemeldet, \
+         setuju, kabul, соглас, подписан, أوافق, موافق, أرغب, مشترك, 同意",
     )
 });
 
@@ -117,13 +150,15 @@ pub(super) static DECLINED: LazyLock<Words> = LazyLock::new(|| {
 pub(super) static YES: LazyLock<Words> = LazyLock::new(|| {
     Words::new(
         "yes, y, true, t, on, sí, sim, s, verdadero, verdadeiro, oui, vrai, ja, wahr, waar, \
-         vero, evet, doğru, ya, benar, да, истина, نعم, صحيح, ہاں, بله, हाँ, हां",
+         vero, evet, doğru, ya, benar, да, истина, نعم, صحيح, ہاں, بله, हाँ, हां, \
+         tak, da, igen, kyllä, ναι, так, כן, ndiyo, iya, ใช่, হ্যাঁ, 是, はい, 예",
     )
 });
 
 pub(super) static NO: LazyLock<Words> = LazyLock::new(|| {
     Words::new(
         "no, n, false, f, off, não, falso, non, faux, nein, falsch, nee, onwaar, hayır, \
-         yanlış, tidak, salah, нет, ложь, لا, خطأ, نہیں, خیر, नहीं",
+         yanlış, tidak, salah, нет, ложь, لا, خطأ, نہیں, خیر, नहीं, nie, nej, nei, nem, όχι, ні, \
+         לא, hapana, không, ไม่, না, 否, いいえ, 아니요",
     )
 });

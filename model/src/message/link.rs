@@ -1,8 +1,15 @@
-//! URLs in messages: the characters that they may contain, and the names of their files.
+//! URLs in messages: the characters that they may contain, the ends of the links of buttons, and
+//! the names of files.
 
 use std::fmt::Write as _;
 
 use super::limits::MAX_FILE_NAME;
+
+mod button;
+mod file_kind;
+
+pub use button::button_end;
+pub use file_kind::is_of_other_kind;
 
 /// Characters besides letters and digits that a path, query or fragment may contain (RFC 3986).
 const URL_SIGNS: &[u8] = b"-._~!$&'()*+,;=:@/?#";
@@ -12,6 +19,16 @@ pub fn is_url(text: &str) -> bool {
         let is_http = |known: &&str| scheme.eq_ignore_ascii_case(known);
         ["https", "http"].iter().any(is_http) && !rest.is_empty()
     })
+}
+
+/// Returns a link without `https://` and `www.`, and with its host in small letters, so that the
+/// usual ways to write one link give the same text.
+fn without_scheme(link: &str) -> String {
+    let rest = link.split_once("://").filter(|_| is_url(link));
+    let rest = rest.map_or(link, |(_, rest)| rest);
+    let (host, path) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
+    let host = host.to_ascii_lowercase();
+    [host.trim_start_matches("www."), path].concat()
 }
 
 /// Percent-encodes what a URL cannot contain. Text that is encoded already stays the same.

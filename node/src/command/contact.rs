@@ -155,13 +155,17 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
             if dry_run {
                 output::warning("This is a dry run: no contact is added or changed.");
                 let call = PreviewContactImport::call()
+                    .only(&list.only)
                     .group_id(group)
                     .country(country);
                 return list
                     .import(&client, call.update_names(update_names), json)
                     .await;
             }
-            let call = ImportContacts::call().group_id(group).country(country);
+            let call = ImportContacts::call()
+                .only(&list.only)
+                .group_id(group)
+                .country(country);
             return list
                 .import(&client, call.update_names(update_names), json)
                 .await;

@@ -23,6 +23,7 @@ use crate::output;
 
 pub(super) mod import;
 pub(super) mod upload;
+pub(super) mod warnings;
 
 /// Size of a request: about 10,000 rows. Far below the limit of the node, so that little is lost
 /// when a request is interrupted, and the progress is updated often.

@@ -189,13 +189,15 @@ fn describe(person: PersonDetail) -> String {
     } else {
         ""
     };
+    let moved = person.moved_to.as_ref();
+    let moved = moved.map_or_else(String::new, |new| format!("moved to   {}\n", shown(new)));
     let windows = joined(person.windows.iter().map(window).collect());
     let messages = match &oldest_first(person.messages)[..] {
         [] => "no messages\n".to_owned(),
         messages => output::table(messages, MESSAGE_COLUMNS),
     };
     format!(
-        "addresses  {}\nopted out  {}\nwindow     {}\n{capped}\n{messages}",
+        "addresses  {}\n{moved}opted out  {}\nwindow     {}\n{capped}\n{messages}",
         shown(&person.addresses),
         opt_outs.as_deref().unwrap_or("no"),
         windows.as_deref().unwrap_or("closed"),

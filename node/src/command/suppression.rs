@@ -103,6 +103,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<SuppressionAction>) -> Re
         } => add(&client, input::lines(recipients)?, &options, json).await?,
         SuppressionAction::Import { mut list, options } => {
             let call = ImportSuppressions::call()
+                .only(&list.only)
                 .scope(options.scope)
                 .reason(options.reason)
                 .country(options.country);

@@ -22,7 +22,7 @@ fn cancelled_rest_is_sent_with_another_text() {
     assert_eq!([&second["taken"], &second["excluded"]], [1, 1]);
     let id = second["id"].to_string();
     let report = zajil(folder.path(), &["batch", "report", &id, "--list-columns"]);
-    assert!(report.trim_end().ends_with(",Baha"), "{report}");
+    assert!(report.trim_end().ends_with(",Baha,"), "{report}");
 }
 
 #[test]

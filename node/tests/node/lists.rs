@@ -6,6 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use serde_json::Value;
+use zajil_model::problem;
 
 use super::process::{Running, json, result, run_with, spawn, stderr, zajil};
 
@@ -161,4 +162,25 @@ fn import_of_opt_outs_fails_if_every_row_is_left_out() {
 
     assert_eq!(output.status.code(), Some(1));
     assert!(stderr(&output).contains("no opt-out was imported"));
+}
+
+#[test]
+fn warnings_are_about_the_whole_list_and_not_about_its_pieces() {
+    let folder = tempfile::tempdir().unwrap();
+    let _node = Running::start(folder.path());
+    // With these notes, the command uploads the list in three pieces.
+    let note = "x".repeat(1_000);
+    let rows = String::from_iter((0..2_500).map(|row| format!("+96650222{row:04},{note},No,\n")));
+    let list = format!("phone,name,Wants offers,Member\n{rows}+966501110001,Sara,Yes,No\n");
+    let arguments = [&SEND[..], &["-", "--only", "wants offers=yes"]].concat();
+
+    let output = run_with(folder.path(), &arguments, list);
+
+    assert_eq!(counts(&json(&output.stdout)), [2_501, 1, 0, 0]);
+    let warnings = stderr(&output);
+    let named = problem::answers_ignored("`Member`").to_string();
+    let left_out = problem::rows_without_consent("`Wants offers`", 2_500).to_string();
+    assert!(warnings.contains(&named) && warnings.contains(&left_out));
+    let unmet = problem::condition_unmet("wants offers=yes", "`No`").to_string();
+    assert!(!warnings.contains(&unmet), "{warnings}");
 }

@@ -78,6 +78,11 @@ pub(crate) fn put_result(out: &mut Vec<u8>, result: MessageResult) {
             out.push(3);
             out.extend(charge.to_bytes());
         }
+        MessageResult::LastTap { first, last } => {
+            out.push(4);
+            out.extend(first.0.get().to_be_bytes());
+            out.extend(last.0.get().to_be_bytes());
+        }
     }
 }
 
@@ -85,13 +90,19 @@ pub(crate) fn read_result(reader: &mut Reader<'_>) -> Result<MessageResult, Stor
     Ok(match reader.byte()? {
         0 => MessageResult::Replied,
         1 => MessageResult::OptedOut,
-        2 => {
-            let key = u16::from_be_bytes(reader.array()?).try_into();
-            MessageResult::Tapped(ButtonKey(key.map_err(|_| reader.fault("button 0"))?))
-        }
+        2 => MessageResult::Tapped(read_button(reader)?),
         3 => MessageResult::Billed(Charge::from_bytes(reader.array()?)),
+        4 => MessageResult::LastTap {
+            first: read_button(reader)?,
+            last: read_button(reader)?,
+        },
         kind => return Err(reader.fault(format!("result {kind}"))),
     })
+}
+
+fn read_button(reader: &mut Reader<'_>) -> Result<ButtonKey, StoreError> {
+    let key = u16::from_be_bytes(reader.array()?).try_into();
+    Ok(ButtonKey(key.map_err(|_| reader.fault("button 0"))?))
 }
 
 pub(crate) fn put_failure(out: &mut Vec<u8>, failure: Failure) {

@@ -56,6 +56,8 @@ struct RunEffects {
     /// Change of the number of messages that the channel holds back.
     held_back: i64,
     results: Vec<MessageResult>,
+    /// Results that later ones have replaced: only last taps.
+    replaced_results: Vec<MessageResult>,
     feed: Vec<StatusChange>,
     /// Messages whose place in the schedule has changed, with the old and the new due time.
     rescheduled: Vec<(MessageId, Option<Timestamp>, Option<Timestamp>)>,
@@ -86,6 +88,9 @@ fn apply_run(block: &mut Block, slot_index: usize, changes: &[impl StateChange])
             .note(id, dated, DatedStatus::of(state, created));
         if state.results != results {
             effects.results.extend(state.results.since(results));
+            effects
+                .replaced_results
+                .extend(results.since(state.results));
         }
         if state.final_failure() != failure {
             effects.failures.push((id, failure, state.final_failure()));
@@ -204,6 +209,9 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
             .results
             .iter()
             .for_each(|result| of_day.results.add(*result, 1));
+        for result in &effects.replaced_results {
+            of_day.results.remove_one(*result);
+        }
         for &(example, old, new) in &effects.failures {
             if let Some(failure) = old {
                 of_day.failures.remove_one(failure);

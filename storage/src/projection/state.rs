@@ -3,7 +3,7 @@
 //! A message needs a few bytes. Consecutive messages without outcomes share one entry.
 
 use zajil_model::lifecycle::{MessageState, Status};
-use zajil_model::results::MessageResults;
+use zajil_model::results::{MessageResult, MessageResults};
 use zajil_model::time::Timestamp;
 
 use crate::StoreError;
@@ -103,7 +103,13 @@ fn encode_one(out: &mut Vec<u8>, state: &MessageState, base: Timestamp) {
 fn put_results(out: &mut Vec<u8>, results: MessageResults) {
     varint::put_signed(out, results.replied_at().unwrap_or_default().as_seconds());
     out.push(results.all().count() as u8);
-    results.all().for_each(|result| put_result(out, result));
+    for result in results.all() {
+        put_result(out, result);
+        if let MessageResult::LastTap { .. } = result {
+            let tapped_at = results.time_for(result).unwrap_or_default();
+            varint::put_signed(out, tapped_at.as_seconds());
+        }
+    }
 }
 
 fn read_results(reader: &mut Reader<'_>) -> Result<MessageResults, StoreError> {
@@ -112,7 +118,12 @@ fn read_results(reader: &mut Reader<'_>) -> Result<MessageResults, StoreError> {
         Timestamp::from_seconds(reader.signed()?),
     );
     for _ in 0..reader.byte()? {
-        results.add(read_result(reader)?, at);
+        match read_result(reader)? {
+            tap @ MessageResult::LastTap { .. } => {
+                results.add(tap, Timestamp::from_seconds(reader.signed()?));
+            }
+            result => results.add(result, at),
+        }
     }
     Ok(results)
 }

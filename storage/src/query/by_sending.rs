@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use zajil_model::id::InstanceId;
 use zajil_model::lifecycle::{MessageState, Status};
 use zajil_model::refusal::Failure;
-use zajil_model::results::MessageResult;
+use zajil_model::results::{ButtonKey, MessageResult};
 use zajil_model::time::Day;
 
 use super::StatusCounts;
@@ -17,6 +17,9 @@ pub struct DayFilter {
     /// A message must have one of them. Only for a batch, like `failure`.
     pub results: Option<Vec<MessageResult>>,
     pub failure: Option<Failure>,
+    /// The last tap of a message must be on one of them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_buttons: Option<Vec<ButtonKey>>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,7 +33,12 @@ impl DayFilter {
     /// Checks all but the day.
     pub fn matches(&self, state: &MessageState) -> bool {
         let results = self.results.as_ref();
+        let is_last = |button: &ButtonKey| state.results.last_button() == Some(*button);
         self.statuses.contains(&state.status)
+            && self
+                .last_buttons
+                .as_ref()
+                .is_none_or(|wanted| wanted.iter().any(is_last))
             && results.is_none_or(|wanted| state.results.all().any(|own| wanted.contains(&own)))
             && self
                 .failure

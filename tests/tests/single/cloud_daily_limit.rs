@@ -73,6 +73,8 @@ async fn batch_gets_the_daily_limit_that_its_preview_forecasts() -> Result<()> {
         later.text()
     );
     assert!(!started.to_string().contains(r#""code":"queue_shared""#));
+    assert!(later.text().contains(r#""code":"daily_limit_used""#));
+    assert!(!started.to_string().contains("daily_limit_used"));
 
     let mut new = instance_request("other-waba", &phone_number_id(5));
     let settings = &mut new["transport_settings"];

@@ -84,6 +84,7 @@ const WORDS_AFTER_0_4: &[&str] = &[
     // Outcomes of an audience, which a response has only if a request has named them.
     "failed",
     "expired",
+    "last_tapped",
     // The reason of a refused start, which only a client that sets `max_people` sees.
     "too_many_people",
 ];

@@ -28,6 +28,7 @@ impl LocalUpload {
             refused,
             zones,
             cells,
+            ..
         } = converted;
         // The cache is invalid until the outcome of the write is known.
         let recipients = self.cache.recipients.take();

@@ -6,10 +6,12 @@ use zajil_model::batch::BatchState;
 use zajil_model::lifecycle::Status;
 use zajil_model::marketing_cap::USE_WITHIN;
 use zajil_model::message::{Message, Payload, TemplateMessage};
+use zajil_model::problem;
 use zajil_model::refusal::Reason;
 use zajil_transport::{Quality, TransportEvent};
 
 use super::{like_meta, seconds};
+use crate::support::batches::rows;
 use crate::support::people::{person, report, written};
 use crate::support::{World, text};
 
@@ -113,4 +115,39 @@ async fn share_of_the_limit_is_left_to_single_messages() {
         .await;
     seconds(2).await;
     assert_eq!(world.whatsapp.frames().len(), 250);
+}
+
+#[tokio::test(start_paused = true)]
+async fn draft_is_warned_of_places_that_other_batches_take() {
+    let world = limited_to_250().await;
+    let batches = world.engine.batches();
+    let create = async |start_at| {
+        let mut new = world.offer_batch();
+        new.start_at = start_at;
+        batches.create(world.account, new).await.unwrap().record
+    };
+    let warning = async |start_at, rows| {
+        let draft = create(start_at).await;
+        batches.used_daily_limit(&draft, Some(rows)).await.unwrap()
+    };
+    assert_eq!(warning(None, 300).await, None);
+
+    world.start_batch(world.offer_batch(), 200).await;
+    seconds(10).await;
+    let later = Some(world.clock.now() + 2 * DAY);
+
+    assert_eq!(warning(None, 50).await, None);
+    let used = problem::daily_limit_used(200, 250);
+    assert_eq!(warning(None, 51).await, Some(used));
+    assert_eq!(warning(later, 51).await, None);
+
+    let scheduled = create(later).await;
+    let mut upload = batches
+        .upload(world.account, scheduled.id, 0)
+        .await
+        .unwrap();
+    upload.append_rows(rows(0, 240)).await.unwrap();
+
+    let planned = problem::daily_limit_used(240, 250);
+    assert_eq!(warning(later, 51).await, Some(planned));
 }

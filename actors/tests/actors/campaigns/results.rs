@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use zajil_model::inbound::InboundMessage;
+use zajil_model::inbound::{InboundMessage, Selected};
 use zajil_model::lifecycle::Status;
 use zajil_model::refusal::{Reason, Refusal};
-use zajil_model::results::{Charge, MessageResult, PriceCategory, REPLY_WITHIN};
+use zajil_model::results::{ButtonKey, Charge, MessageResult, PriceCategory, REPLY_WITHIN};
 use zajil_transport::TransportEvent;
 
 use super::{like_meta, seconds};
@@ -151,4 +151,34 @@ async fn reply_counts_only_after_the_ack_of_its_row() {
 
     let results: Vec<_> = world.batch(id).await.results.all().collect();
     assert_eq!(results, [(MessageResult::Replied, 1)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn last_tap_counts_by_its_time_and_survives_a_restart() {
+    let mut world = like_meta().await;
+    let id = world.start_batch(world.offer_batch(), 2).await;
+    seconds(60).await;
+    let now = world.clock.now();
+    let tap = |person, label: &str, age| InboundMessage {
+        kind: InboundMessage::TEMPLATE_BUTTON.into(),
+        selected: Some(Selected {
+            id: label.into(),
+            title: label.into(),
+        }),
+        ..written(&nth_person(person), label, now - Duration::from_secs(age))
+    };
+
+    for taps in [
+        vec![tap(0, "Monday", 30), tap(0, "Friday", 20)],
+        vec![tap(0, "Sunday", 10), tap(1, "Sunday", 10)],
+        vec![tap(1, "Monday", 30)],
+    ] {
+        report(&world.engine, &world.instance, taps).await.unwrap();
+        world.crash_and_restart().await;
+    }
+
+    let results = world.batch(id).await.results;
+    let [monday, sunday] = ["Monday", "Sunday"].map(ButtonKey::of);
+    assert_eq!(Vec::from_iter(results.last_taps()), [(sunday, 2)]);
+    assert_eq!(results.of(MessageResult::Tapped(monday)), 1);
 }

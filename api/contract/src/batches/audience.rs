@@ -37,10 +37,12 @@ request_body! {
     pub struct EarlierRows {
         /// Id of the batch.
         batch_id: i64,
-        /// `all`, `delivered`, `read`, `not_read`, `replied`, `tapped`, `cancelled`, `failed` or
-        /// `expired`. With one of the last three, the new batch is another attempt of the campaign.
+        /// `all`, `delivered`, `read`, `not_read`, `replied`, `tapped`, `last_tapped`, `cancelled`,
+        /// `failed` or `expired`. With one of the last three, the new batch is another attempt of
+        /// the campaign.
         outcome: RowOutcome,
-        /// With `tapped`: the label of the button. Default: any button.
+        /// With `tapped`: the label of the button that was tapped first. With `last_tapped`: of the
+        /// one that was tapped last. Default: any button.
         button: Option<Text<1, MAX_NAME>>,
         /// Whether each row has the best outcome among all attempts of the batch. Default: false.
         with_attempts: Option<bool>,
@@ -85,7 +87,7 @@ pub struct ExcludedRows {
     pub batch_id: u64,
     /// Which of its rows.
     pub outcome: words::RowOutcome,
-    /// With `tapped`: the label of the button.
+    /// With `tapped` or `last_tapped`: the label of the button.
     pub button: Option<String>,
     /// Whether each row has the best outcome among all attempts of the batch.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -13,6 +13,7 @@ use super::audience::means_exclude;
 use super::{Audience, AutoPauseRules, MaxPeople, SendingHoursFields};
 use crate::channel_templates::BatchTemplate;
 use crate::instances::RateFields;
+use crate::lists::Conditions;
 use crate::media::MediaChoice;
 use crate::sends::{Parameters, Ttl};
 use crate::validate::ObjectReader;
@@ -73,6 +74,10 @@ request_body! {
         /// `phone`, or the only column with a usual name.
         #[schema(example = "Mobile")]
         recipient_column: Option<Text<1, MAX_NAME>>,
+        /// Takes only the rows that have a value in a column, in all lists and audiences of the
+        /// batch. Each item is `COLUMN=VALUE`. A row needs one of the values of each column.
+        /// `COLUMN=*` takes every row, whatever the column says about consent.
+        only: Option<Conditions>,
         /// Language of amounts and dates in workbooks whose formats name none.
         /// Default: the account's, or else English.
         list_language: Option<Language>,

@@ -31,12 +31,16 @@ pub struct Preview {
     /// Hidden or filtered rows that would be left out. They are not among `rows`.
     #[schema(required = false)]
     pub hidden: u64,
-    /// Rows that a column of consent would leave out. They are among `counts.suppressed`.
+    /// Rows that a column of consent or `only` would leave out. They are among `counts.suppressed`.
     #[serde(default)]
     pub left_out: u64,
     /// Columns that were read as consent.
     #[serde(default)]
     pub consent_columns: Vec<String>,
+    /// Columns about which you can decide with `only`: those that look like yes and no, those whose
+    /// meaning Zajil has guessed, and those that `only` names already.
+    #[serde(default)]
+    pub answer_columns: Vec<AnswerColumn>,
     /// Rows that the marketing cap would skip. They are among `counts.taken`, but not in `cost`.
     #[serde(default)]
     pub capped: u64,
@@ -64,6 +68,15 @@ pub struct Preview {
     pub expires_at: Option<ApiTime>,
     /// Estimated number of rows that would expire before their turn. `null` if `eta` is.
     pub expiring: Option<u64>,
+}
+
+/// A column that may say who wants messages.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct AnswerColumn {
+    /// Name of the column.
+    pub column: String,
+    /// Its first different values, at most 12.
+    pub values: Vec<String>,
 }
 
 /// Number of rows by result.
@@ -106,4 +119,30 @@ pub struct Sample {
     pub recipient: String,
     /// Text that the recipient would read.
     pub text: String,
+    /// The file of the message or its header, and those of its cards.
+    #[serde(default)]
+    pub files: Vec<SampleFile>,
+    /// The buttons that open a link, also those of cards.
+    #[serde(default)]
+    pub buttons: Vec<SampleButton>,
+}
+
+/// A file that a recipient would get.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct SampleFile {
+    /// How WhatsApp shows it, such as `image`, `video` or `document`.
+    pub kind: String,
+    /// The link from which Meta would download it. `null` for a stored file.
+    pub link: Option<String>,
+    /// Of a stored file: the name that the recipient sees, or else its type, such as `image/png`.
+    pub stored: Option<String>,
+}
+
+/// A button that opens a link.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct SampleButton {
+    /// Its label.
+    pub label: String,
+    /// The whole link, with the value of the row.
+    pub link: String,
 }

@@ -60,6 +60,9 @@ pub struct BatchSummary {
     pub recipient_column: Option<String>,
     /// Language of amounts and dates in workbooks whose formats name none.
     pub list_language: Option<String>,
+    /// The rows that it takes, as conditions of the form `COLUMN=VALUE`.
+    #[serde(default)]
+    pub only: Vec<String>,
     /// Time at which the batch starts automatically.
     pub start_at: Option<ApiTime>,
     /// Target completion time.
@@ -180,6 +183,9 @@ pub struct BatchDetail {
     /// Rows by the first button that their recipient tapped.
     #[schema(required = false)]
     pub button_taps: Vec<ButtonTaps>,
+    /// The same rows by the last button that their recipient tapped.
+    #[serde(default)]
+    pub last_button_taps: Vec<ButtonTaps>,
     /// Rows whose recipient then opted out.
     #[schema(required = false)]
     pub opt_outs: u64,

@@ -2,7 +2,9 @@
 
 use serde_json::{Map, Value};
 use utoipa::openapi::{Array, Object, RefOr, Schema};
-use zajil_model::channel_template::{MAX_COMPONENTS, MAX_NAME, TemplateCategory, TemplateSlots};
+use zajil_model::channel_template::{
+    MAX_COMPONENTS, MAX_NAME, TemplateCategory, TemplateComponents, TemplateSlots,
+};
 use zajil_model::problem::{self, Problem};
 
 use super::{MAX_STOP_BUTTONS, StopButtonChoice};
@@ -211,6 +213,21 @@ impl FromValue for TemplateCategory {
 pub struct Components(pub Box<str>);
 
 impl Components {
+    /// Returns the JSON with whole links in buttons shortened to their ends, and reports a link
+    /// that does not fit its button. `path_prefix` stands before the name of this field.
+    pub fn with_short_links(
+        &self,
+        template: &TemplateComponents,
+        path_prefix: &str,
+        report: &mut ValidationReport,
+    ) -> Box<str> {
+        template.with_short_links(&self.0).unwrap_or_else(|rule| {
+            let path = format!("{path_prefix}{}", rule.field().unwrap_or_default());
+            report.add_error(path, rule);
+            self.0.clone()
+        })
+    }
+
     /// Reports the parts of the template that get no parameters. `path` is that of this field.
     pub fn require_parts(&self, slots: &TemplateSlots, path: &str, report: &mut ValidationReport) {
         let missing = slots.missing_parts(&self.0);

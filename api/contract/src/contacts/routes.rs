@@ -8,7 +8,7 @@ use super::{
     Contact, ContactChange, ContactGroup, ContactGroupName, ContactSelection, MAX_WORDS,
     MembersChanged, NewContact,
 };
-use crate::lists::{Imported, IncludesHiddenRows, ListName};
+use crate::lists::{Conditions, Imported, IncludesHiddenRows, ListName};
 use crate::page::Paged;
 use crate::route::Access::KeyOrUser;
 use crate::route::{Content, Grant, Nothing, about, routes};
@@ -201,6 +201,7 @@ routes! {
         query: [
             group_id: i64 = "Group of the rows that name none",
             recipient_column: ListName = (about::LIST_COLUMN),
+            only: Conditions = (about::ONLY),
             worksheet: ListName = (about::WORKSHEET),
             country: Country = (about::COUNTRY),
             hidden_rows: IncludesHiddenRows = "What happens to hidden and filtered rows of \
@@ -229,6 +230,7 @@ routes! {
         query: [
             group_id: i64 = "Group of the rows that name none",
             recipient_column: ListName = (about::LIST_COLUMN),
+            only: Conditions = (about::ONLY),
             worksheet: ListName = (about::WORKSHEET),
             country: Country = (about::COUNTRY),
             hidden_rows: IncludesHiddenRows = "What happens to hidden and filtered rows of \

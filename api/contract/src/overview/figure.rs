@@ -19,6 +19,7 @@ const FIGURES: &[(&str, Figure)] = &[
     ("replied", Figure::Result(MessageResult::Replied)),
     ("opted_out", Figure::Result(MessageResult::OptedOut)),
     ("tapped", Figure::Taps),
+    ("last_tapped", Figure::LastTaps),
 ];
 
 /// The messages that are counted in one figure of a batch, such as those that were not read.
@@ -27,8 +28,10 @@ pub enum Figure {
     Status(Status),
     Statuses(&'static [Status]),
     Result(MessageResult),
-    /// The messages in which a button was tapped.
+    /// The messages in which a button was tapped, by the first tap.
     Taps,
+    /// The same messages by the last tap.
+    LastTaps,
 }
 
 impl FromValue for Figure {

@@ -59,9 +59,10 @@ routes! {
         access: User(Viewer),
         query: [
             status: Figure = "A status, or accepted (sent, delivered, read), reached (delivered, \
-                read), not_read or waiting. With batch_id also replied, opted_out or tapped",
+                read), not_read or waiting. With batch_id also replied, opted_out, tapped or \
+                last_tapped",
             batch_id: BatchId = "Only rows of this batch",
-            button: String = "With tapped: the label of the button",
+            button: String = "With tapped or last_tapped: the label of the button",
             reason: Reason = "With batch_id: only rows that failed for this reason",
             code: Whole<u64, 0, MAX_CODE> = "With reason: the error code of the channel, if it \
                 gave one",
@@ -75,7 +76,10 @@ routes! {
         ],
         query_rule: |query, form| {
             form.check_period(query.from, query.to);
-            let is_of_batch = matches!(query.status, Some(Figure::Result(_) | Figure::Taps));
+            let is_of_batch = matches!(
+                query.status,
+                Some(Figure::Result(_) | Figure::Taps | Figure::LastTaps)
+            );
             if (is_of_batch || query.reason.is_some()) && query.batch_id.is_none() {
                 form.require("batch_id");
             }

@@ -20,6 +20,10 @@ pub struct PersonDetail {
     /// The address that you asked for, then the phone numbers and user ids that WhatsApp has
     /// reported together with it.
     pub addresses: Vec<String>,
+    /// The new phone number or user id, if WhatsApp has announced that the person left this
+    /// address.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub moved_to: Option<String>,
     /// Name of their contact, or else the one that they have chosen in WhatsApp. An API key gets the
     /// first only with `manage_contacts`.
     pub name: Option<String>,

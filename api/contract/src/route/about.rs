@@ -15,10 +15,11 @@ pub(crate) const LIST: &str = "Rows as JSON objects (one per line), as CSV with 
 pub(crate) const LIST_COLUMN: &str =
     "Column with the phone numbers. Default: the only one with a usual name";
 pub(crate) const ONE_INSTANCE: &str = "Id or name of an instance. Default: all instances";
-
-pub(crate) const REAL_ONLY: &str = "Leaves out the messages of simulated instances";
+pub(crate) const ONLY: &str = "Takes only the rows that have a value in a column, written as \
+    `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says";
 pub(crate) const PAGE: &str = "Page number, from 1";
 pub(crate) const PER_PAGE: &str = "Entries on a page: 50 by default, at most 200";
+pub(crate) const REAL_ONLY: &str = "Leaves out the messages of simulated instances";
 pub(crate) const WORKBOOK: &str =
     "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
 pub(crate) const WORKSHEET: &str = "Name of the worksheet, if several have phone numbers";

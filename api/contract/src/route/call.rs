@@ -38,7 +38,7 @@ impl<R: Route> Call<R> {
         }
     }
 
-    /// Adds a parameter to the query, unless its value is null.
+    /// Adds a parameter to the query, unless its value is null. A list repeats the parameter.
     pub(crate) fn with_parameter(mut self, name: &str, value: impl Serialize) -> Self {
         add_parameter(&mut self.target, name, super::fields::to_value(value));
         self
@@ -62,6 +62,12 @@ fn filled(path: &str, values: &[&dyn Display]) -> String {
 fn add_parameter(target: &mut String, name: &str, value: Value) {
     let text = match value {
         Value::Null => return,
+        Value::Array(items) => {
+            for item in items {
+                add_parameter(target, name, item);
+            }
+            return;
+        }
         Value::String(text) => text,
         other => other.to_string(),
     };

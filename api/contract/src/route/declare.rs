@@ -175,12 +175,9 @@ macro_rules! routes {
 
         impl route::FromQuery for Query {
             fn read(form: &mut $crate::validate::ObjectReader<'_, '_>) -> Self {
-                #[allow(unused_imports, reason = "a route may have a page but no other parameter")]
-                use $crate::validate::typed::FromValue;
-
                 let query = Self {
                     $(page: $crate::page::PageQuery::<$page_key>::read(form),)?
-                    $($filter: form.optional(stringify!($filter), FromValue::from_value),)*
+                    $($filter: form.parameter(stringify!($filter)),)*
                 };
                 $(route::apply_rule(&query, form, $rule);)?
                 query

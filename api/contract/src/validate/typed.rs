@@ -23,6 +23,9 @@ pub trait FromValue: Sized {
     /// Whether an empty text is a value of its own. Otherwise, it leaves an optional field out.
     const KEEPS_EMPTY: bool = false;
 
+    /// Whether the value is a list. A query repeats the parameter for each item.
+    const IS_LIST: bool = false;
+
     /// The example of each field of this type in the API reference.
     const EXAMPLE: Option<&str> = None;
 

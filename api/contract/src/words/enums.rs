@@ -67,7 +67,7 @@ words! {
     Role: access::Role { Admin, Sender, Viewer }
     /// Which rows of an earlier batch an audience has.
     RowOutcome: batch::audience::RowOutcome {
-        All, Delivered, Read, NotRead, Replied, Tapped, Cancelled, Failed, Expired,
+        All, Delivered, Read, NotRead, Replied, Tapped, LastTapped, Cancelled, Failed, Expired,
     }
     /// Status of a message.
     Status: lifecycle::Status {

@@ -1,9 +1,9 @@
-//! Sample messages of a preview, as their recipients would read them.
+//! Sample messages of a preview, as their recipients would get them.
 
 use zajil_actors::batch::ChosenTemplate;
-use zajil_contract::batches::Sample;
-use zajil_model::channel_template::{Component, TemplateComponents};
-use zajil_model::message::{Message, Payload, TemplateMessage};
+use zajil_contract::batches::{Sample, SampleButton, SampleFile};
+use zajil_model::channel_template::{Component, LinkButton, TemplateComponents};
+use zajil_model::message::{MediaKind, MediaMessage, Message, Payload};
 use zajil_model::template::Template;
 
 /// `template` is the approved template, if the batch sends one.
@@ -12,22 +12,60 @@ pub(super) fn show_sample(
     message: &Message,
     template: Option<&ChosenTemplate>,
 ) -> Sample {
-    let text = match (&message.payload, template) {
-        (Payload::Template(values), Some(chosen)) => filled(&chosen.template.components, values),
-        (payload, _) => payload.headline().to_owned(),
-    };
-    Sample {
+    let mut sample = Sample {
         row,
         recipient: message.recipient.to_string(),
-        text,
+        text: message.payload.headline().to_owned(),
+        files: Vec::new(),
+        buttons: Vec::new(),
+    };
+    match (&message.payload, template) {
+        (Payload::Template(values), Some(chosen)) => {
+            let given = TemplateComponents::parse(values.components.as_deref().unwrap_or_default());
+            let template = chosen.template.components();
+            let stored = values.header.as_deref().map(show_stored_file);
+            let linked = given.file_links().into_iter().map(show_linked_file);
+            sample.text = filled(&template, &given);
+            sample.files = stored.into_iter().chain(linked).collect();
+            sample.buttons = template
+                .link_buttons(&given)
+                .iter()
+                .map(show_button)
+                .collect();
+        }
+        (Payload::Media(media), _) => sample.files.push(show_stored_file(media)),
+        _ => {}
+    }
+    sample
+}
+
+fn show_stored_file(media: &MediaMessage) -> SampleFile {
+    let name = media.file_name.as_deref().unwrap_or(&media.file.mime_type);
+    SampleFile {
+        kind: media.kind.label().to_owned(),
+        link: None,
+        stored: Some(name.to_owned()),
     }
 }
 
-/// Fills the texts of an approved template with the values of a message. Each part of the template
-/// becomes a paragraph.
-fn filled(template: &str, message: &TemplateMessage) -> String {
-    let given = TemplateComponents::parse(message.components.as_deref().unwrap_or_default());
-    let template = TemplateComponents::parse(template);
+fn show_linked_file((kind, link): (MediaKind, &str)) -> SampleFile {
+    SampleFile {
+        kind: kind.label().to_owned(),
+        link: Some(link.to_owned()),
+        stored: None,
+    }
+}
+
+fn show_button(button: &LinkButton<'_>) -> SampleButton {
+    SampleButton {
+        label: button.button.text().to_owned(),
+        link: button.link(),
+    }
+}
+
+/// Fills the texts of an approved template with the values that a message gives. Each part of the
+/// template becomes a paragraph.
+fn filled(template: &TemplateComponents, given: &TemplateComponents) -> String {
     let texts = template
         .iter()
         .filter(|part| !part.text().is_empty())
@@ -59,16 +97,10 @@ mod tests {
             {"type":"BODY","text":"Hi {{1}}, {{2}} off"},{"type":"BUTTONS","buttons":[]}]"#;
         let values = r#"[{"type":"body","parameters":[{"type":"text","text":"Sara {{2}}"},
             {"type":"text","text":"20 %"}]}]"#;
-        let message = TemplateMessage {
-            name: "sale".into(),
-            language: "en".into(),
-            components: Some(values.into()),
-            header: None,
-            raw: None,
-        };
+        let [template, values] = [template, values].map(TemplateComponents::parse);
 
         assert_eq!(
-            filled(template, &message),
+            filled(&template, &values),
             "Sale\n\nHi Sara {{2}}, 20 % off"
         );
     }

@@ -34,6 +34,10 @@ pub(super) const REPORT_HEADER: [&str; 19] = [
     "billed_country",
 ];
 
+/// Comes behind the columns of the list, so that these keep the positions that they were released
+/// with.
+pub(super) const LAST_BUTTON: &str = "last_button";
+
 pub(super) struct OutcomeColumns {
     names: InstanceNames,
     buttons: ButtonLabels,
@@ -51,6 +55,13 @@ impl OutcomeColumns {
                 None => Box::new(|time| ApiTime(time).to_string()),
             },
         }
+    }
+
+    pub(super) fn last_button(&self, record: &MessageRecord) -> String {
+        let button = record.state.results.last_button();
+        button
+            .map(|key| self.buttons.label(key))
+            .unwrap_or_default()
     }
 
     /// `listed` is the row of the batch, and `record` the message that counts for it.

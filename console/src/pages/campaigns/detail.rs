@@ -8,7 +8,7 @@ use zajil_contract::messages::{GetMessage, ListMessages};
 use zajil_contract::stats::{Counts, InstanceStats};
 use zajil_contract::words::{BatchState, WaitReason};
 
-use super::people::tapped;
+use super::people::{last_tapped, tapped};
 use super::{is_scheduled, shown_state};
 use crate::failure::{Failure, Outcome};
 use crate::pages::numbers::{SIMULATOR, transport_of};

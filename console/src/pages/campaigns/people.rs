@@ -50,6 +50,10 @@ pub(super) fn tapped(visit: &Visit, button: &str) -> String {
     }
 }
 
+pub(super) fn last_tapped(visit: &Visit, button: &str) -> String {
+    visit.translate_with("{}, as the last answer", tapped(visit, button))
+}
+
 impl PeoplePage<'_> {
     fn figure(&self) -> &str {
         self.visit.form.text("status")
@@ -60,6 +64,7 @@ impl PeoplePage<'_> {
         match (self.figure(), visit.form.optional("button")) {
             ("", _) => visit.translate("Recipients").to_owned(),
             ("tapped", Some(button)) => tapped(visit, button),
+            ("last_tapped", Some(button)) => last_tapped(visit, button),
             (figure, _) => visit.word("figure", figure).to_owned(),
         }
     }
@@ -68,7 +73,11 @@ impl PeoplePage<'_> {
         let visit = self.visit;
         Field::new("status", visit.translate("Status"))
             .option("", visit.translate("All"))
-            .words(visit, "figure", &["replied", "tapped", "opted_out"])
+            .words(
+                visit,
+                "figure",
+                &["replied", "tapped", "last_tapped", "opted_out"],
+            )
             .words(visit, "figure", FIGURES)
             .kept(visit)
     }
@@ -103,6 +112,9 @@ impl PeoplePage<'_> {
             "not_read" | "delivered" | "sent" => RowOutcome::NotRead,
             "replied" => RowOutcome::Replied,
             "tapped" if self.visit.form.text("button") != OTHER_BUTTON => RowOutcome::Tapped,
+            "last_tapped" if self.visit.form.text("button") != OTHER_BUTTON => {
+                RowOutcome::LastTapped
+            }
             "cancelled" => RowOutcome::Cancelled,
             _ => return None,
         })

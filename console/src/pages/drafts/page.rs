@@ -2,7 +2,7 @@
 
 use askama::Template;
 use zajil_contract::batches::drafts::{Draft, DraftPreview};
-use zajil_contract::batches::{BatchSummary, ListBatches};
+use zajil_contract::batches::{BatchSummary, ListBatches, Sample};
 use zajil_contract::causes::{Cause, code};
 use zajil_contract::contacts::ListContactGroups;
 use zajil_contract::instances::{GetInstance, InstanceDetail};
@@ -35,6 +35,8 @@ struct StepPage<'a> {
     campaigns: Vec<BatchSummary>,
     tried: Option<DraftPreview>,
     warnings: Vec<Cause>,
+    /// The warning that other campaigns leave too little of the daily limit.
+    used_limit: Option<Cause>,
     /// The first number of the campaign.
     sender: Option<Box<InstanceDetail>>,
     /// What prevents a preview, and the step that can correct it.
@@ -76,6 +78,7 @@ pub(super) async fn render(request: &Visit, draft: Draft, step: Step) -> Outcome
         campaigns: Vec::new(),
         tried: None,
         warnings: Vec::new(),
+        used_limit: None,
         sender: None,
         problem: None,
     };
@@ -110,7 +113,9 @@ impl StepPage<'_> {
             self.warnings
                 .retain(|warning| warning.code != code::EMPTY_CELLS);
         }
-        // The forecast needs the schedule, and the review has better words for the daily limit.
+        // The forecast needs the schedule, and the review has its own place for the daily limit.
+        let is_used_limit = |warning: &mut Cause| warning.code == code::DAILY_LIMIT_USED;
+        self.used_limit = self.warnings.extract_if(.., is_used_limit).next();
         if self.step == Step::Recipients || self.binding_limit().is_some() {
             self.warnings
                 .retain(|warning| !ROWS_EXPIRE.contains(&warning.code.as_str()));
@@ -146,12 +151,53 @@ impl StepPage<'_> {
         self.request.form.has("typing") || (is_opened && self.request.head.method == "GET")
     }
 
-    /// Meta's daily limit, if the campaign has more people.
+    /// Meta's daily limit, if the campaign has more people than other campaigns leave of it.
     fn binding_limit(&self) -> Option<u32> {
         let tried = self.tried.as_ref()?;
-        tried
-            .daily_limit
-            .filter(|limit| u64::from(*limit) < tried.preview.counts.taken)
+        let is_binding = |limit: &u32| {
+            self.used_limit.is_some() || u64::from(*limit) < tried.preview.counts.taken
+        };
+        tried.daily_limit.filter(is_binding)
+    }
+
+    /// The conditions for the option `only` among which the sender can choose, with their labels.
+    /// The chosen ones are always among them, or else the next input would drop them from the form.
+    fn conditions(&self) -> Vec<(String, String)> {
+        let (visit, mut conditions) = (self.visit, Vec::new());
+        for answers in self.tried.iter().flat_map(|it| &it.preview.answer_columns) {
+            let values = answers.values.iter().map(String::as_str).chain(["*"]);
+            let values = values.filter(|value| !value.contains('='));
+            conditions.extend(values.map(|value| format!("{}={value}", answers.column)));
+        }
+        for chosen in visit.form.all("only") {
+            if !conditions.iter().any(|offered| offered == chosen) {
+                conditions.push(chosen.to_owned());
+            }
+        }
+        let labelled = |condition: String| {
+            let (column, value) = condition.rsplit_once('=').unwrap_or_default();
+            let value = match value {
+                "" => visit.translate("Empty cells"),
+                "*" => visit.translate("All rows, whatever it says"),
+                value => value,
+            };
+            let label = format!("\u{2068}{column}\u{2069}: \u{2068}{value}\u{2069}");
+            (condition, label)
+        };
+        conditions.into_iter().map(labelled).collect()
+    }
+
+    fn is_chosen(&self, condition: &str) -> bool {
+        self.visit.form.all("only").contains(&condition)
+    }
+
+    /// The API counts the rows that a column leaves out among those of people who have opted out.
+    fn opted_out_rows(&self) -> u64 {
+        self.tried
+            .as_ref()
+            .map_or(0, |DraftPreview { preview, .. }| {
+                preview.counts.suppressed.saturating_sub(preview.left_out)
+            })
     }
 
     /// Changes with the file, so that a script drops the choices for the earlier one.
@@ -197,7 +243,8 @@ impl StepPage<'_> {
     fn button(&self, prefix: &str) -> Option<(String, &str)> {
         let (form, name) = (&self.visit.form, format!("{prefix}button"));
         let label = form.optional(&name)?;
-        (form.text(&format!("{prefix}outcome")) == "tapped").then_some((name, label))
+        let outcome = form.text(&format!("{prefix}outcome"));
+        outcome.ends_with("tapped").then_some((name, label))
     }
 
     fn excluded(&self) -> Vec<String> {
@@ -257,13 +304,13 @@ impl StepPage<'_> {
         all
     }
 
-    /// Recipients with their messages.
-    fn samples(&self) -> Vec<(&str, Preview)> {
+    /// The first messages, each with how it looks.
+    fn samples(&self) -> Vec<(&Sample, Preview)> {
         let blank = self.composer.preview(self.visit);
         let filled = |text: &str| blank.with_sample(&text.replace('⟦', "{{").replace('⟧', "}}"));
         let samples = self.tried.iter().flat_map(|tried| &tried.preview.samples);
         samples
-            .map(|sample| (&*sample.recipient, filled(&sample.text)))
+            .map(|sample| (sample, filled(&sample.text)))
             .collect()
     }
 }

@@ -79,6 +79,12 @@ impl Plan {
         self.audience.is_some() || (self.source() == "file" && self.draft.list.is_some())
     }
 
+    /// Whether every variable has a value. Until then, the links of a preview are only stand-ins.
+    pub(super) fn is_filled(&self) -> bool {
+        let mut variables = self.composer.variables().into_iter();
+        variables.all(|name| parameter(&self.visit, name).is_some())
+    }
+
     /// Finds what is missing in a step. The API checks the rest.
     pub(super) fn check(&self, step: Step) -> Result<(), Failure> {
         let (visit, form, composer) = (&self.visit, &self.visit.form, &self.composer);
@@ -157,6 +163,8 @@ impl Plan {
             .country(form.optional("country"))
             .list_language(form.optional("list_language"))
             .recipient_column(form.optional("recipient_column"))
+            .only(form.all("only"))
+            .duplicates(form.optional("duplicates"))
             .exclude(&self.exclude)
             .instances([vec![&*composer.numbers.chosen], form.list("instances")].concat())
             .media(file.map(|file| MediaChoice::fields().media_id(file.id)));
@@ -202,7 +210,7 @@ impl Plan {
             let outcome = form.optional(&name("outcome")).unwrap_or("all");
             let button = form
                 .optional(&name("button"))
-                .filter(|_| outcome == "tapped");
+                .filter(|_| outcome.ends_with("tapped"));
             if let Some(id) = first.filter(|_| source != "groups")
                 && seen.insert((id, outcome, button))
             {

@@ -192,6 +192,6 @@ fn text(value: &Value) -> &str {
 }
 
 /// Meta accepts a number also as a string.
-fn number(value: &Value) -> Option<u64> {
+pub(super) fn number(value: &Value) -> Option<u64> {
     value.as_u64().or_else(|| value.as_str()?.parse().ok())
 }

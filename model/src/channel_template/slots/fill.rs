@@ -46,7 +46,7 @@ impl TemplateSlots {
         let given = |key: &str| value(key).filter(|value| !value.trim().is_empty());
         let (mut values, mut faults) = (Vec::with_capacity(self.slots.len()), Vec::new());
         for slot in &self.slots {
-            match slot.value(given) {
+            match slot.value(given, self.urls.get(&slot.key)) {
                 Ok(value) => values.extend(value.map(|value| (slot, value))),
                 Err(fault) => faults.push(fault),
             }
@@ -86,10 +86,12 @@ pub fn check_value(value: &str) -> Result<(), Problem> {
 }
 
 impl Slot {
-    /// Returns the value as the channel gets it. `None` if an optional parameter has none.
+    /// Returns the value as the channel gets it. `None` if an optional parameter has none. `url` is
+    /// the link of the button, if the slot is its variable.
     fn value(
         &self,
         given: impl Fn(&str) -> Option<String>,
+        url: Option<&String>,
     ) -> Result<Option<String>, ParameterFault> {
         let button = match self.part {
             Part::Button { kind, .. } => Some(kind),
@@ -102,20 +104,18 @@ impl Slot {
             None => return Err(ParameterFault::Missing(self.key.clone())),
         };
         let is_file = matches!(self.part, Part::File(_)) && self.key == HEADER;
-        if !is_file && button != Some(ButtonValue::Url) {
+        if !is_file && url.is_none() {
             return Ok(Some(value));
         }
         let invalid = |rule| ParameterFault::Invalid(self.key.clone(), rule);
         let value = value.trim();
         check_value(value).map_err(invalid)?;
-        if is_file && !link::is_url(value) {
-            return Err(invalid(problem::header_file_needed()));
-        }
-        Ok(Some(if is_file {
-            link::encoded(value)
-        } else {
-            link::encoded_end(value)
-        }))
+        let value = match url {
+            Some(url) => link::button_end(url, value),
+            None if link::is_url(value) => Ok(link::encoded(value)),
+            None => Err(problem::header_file_needed()),
+        };
+        value.map(Some).map_err(invalid)
     }
 }
 

@@ -23,8 +23,8 @@ pub struct AudienceOptions {
     #[arg(long, value_name = "NAME|ID", allow_negative_numbers = true)]
     group: Vec<String>,
     /// Send to rows of an earlier batch instead of a file, with their columns. OUTCOME is all,
-    /// delivered, read, not-read, replied, tapped, tapped=LABEL, cancelled, failed or expired. Can
-    /// be repeated.
+    /// delivered, read, not-read, replied, tapped, tapped=LABEL (the first tap), last-tapped=LABEL,
+    /// cancelled, failed or expired. Can be repeated.
     #[arg(long, value_name = "ID:OUTCOME", value_parser = earlier_rows)]
     from_batch: Vec<NamedRows>,
     /// Leave out the people of this group, also from a file. Can be repeated.
@@ -165,15 +165,19 @@ fn number(text: &str) -> Result<u64, String> {
 fn earlier_rows(text: &str) -> Result<NamedRows, String> {
     let wrong = || {
         let outcomes = RowOutcome::WORDS.join(", ").replace('_', "-");
-        format!("write the id of a batch, a colon, and one of: {outcomes}, tapped=LABEL")
+        format!(
+            "write the id of a batch, a colon, and one of: {outcomes}, tapped=LABEL, \
+             last-tapped=LABEL"
+        )
     };
     let (batch, rest) = text.split_once(':').ok_or_else(wrong)?;
-    let (outcome, button) = match rest.strip_prefix("tapped=") {
-        Some(label) if !label.trim().is_empty() => {
-            (RowOutcome::Tapped.to_string(), Some(label.to_owned()))
+    let (outcome, button) = match rest.split_once('=') {
+        Some((outcome, label)) if outcome.ends_with("tapped") && !label.trim().is_empty() => {
+            (outcome, Some(label.to_owned()))
         }
-        _ => (rest.replace('-', "_"), None),
+        _ => (rest, None),
     };
+    let outcome = outcome.replace('-', "_");
     let batch = batch.parse().map_err(|_| wrong())?;
     let is_known = RowOutcome::WORDS.contains(&outcome.as_str());
     is_known

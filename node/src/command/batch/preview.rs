@@ -38,6 +38,12 @@ const LIST: &[Column<Preview>] = &[
     ("rows", |preview| shown(&preview.rows)),
     ("hidden", |preview| shown(&preview.hidden)),
     ("counts", |preview| shown(&preview.counts)),
+    ("left out", |preview| shown(&preview.left_out)),
+    ("answers", |preview| {
+        let columns = preview.answer_columns.iter();
+        let columns = columns.map(|it| format!("{} ({})", shown(&it.column), shown(&it.values)));
+        Vec::from_iter(columns).join("; ")
+    }),
     ("capped", |preview| shown(&preview.capped)),
     ("done by", |preview| shown_time(preview.eta)),
     ("would expire", |preview| shown(&preview.expiring)),
@@ -135,9 +141,9 @@ fn form(boundary: &str, fields: &[(&str, &[u8])]) -> Vec<u8> {
 /// Formats the first messages and the rows that would be refused.
 fn rows(samples: &[Sample], refused: Refusals) -> String {
     let mut text = String::new();
-    for same in samples.chunk_by(|one, next| one.text == next.text) {
+    for same in samples.chunk_by(|one, next| message(one) == message(next)) {
         let recipients: Vec<_> = same.iter().map(|sample| shown(&sample.recipient)).collect();
-        let message = output::escaped_lines(&same[0].text.replace("\r\n", "\n"));
+        let message = message(&same[0]);
         text.push_str(&format!("\nTo {}:\n{message}\n", recipients.join(", ")));
     }
     let refused = refused.text();
@@ -145,6 +151,18 @@ fn rows(samples: &[Sample], refused: Refusals) -> String {
         text.push_str(&format!("\nRows that would be refused:\n{refused}"));
     }
     text
+}
+
+/// Formats a message in the order in which it is shown: files, text and buttons.
+fn message(sample: &Sample) -> String {
+    let files = sample.files.iter().map(|file| {
+        let source = file.link.as_ref().or(file.stored.as_ref());
+        format!("[{}] {}", shown(&file.kind), shown(&source))
+    });
+    let text = output::escaped_lines(&sample.text.replace("\r\n", "\n"));
+    let buttons = sample.buttons.iter();
+    let buttons = buttons.map(|it| format!("[{}] {}", shown(&it.label), shown(&it.link)));
+    Vec::from_iter(files.chain([text]).chain(buttons)).join("\n")
 }
 
 #[cfg(test)]
@@ -180,6 +198,23 @@ mod tests {
             text,
             "\nTo +966501234567, +966501234568:\nHi\n\nSale\\u{1b}\n"
         );
+    }
+
+    #[test]
+    fn messages_with_other_links_are_shown_apart() {
+        let to = |order: u32| {
+            sample(json!({
+                "row": 0, "recipient": "+966501234567", "text": "Hi",
+                "files": [{"kind": "image", "link": "https://shop.example/a.jpg"}],
+                "buttons": [{"label": "Track", "link": format!("https://shop.example/o/{order}")}],
+            }))
+        };
+
+        let text = rows(&[to(1), to(2)], Refusals::default());
+
+        let second = "\nTo +966501234567:\n[image] https://shop.example/a.jpg\nHi\n\
+                      [Track] https://shop.example/o/2\n";
+        assert!(text.ends_with(second), "{text}");
     }
 
     #[test]

@@ -35,6 +35,11 @@ pub(super) fn replies(batch: &BatchDetail) -> Option<String> {
     for taps in &batch.button_taps {
         text += &format!("  {} tapped \"{}\"\n", taps.count, shown(&taps.button));
     }
+    if batch.last_button_taps != batch.button_taps {
+        for taps in &batch.last_button_taps {
+            text += &format!("  {} tapped \"{}\" last\n", taps.count, shown(&taps.button));
+        }
+    }
     (replies + opt_outs > 0).then_some(text)
 }
 

@@ -40,6 +40,7 @@ const COLUMNS: &[Column<BatchDetail>] = &[
     }),
     ("duplicates", |detail| shown(&detail.duplicate_rows)),
     ("suppressed", |detail| shown(&detail.suppressed)),
+    ("only", |detail| shown(&detail.batch.only)),
     ("refused", |detail| shown(&detail.refused)),
     ("messages", |detail| shown(&detail.by_status)),
     ("rate now", |detail| {

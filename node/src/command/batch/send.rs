@@ -44,6 +44,10 @@ pub struct SendArgs {
     /// Hidden and filtered rows of a workbook. With --resume, choose the same as before.
     #[arg(long, value_name = "CHOICE", default_value = "skip")]
     pub hidden_rows: HiddenRows,
+    /// Take only the rows that have this value in a column, such as the answer of a form. Can be
+    /// repeated. `COLUMN=*` takes every row, whatever the column says about consent.
+    #[arg(long, value_name = "COLUMN=VALUE", conflicts_with = "resume")]
+    pub only: Vec<String>,
     /// Instances that send, by id or name. A recipient always gets messages from the same one.
     #[arg(long, required_unless_present = "resume", num_args = 1.., value_name = "NAME")]
     pub instance: Vec<String>,
@@ -279,6 +283,7 @@ pub(super) fn request(
         .account_rules(args.no_account_rules.then_some(false))
         .recipient_column(&args.column)
         .duplicates(duplicates)
+        .only((!args.only.is_empty()).then_some(&args.only))
         .given(excluded, |body, people| body.exclude(people))
         .given(args.audience.max_people.as_ref(), |body, max| {
             body.max_people(max)
@@ -313,6 +318,11 @@ async fn create(client: &NodeClient, args: &SendArgs, body: Fields<NewBatch>) ->
             "this node cannot exclude people: upgrade it, and cancel the empty batch {id}"
         );
     }
+    // A node before 0.5 ignores the field.
+    ensure!(
+        created.data.batch.only.len() == args.only.len(),
+        "this node does not know --only: upgrade it, and cancel the empty batch {id}"
+    );
     // Without these options, the rows would have other numbers, or be sent at once.
     let options = [
         Some(args.audience.usage().to_owned()),

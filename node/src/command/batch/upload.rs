@@ -5,13 +5,14 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 use zajil_contract::batches::{BatchDetail, GetBatch, UploadRecipients};
-use zajil_lists::{Language, ListOptions, RepeatedWarnings, left_out_warning};
-use zajil_model::problem::{self, Problem};
+use zajil_lists::{Language, ListOptions, left_out_warning};
+use zajil_model::problem;
 
 use super::refusals::Refusals;
 use super::send::SendArgs;
 use crate::client::{Client, NodeClient};
 use crate::command::list_file::upload::upload_block;
+use crate::command::list_file::warnings::BlockWarnings;
 use crate::command::list_file::{HiddenRows, RecipientFile, add_names};
 use crate::output;
 use crate::progress::Progress;
@@ -54,7 +55,7 @@ impl ListUpload {
         let call = UploadRecipients::call(id).recipient_column(self.recipient_column);
         let (mut refusals, mut empty_values) =
             (Refusals::default(), BTreeMap::<String, u64>::new());
-        let mut warnings = RepeatedWarnings::default();
+        let mut warnings = BlockWarnings::default();
         let (mut left_out, mut consent_columns) = (0, Vec::new());
         let mut progress = Progress::new(None, "rows uploaded");
         while let Some(block) = self.rows.block().await? {
@@ -62,12 +63,7 @@ impl ListUpload {
             let uploaded = uploaded
                 .with_context(|| format!("cannot upload the rows from {} on", block.first))?;
             refusals.add(&uploaded.data.refusals, &uploaded.data.first_refusals);
-            warnings.add(
-                uploaded
-                    .causes
-                    .iter()
-                    .map(|cause| (&*cause.code, &*cause.message)),
-            );
+            warnings.add(&uploaded.causes);
             left_out += uploaded.data.left_out;
             add_names(&mut consent_columns, uploaded.data.consent_columns);
             for (column, count) in uploaded.data.empty_values {
@@ -82,11 +78,9 @@ impl ListUpload {
             let country = batch.country.as_deref()?.parse().ok();
             summary.language_warning(batch.list_language.as_deref(), country)
         });
-        for warning in warnings
-            .into_texts()
-            .chain(left_out.iter().chain(&language).map(Problem::to_string))
-        {
-            output::warning(&warning);
+        warnings.print();
+        for warning in left_out.iter().chain(&language) {
+            output::warning(&warning.to_string());
         }
         for (column, count) in empty_values {
             output::warning(&problem::empty_cells(column, count).to_string());

@@ -8,10 +8,10 @@ use serde_json::json;
 use zajil_contract::lists::{Imported, RefusedRowBody};
 use zajil_contract::route::{Call, JsonRoute};
 use zajil_lists::limits::MAX_COLUMNS;
-use zajil_lists::{ListOptions, RepeatedWarnings, left_out_warning};
-use zajil_model::problem::Problem;
+use zajil_lists::{ListOptions, left_out_warning};
 
 use super::upload::upload_block;
+use super::warnings::BlockWarnings;
 use super::{HiddenRows, RecipientFile, add_names};
 use crate::client::NodeClient;
 use crate::output::{self, Column, shown};
@@ -56,6 +56,10 @@ pub struct ImportFile {
     /// Hidden and filtered rows of a workbook [default: include for opt-outs, skip for contacts].
     #[arg(long, value_name = "CHOICE")]
     pub hidden_rows: Option<HiddenRows>,
+    /// Take only the rows that have this value in a column. Can be repeated. `COLUMN=*` takes every
+    /// row, whatever the column says about consent.
+    #[arg(long, value_name = "COLUMN=VALUE")]
+    pub only: Vec<String>,
 }
 
 impl ImportFile {
@@ -75,30 +79,21 @@ impl ImportFile {
         };
         let mut rows = RecipientFile::open(&self.file, options, 0).await?;
         let (mut total, mut progress) = (Imported::default(), Progress::new(None, "rows read"));
-        let mut warnings = RepeatedWarnings::default();
+        let mut warnings = BlockWarnings::default();
         while let Some(block) = rows.block().await? {
             let reply = upload_block(client, &call, &block).await;
             let stopped = || format!("stopped after {} rows: run the command again", block.first);
             let reply = reply.with_context(stopped)?;
-            warnings.add(
-                reply
-                    .causes
-                    .iter()
-                    .map(|cause| (&*cause.code, &*cause.message)),
-            );
+            warnings.add(&reply.causes);
             add(&mut total, reply.data, block.first);
             progress.set(block.first + block.rows, "");
         }
         progress.finish();
         rows.print_warnings();
         let left_out = left_out_warning(total.left_out, &total.consent_columns);
-        for warning in warnings
-            .into_texts()
-            .chain(left_out.iter().map(Problem::to_string))
-        {
-            output::warning(&warning);
-        }
-        for warning in total.contacts.unwrap_or_default().warnings() {
+        warnings.print();
+        let of_contacts = total.contacts.unwrap_or_default();
+        for warning in left_out.into_iter().chain(of_contacts.warnings()) {
             output::warning(&warning.to_string());
         }
         total.hidden = rows.hidden;
@@ -115,8 +110,8 @@ impl ImportFile {
         );
         ensure!(
             total.contacts.is_some() || total.left_out < total.rows,
-            "no opt-out was imported, because every row says that the person wants messages. If \
-             they have opted out, remove the columns of consent"
+            "no opt-out was imported, because every row is left out. If these people have opted \
+             out, take all rows with --only 'COLUMN=*'"
         );
         Ok(())
     }

@@ -82,6 +82,7 @@ pub(super) async fn run(settings: &Settings, args: CarryOverArgs) -> Result<()> 
             recipient_column: None,
             worksheet: None,
             hidden_rows: Some(HiddenRows::Include),
+            only: Vec::new(),
         };
         let call = ImportSuppressions::call()
             .reason("carried over after a restore")

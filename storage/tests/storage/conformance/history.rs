@@ -42,7 +42,7 @@ pub(crate) fn step() -> impl Strategy<Value = Step> {
         5 => (0..INSTANCES, queue.clone(), 1..60_u64, due, any::<bool>()).prop_map(
             |(of, queue, count, due, bulk)| Step::Accept { of, queue, count, due, bulk }
         ),
-        6 => prop::collection::vec((any::<prop::sample::Index>(), 0..17_u8), 1..60)
+        6 => prop::collection::vec((any::<prop::sample::Index>(), 0..19_u8), 1..60)
             .prop_map(|picks| Step::Events { picks }),
         1 => (0..INSTANCES, prop::option::of(queue), any::<prop::sample::Index>())
             .prop_map(|(of, queue, last)| Step::CancelAll { of, queue, last }),
@@ -77,6 +77,10 @@ fn event(kind: u8, at: Timestamp) -> MessageEvent {
         13 => MessageEvent::Result(MessageResult::OptedOut),
         14 => MessageEvent::Result(MessageResult::Tapped(ButtonKey::of("Yes"))),
         15 => MessageEvent::Result(MessageResult::Billed(Charge::from_bytes(*b"\x01SA"))),
+        16 | 17 => MessageEvent::Result(MessageResult::LastTap {
+            first: ButtonKey::of("Yes"),
+            last: ButtonKey::of(if kind == 16 { "Yes" } else { "No" }),
+        }),
         _ => MessageEvent::Unknown,
     }
 }

@@ -226,3 +226,20 @@ async fn people_of_one_number_get_no_follow_up_to_all() -> Result<()> {
     assert_has(&user.get(&people).await.text(), "outcome=all");
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn review_names_a_column_of_answers_and_the_sender_chooses() -> Result<()> {
+    let scenario = Scenario::start_default().await?;
+    let user = Browser::signed_in(&scenario, scenario.account.id, "sender").await;
+    let list = "phone,Offers\n+966501110001,\"Yes, please\"\n+966501110002,No\n";
+    let draft = prepare(&user, &format!("step=recipients\n{list}")).await;
+    let review = async || user.get(&format!("{draft}?step=review")).await.text();
+    assert_has(&review().await, "looks like yes and no");
+
+    let choice = "step=recipients&only=Offers%3DYes%2C+please";
+    let page = user.post(&draft, choice).await.text();
+
+    assert_has(&page, "value=\"Offers=Yes, please\" checked");
+    assert_has(&review().await, "Send to 1 person");
+    Ok(())
+}

@@ -1,0 +1,78 @@
+//! Finds out whether other messages leave too little of Meta's daily limit for a batch.
+
+use futures_util::future::try_join_all;
+use rustc_hash::FxHashSet;
+use zajil_model::batch::BatchState;
+use zajil_model::problem::{self, Problem};
+use zajil_model::time::Timestamp;
+
+use super::listing::CONCURRENT_READS;
+use super::{BatchError, BatchRecord, Batches, rate};
+use crate::daily_limit::Business;
+
+impl Batches {
+    /// Returns a warning if a draft would have to wait for places that other messages have taken,
+    /// or that other batches will take first. `rows` is `None` if the draft's rows are stored.
+    ///
+    /// A batch that has started gets no warning, because its own places cannot be told from the
+    /// others.
+    pub async fn used_daily_limit(
+        &self,
+        record: &BatchRecord,
+        rows: Option<u64>,
+    ) -> Result<Option<Problem>, BatchError> {
+        if record.text.channel_template.is_none() || record.life.state != BatchState::Draft {
+            return Ok(None);
+        }
+        let (ports, mut seen) = (&self.0.ports, FxHashSet::default());
+        for instance in record.read_senders(ports).await? {
+            let business = Business::of(&ports.directory, &instance);
+            if seen.insert(business)
+                && let Some(usage) = ports.instances.daily_limit(&instance).await
+            {
+                let rows = match rows {
+                    Some(rows) => rows,
+                    None => rate::unsettled(&self.counts(record).await?),
+                };
+                let now = ports.clock.now();
+                let others = self.other_batches(record, business, now).await?;
+                let taken = usage.taken_at(record.sends_from(now), &others);
+                let limit = usage.limit_beside(instance.pace.singles_percent);
+                if taken > 0 && rows > u64::from(limit).saturating_sub(taken) {
+                    return Ok(Some(problem::daily_limit_used(taken, usage.limit)));
+                }
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the start and the unsent rows of the newest running and scheduled batches that send
+    /// templates for a business.
+    async fn other_batches(
+        &self,
+        record: &BatchRecord,
+        business: Business,
+        now: Timestamp,
+    ) -> Result<Vec<(Timestamp, u64)>, BatchError> {
+        let mut others = self.unfinished(record.account).await?;
+        others.retain(|other| {
+            let state = other.life.state;
+            let is_scheduled = state == BatchState::Draft && other.start_at.is_some();
+            other.id != record.id
+                && other.text.channel_template.is_some()
+                && (state == BatchState::Running || is_scheduled)
+        });
+        let (ports, mut reads) = (&self.0.ports, Vec::new());
+        for other in others.iter().rev().take(CONCURRENT_READS) {
+            reads.push(async move {
+                let mut filter = other.totals_filter();
+                let mut senders = other.read_senders(ports).await?;
+                senders.retain(|sender| Business::of(&ports.directory, sender) == business);
+                filter.instances = senders.iter().map(|sender| sender.id).collect();
+                let rows = rate::unsettled(&ports.queries.totals(filter).await?.all);
+                Ok::<_, BatchError>((other.sends_from(now), rows))
+            });
+        }
+        try_join_all(reads).await
+    }
+}

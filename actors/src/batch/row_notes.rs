@@ -1,0 +1,160 @@
+//! Notices what the sender should know about rows that are not wrong enough to be refused: skipped
+//! duplicates with another message, people who have moved, and links that cannot be a header.
+
+use std::hash::BuildHasher as _;
+
+use rustc_hash::{FxBuildHasher, FxHashMap};
+use serde::{Deserialize, Serialize};
+use zajil_model::address::Address;
+use zajil_model::channel_template::TemplateComponents;
+use zajil_model::id::AccountId;
+use zajil_model::message::{ListPosition, Message, Payload, link};
+use zajil_model::problem::{self, Problem};
+use zajil_storage::StoreError;
+
+use super::row_conversion::ConvertedRows;
+use super::{BatchPorts, UploadRow};
+use crate::identity::moves::LeftNumbers;
+use crate::rows::read_all;
+
+/// Number of people whose message is remembered for a comparison: 18 MB. The duplicates of later
+/// people are skipped without one.
+const MAX_COMPARED_PEOPLE: usize = 900_000;
+
+/// Number of cases that a warning names.
+const MAX_EXAMPLES: usize = 5;
+
+/// Counts the rows of a batch since its owner has read it, so earlier uploads are usually included.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RowNotes {
+    different_duplicates: Cases,
+    moved_people: Cases,
+    doubted_links: Cases,
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+struct Cases {
+    rows: u64,
+    examples: Vec<String>,
+}
+
+/// Takes the notes, block by block.
+#[derive(Debug, Default)]
+pub(super) struct RowWatch {
+    pub(super) notes: RowNotes,
+    /// A hash of each taken message, by a hash of its person.
+    messages: FxHashMap<u64, u64>,
+    /// Read with the first block.
+    left_numbers: Option<LeftNumbers>,
+    /// The new addresses of those in the present block who have moved.
+    moves: FxHashMap<Address, Address>,
+}
+
+impl RowNotes {
+    pub fn warnings(&self) -> impl Iterator<Item = Problem> + use<> {
+        let all = [
+            self.different_duplicates.warn(problem::duplicates_differ),
+            self.moved_people.warn(problem::people_moved),
+            self.doubted_links.warn(problem::header_link_doubted),
+        ];
+        all.into_iter().flatten()
+    }
+}
+
+impl Cases {
+    fn add(&mut self, example: String) {
+        self.rows += 1;
+        if self.examples.len() < MAX_EXAMPLES && !self.examples.contains(&example) {
+            self.examples.push(example);
+        }
+    }
+
+    fn warn(&self, warning: fn(u64, String) -> Problem) -> Option<Problem> {
+        (self.rows > 0).then(|| warning(self.rows, self.examples.join(", ")))
+    }
+}
+
+impl RowWatch {
+    /// Looks up who among the next rows has moved. This comes before their conversion, because an
+    /// upload must not fail between converting a block and storing it.
+    pub(super) async fn prepare(
+        &mut self,
+        ports: &BatchPorts,
+        account: AccountId,
+        rows: &[UploadRow],
+    ) -> Result<(), StoreError> {
+        let left = match self.left_numbers.take() {
+            Some(left) => left,
+            None => ports.identity.left_numbers(account).await?,
+        };
+        let (mut candidates, mut reads) = (Vec::new(), Vec::new());
+        for row in rows.iter().flat_map(|row| &row.row) {
+            if left.may_have(&row.recipient) {
+                candidates.push(row.recipient.clone());
+                reads.push(ports.identity.moved_to(account, &row.recipient));
+            }
+        }
+        self.left_numbers = Some(left);
+        let (moves, opt_outs) = (
+            read_all(reads).await?,
+            ports.opt_outs.suppressions(account).await?,
+        );
+        self.moves.clear();
+        for (old, moved) in candidates.into_iter().zip(moves) {
+            let moved = moved.filter(|(new, at)| !opt_outs.is_erased(new, *at));
+            self.moves.extend(moved.map(|(new, _)| (old, new)));
+        }
+        Ok(())
+    }
+
+    /// Finding the links of a message takes about as long as creating it, so it is optional.
+    pub(super) fn note(&mut self, converted: &ConvertedRows, checks_links: bool) {
+        for (_, message) in converted.messages.values().flatten() {
+            if self.messages.len() < MAX_COMPARED_PEOPLE {
+                let (person, content) = hashes(message);
+                self.messages.entry(person).or_insert(content);
+            }
+            if let Some((old, new)) = self.moves.get_key_value(&message.recipient) {
+                self.notes.moved_people.add(format!("{old} → {new}"));
+            }
+            if let Some(link) = checks_links.then(|| doubted_link(message)).flatten() {
+                self.notes.doubted_links.add(link);
+            }
+        }
+        for message in &converted.duplicates {
+            let (person, content) = hashes(message);
+            if self
+                .messages
+                .get(&person)
+                .is_some_and(|first| *first != content)
+            {
+                let line = message.list_position.and_then(|ListPosition(_, line)| line);
+                let line = line.map(|line| line.to_string()).unwrap_or_default();
+                self.notes.different_duplicates.add(line);
+            }
+        }
+    }
+}
+
+/// Returns a hash of a message's person, and one of what it says.
+fn hashes(message: &Message) -> (u64, u64) {
+    let person = message.recipient.duplicate_key().renumbered();
+    (
+        person.stable_hash(),
+        FxBuildHasher.hash_one(&message.payload),
+    )
+}
+
+fn doubted_link(message: &Message) -> Option<String> {
+    let Payload::Template(template) = &message.payload else {
+        return None;
+    };
+    let json = template.components.as_deref()?;
+    let components = json
+        .contains("\"link\"")
+        .then(|| TemplateComponents::parse(json))?;
+    let mut links = components.file_links().into_iter();
+    let (_, doubted) = links.find(|(kind, url)| link::is_of_other_kind(url, *kind))?;
+    Some(doubted.to_owned())
+}

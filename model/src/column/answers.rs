@@ -1,0 +1,144 @@
+//! Recognizes columns of yes and no by their values, because no dictionary knows the question of a
+//! web form.
+
+use super::consent::{says_stop, yes_or_no};
+use super::consent_words::{ACTIVE, AGREEMENT, DECLINED, NO, UNDECIDED, YES};
+use super::{items, key};
+
+/// Number of different values that are kept. Answers and statuses have fewer, even with some
+/// spellings of each.
+const MAX_VALUES: usize = 12;
+
+/// The label of a checkbox can be a long sentence, but a longer cell is no answer.
+const MAX_VALUE_BYTES: usize = 1_000;
+
+/// The first different values of a column. Adding a cell takes only a few comparisons, and the
+/// values are judged once, at the end of the list.
+#[derive(Debug, Default)]
+pub struct ColumnValues {
+    values: Vec<String>,
+    has_more: bool,
+}
+
+impl ColumnValues {
+    pub fn add(&mut self, cell: &str) {
+        let is_same = |known: &String| known.eq_ignore_ascii_case(cell);
+        if self.has_more || self.values.iter().any(is_same) {
+            return;
+        }
+        self.has_more = self.values.len() == MAX_VALUES || cell.len() > MAX_VALUE_BYTES;
+        if !self.has_more {
+            self.values.push(cell.to_owned());
+        }
+    }
+
+    /// Returns the values in the order of their first rows.
+    pub fn first(&self) -> &[String] {
+        &self.values
+    }
+
+    /// Returns whether the column with this name looks like yes and no. Only the values for which
+    /// `counts` is true are judged.
+    pub fn look_like_answers(&self, name: &str, counts: impl Fn(&str) -> bool) -> bool {
+        let values = self.values.iter().map(String::as_str);
+        let values = Vec::from_iter(values.filter(|value| !value.is_empty() && counts(value)));
+        let count = |fits: fn(&str) -> bool| values.iter().filter(|value| fits(value)).count();
+        if self.has_more {
+            // A form may offer a free text beside its two answers.
+            return count(is_answer_word) >= 2;
+        }
+        // One answer among many values is chance, as `ON` is among the provinces of Canada. Signs
+        // need a majority, because `F` is also a gender, and `1` a quantity.
+        let is_mostly_answers =
+            count(has_answer) * 3 >= values.len() || count(is_sign) * 2 > values.len();
+        // Two values below a question are its answers, in whatever language.
+        !values.is_empty() && (is_mostly_answers || (is_question(name) && values.len() <= 2))
+    }
+}
+
+pub fn is_question(name: &str) -> bool {
+    name.contains(['?', '؟', '？'])
+}
+
+/// Also finds the answer in `No, thanks`, in `I do not agree`, and among tags.
+fn has_answer(value: &str) -> bool {
+    let first_word = value.split([' ', '-']).next();
+    items(value).chain(first_word).any(is_answer_word) || AGREEMENT.occurs_in(&key(value))
+}
+
+fn is_answer_word(text: &str) -> bool {
+    let (word, lists) = (key(text), [&YES, &NO, &ACTIVE, &DECLINED, &UNDECIDED]);
+    (word.len() > 1 && lists.iter().any(|words| words.has(&word))) || says_stop(text)
+}
+
+/// `O` and `J` are short for yes in French and German.
+fn is_sign(value: &str) -> bool {
+    let word = key(value);
+    yes_or_no(value, &word).is_some()
+        || matches!(word.as_str(), "x" | "o" | "j")
+        || value.starts_with(['✗', '✘', '❌'])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// `cells` are separated by slashes.
+    fn looks_like_answers(name: &str, cells: &str) -> bool {
+        let mut values = ColumnValues::default();
+        cells.split('/').for_each(|cell| values.add(cell));
+        values.look_like_answers(name, |_| true)
+    }
+
+    #[test]
+    fn answers_are_found_under_any_name() {
+        for cells in [
+            "Yes/No",
+            "No",
+            "/TRUE/",
+            "1/0",
+            "Y/N/-",
+            "/x",
+            "Sim, quero/Não quero",
+            "نعم، أوافق/لا",
+            "I agree to get offers/",
+            "Tak/Nie",
+            "是/否",
+            "subscribed/pending",
+            "Interested/No/Later",
+            "Yes/No/a/b/c/d/e/f/g/h/i/j/k/l/m",
+        ] {
+            assert!(looks_like_answers("Field 7", cells), "{cells}");
+        }
+        assert!(looks_like_answers(
+            "Ydych chi eisiau cynigion?",
+            "Ydw/Nac ydw"
+        ));
+    }
+
+    #[test]
+    fn other_columns_are_not_taken_for_answers() {
+        for cells in [
+            "/",
+            "Riyadh/Jeddah",
+            "F/M",
+            "S/M/L",
+            "1/2/3",
+            "ON/QC/BC/AB",
+            "2027-01-02/2027-01-03",
+            "No. 1/No. 2/a/b/c/d/e/f/g/h/i/j/k",
+        ] {
+            assert!(!looks_like_answers("Field 7", cells), "{cells}");
+        }
+        assert!(!looks_like_answers("Your city?", "Abha/Doha/Fes"));
+    }
+
+    #[test]
+    fn only_the_first_values_are_kept() {
+        let mut values = ColumnValues::default();
+
+        (0..1_000).for_each(|number| values.add(&number.to_string()));
+
+        assert_eq!(values.first().len(), MAX_VALUES);
+    }
+}

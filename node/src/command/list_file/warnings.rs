@@ -1,0 +1,101 @@
+//! Combines the warnings that the node gives for each block of a list into those of the whole list.
+
+use zajil_contract::causes::{Cause, code};
+
+use crate::output;
+
+/// Warnings that hold for the list if any block has them. They name the first case.
+const OF_ANY_BLOCK: [&str; 8] = [
+    code::COUNTRY_COLUMN_IGNORED,
+    code::NUMBERS_ALSO_ABROAD,
+    code::CONSENT_DOUBTED,
+    code::CONSENT_REFUSED_LATE,
+    code::CONDITION_UNMET_LATE,
+    code::LEFT_OUT_CONTACTS_STAY,
+    code::OPT_OUTS_TOO_WIDE,
+    code::OPT_INS_AS_OPT_OUTS,
+];
+
+/// Warnings that no row has something. They hold only if every block has them.
+const OF_EVERY_BLOCK: [&str; 2] = [code::CONDITION_UNMET, code::DEFAULT_HIDES_COLUMN];
+
+/// Warnings that count the rows of earlier blocks, too.
+const OF_LAST_BLOCK: [&str; 3] = [
+    code::DUPLICATES_DIFFER,
+    code::PEOPLE_MOVED,
+    code::HEADER_LINK_DOUBTED,
+];
+
+/// The values that tell two warnings with the same code apart.
+const SUBJECTS: [&str; 3] = ["columns", "condition", "name"];
+
+/// Drops warnings of other kinds, which the commands write themselves from the sums of all blocks.
+#[derive(Debug, Default)]
+pub(in crate::command) struct BlockWarnings {
+    kept: Vec<Cause>,
+    has_blocks: bool,
+}
+
+impl BlockWarnings {
+    pub(in crate::command) fn add(&mut self, block: &[Cause]) {
+        let is_among = |codes: &[&str], cause: &Cause| codes.contains(&cause.code.as_str());
+        self.kept.retain(|kept| {
+            if block.iter().any(|cause| is_same(cause, kept)) {
+                !is_among(&OF_LAST_BLOCK, kept)
+            } else {
+                !is_among(&OF_EVERY_BLOCK, kept)
+            }
+        });
+        for cause in block {
+            let counts = is_among(&OF_ANY_BLOCK, cause)
+                || is_among(&OF_LAST_BLOCK, cause)
+                || (is_among(&OF_EVERY_BLOCK, cause) && !self.has_blocks);
+            if counts && !self.kept.iter().any(|kept| is_same(cause, kept)) {
+                self.kept.push(cause.clone());
+            }
+        }
+        self.has_blocks = true;
+    }
+
+    pub(in crate::command) fn print(&self) {
+        for cause in &self.kept {
+            output::warning(&cause.message);
+        }
+    }
+}
+
+fn is_same(one: &Cause, other: &Cause) -> bool {
+    let has_same = |name: &&str| one.values.get(*name) == other.values.get(*name);
+    one.code == other.code && SUBJECTS.iter().all(has_same)
+}
+
+#[cfg(test)]
+mod tests {
+    use zajil_model::problem;
+
+    use super::*;
+
+    #[test]
+    fn warnings_of_blocks_become_those_of_the_list() {
+        let first = [
+            problem::answers_ignored("`Offers`"),
+            problem::condition_unmet("Offers=Yes", "`No`"),
+            problem::default_hides_column("city"),
+            problem::duplicates_differ(1, "3"),
+            problem::empty_cells("name", 2),
+        ];
+        let second = [
+            problem::answers_ignored("`Offers`, `News`"),
+            problem::condition_unmet("Offers=Later", "`Yes`"),
+            problem::default_hides_column("city"),
+            problem::duplicates_differ(2, "3, 9"),
+        ];
+        let mut warnings = BlockWarnings::default();
+
+        warnings.add(&Cause::of_warnings(&first));
+        warnings.add(&Cause::of_warnings(&second));
+
+        let expected = [&first[0], &first[2], &second[0], &second[3]];
+        assert_eq!(warnings.kept, expected.map(Cause::from));
+    }
+}

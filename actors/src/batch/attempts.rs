@@ -12,7 +12,6 @@ use zajil_model::batch::attempts::{Attempt, Relatives};
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome};
 use zajil_model::batch::retry::RETRY_WITHIN;
 use zajil_model::id::BatchId;
-use zajil_model::instance::TransportKind;
 use zajil_storage::{StoreError, Table};
 
 use super::record::BatchText;
@@ -124,14 +123,10 @@ impl Batches {
 /// A batch that takes all rows for the same message is one, too, as long as a retry is possible: it
 /// does the work of that retry. A rehearsal on the simulated number reaches nobody, so it is none.
 pub(super) fn is_attempt(record: &BatchRecord, rows: &EarlierRows, source: &BatchRecord) -> bool {
-    let is_simulated = |batch: &BatchRecord| {
-        let mut senders = batch.senders.iter();
-        senders.all(|sender| sender.transport == TransportKind::SIMULATOR)
-    };
     let is_copy = rows.outcome == RowOutcome::All
         && record.life.created_at <= source.life.created_at + RETRY_WITHIN
         && says_the_same(&source.text, &record.text);
-    (is_copy || rows.outcome.is_unsent()) && (is_simulated(source) || !is_simulated(record))
+    (is_copy || rows.outcome.is_unsent()) && (source.is_simulated() || !record.is_simulated())
 }
 
 fn says_the_same(one: &BatchText, other: &BatchText) -> bool {

@@ -11,8 +11,8 @@ use zajil_storage::MessageRecord;
 
 use super::attempts::is_attempt;
 use super::{
-    BLOCK_BYTES, BLOCK_ROWS, BatchError, BatchRecord, Batches, Campaign, CellReader, KeptRows, ListOrder,
-    NewRow, RowSource, UploadRow, store,
+    BLOCK_BYTES, BLOCK_ROWS, BatchError, BatchRecord, Batches, Campaign, CellReader, KeptRows,
+    ListOrder, NewRow, RowSource, UploadRow, store,
 };
 use crate::directory::{Contact, GroupMembers};
 
@@ -149,8 +149,12 @@ impl<'a> AudienceReader<'a> {
             let has_unsent_rows = wanted.outcome.is_unsent() || wanted.outcome == RowOutcome::All;
             let mut campaign = None;
             if wanted.with_attempts || (taker.is_some() && has_unsent_rows) {
-                let own = self.target.as_ref().map(|target| target.id);
-                campaign = Some(Box::pin(batches.campaign(&record, own)).await?);
+                let own = self
+                    .target
+                    .iter()
+                    .flat_map(|target| [Some(target.id), target.replaces()]);
+                let own = Vec::from_iter(own.flatten());
+                campaign = Some(Box::pin(batches.campaign(&record, &own)).await?);
             }
             return Ok(Some(Source::Batch(Box::new(BatchSource {
                 wanted,

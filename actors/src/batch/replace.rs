@@ -208,6 +208,14 @@ impl BatchRecord {
         }
     }
 
+    /// Returns the draft whose place this batch is about to take.
+    pub(super) const fn replaces(&self) -> Option<BatchId> {
+        match self.replacement {
+            Some(Replacement::Unfinished(old)) => Some(old),
+            _ => None,
+        }
+    }
+
     /// Refuses a batch for which another one stands. If its rows were sent, by a start, a retry or
     /// an audience, people would get both batches.
     pub fn check_not_replaced(&self) -> Result<(), Problem> {

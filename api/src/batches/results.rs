@@ -44,7 +44,7 @@ pub(super) async fn show_with_attempts(
 
 /// Returns `NotFound` if an attempt has an instance that the caller may not use.
 pub(super) async fn find_campaign(caller: &Caller, record: &BatchRecord) -> Answer<Campaign> {
-    let campaign = Box::pin(caller.batches().campaign(record, None)).await?;
+    let campaign = Box::pin(caller.batches().campaign(record, &[])).await?;
     let is_allowed = campaign.members.iter().all(|batch| may_use(caller, batch));
     is_allowed.then_some(campaign).ok_or(ApiError::NOT_FOUND)
 }

@@ -103,7 +103,7 @@ impl SourceLookup<'_> {
         let is_new = matches!(found.outcome, RowOutcome::Failed | RowOutcome::Expired)
             || (found.with_attempts && self.path.starts_with("exclude"));
         if is_new && !Box::pin(self.caller.webhooks().is_upgraded()).await? {
-            return Err(problem::audience_needs_upgrade().into());
+            return Err(problem::outcome_needs_upgrade().into());
         }
         if rows.outcome != RowOutcome::All {
             Box::pin(self.warn_of_other_outcomes(&record, &found, named)).await?;

@@ -104,7 +104,6 @@ async fn run(
     call.warn(warnings);
     call.warn((imported.left_out > 0).then(problem::left_out_contacts_stay));
     call.warn(counts.warnings());
-    call.warn((imported.left_out > 0).then(problem::contacts_stay_in_groups));
     Ok(imported)
 }
 

@@ -317,7 +317,7 @@ async fn import_says_that_people_without_consent_stay_in_groups() {
     let imported = upload(&server, "/contacts/import", "text/csv", &list).await;
 
     assert!(
-        imported.has_cause("contacts_stay_in_groups"),
+        imported.has_cause("left_out_contacts_stay"),
         "{}",
         imported.text
     );

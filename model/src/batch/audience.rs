@@ -141,7 +141,12 @@ impl RowOutcome {
     const fn is_reaction(self) -> bool {
         matches!(
             self,
-            Self::Delivered | Self::Read | Self::NotRead | Self::Replied | Self::Tapped | Self::LastTapped
+            Self::Delivered
+                | Self::Read
+                | Self::NotRead
+                | Self::Replied
+                | Self::Tapped
+                | Self::LastTapped
         )
     }
 

@@ -56,12 +56,12 @@ struct Holder {
 }
 
 impl Batches {
-    /// Reads the campaign of a batch with the rows of its other members. `ignored` is a member that
-    /// is being filled, whose rows must not keep it from taking them again.
+    /// Reads the campaign of a batch with the rows of its other members. `ignored` has a member that
+    /// is being filled, and the draft that it replaces. Their rows must not keep it from taking them.
     pub async fn campaign(
         &self,
         record: &BatchRecord,
-        ignored: Option<BatchId>,
+        ignored: &[BatchId],
     ) -> Result<Campaign, BatchError> {
         self.link_earlier_of_account(record.account).await?;
         let mut campaign = self.members(record).await?;
@@ -109,7 +109,7 @@ impl Batches {
     pub(in crate::batch) async fn read_rows(
         &self,
         campaign: &mut Campaign,
-        ignored: Option<BatchId>,
+        ignored: &[BatchId],
     ) -> Result<(), StoreError> {
         // An attempt is often far smaller than its first batch, so only its own people are kept.
         let mut people = None;
@@ -122,7 +122,7 @@ impl Batches {
         }
         for member in 0..campaign.members.len() {
             let record = &campaign.members[member];
-            if member == campaign.own || Some(record.id) == ignored {
+            if member == campaign.own || ignored.contains(&record.id) {
                 continue;
             }
             let mut pages = self.row_pages(record, None);

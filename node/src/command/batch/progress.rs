@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, bail, ensure};
 use tokio::time::{Instant, sleep};
 use zajil_client::Reply;
-use zajil_contract::batches::{BatchDetail, GetBatch};
+use zajil_contract::batches::{BatchDetail, BatchSummary, GetBatch};
 use zajil_contract::stats::Counts;
 use zajil_contract::time::ApiTime;
-use zajil_contract::words::{BatchState, Status};
+use zajil_contract::words::{BatchState, FailureReason, Status};
 use zajil_model::time::Clock;
 
 use super::screen;
@@ -32,7 +32,7 @@ const AFTER_END: Duration = Duration::from_secs(2);
 /// Shows the progress of a batch until it has ended or paused by itself, and then the batch.
 ///
 /// # Errors
-/// Also if the batch has paused by itself, or if all its messages have failed.
+/// Also if the batch has paused by itself, has not started, or if all its messages have failed.
 pub(super) async fn follow(client: &NodeClient, id: u64, json: bool) -> Result<()> {
     tokio::select! {
         ended = watch(client, id, json) => ended,
@@ -58,7 +58,8 @@ async fn watch(client: &NodeClient, id: u64, json: bool) -> Result<()> {
             batch.batch.state,
             BatchState::Finished | BatchState::Cancelled
         );
-        if is_ended || screen::own_pause(batch).is_some() {
+        let is_refused = batch.batch.start_refusal.is_some();
+        if is_ended || is_refused || screen::own_pause(batch).is_some() {
             break reply;
         }
         // Look at the expected end, too. That time may keep moving, so not twice in a row.
@@ -75,8 +76,25 @@ async fn watch(client: &NodeClient, id: u64, json: bool) -> Result<()> {
         screen::own_pause(&reply.data).is_none(),
         "batch {id} has paused by itself"
     );
+    let BatchSummary {
+        start_refusal,
+        replaced_by,
+        ..
+    } = &reply.data.batch;
+    ensure!(start_refusal.is_none(), "batch {id} has not started");
+    if let Some(new) = replaced_by {
+        bail!("batch {id} was changed: follow `zajil batch show {new} --follow`");
+    }
+    // A campaign that everybody has got already, or that nobody needs any more, is no failure.
+    let skipped = reply
+        .data
+        .failures
+        .iter()
+        .filter(|rows| is_unwanted(&rows.reason));
     let counts = &reply.data.by_status;
-    let failed = counts.of(&Status::Failed);
+    let failed = counts
+        .of(&Status::Failed)
+        .saturating_sub(skipped.map(|rows| rows.count).sum());
     if failed > 0 {
         ensure!(
             failed < counts.total(),
@@ -105,6 +123,12 @@ pub(super) async fn read(client: &NodeClient, id: u64) -> Result<Reply<BatchDeta
         let asked = refusal.and_then(|refusal| refusal.retry_after);
         sleep(asked.unwrap_or_default().max(RECONNECT)).await;
     }
+}
+
+fn is_unwanted(reason: &FailureReason) -> bool {
+    let mut known = FailureReason::CHOICES.iter();
+    known.any(|(word, known)| *word == reason.as_str() && known.is_skip())
+        && *reason != FailureReason::MarketingCap
 }
 
 fn settled(counts: &Counts) -> u64 {

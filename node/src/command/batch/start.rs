@@ -1,21 +1,17 @@
 //! `zajil batch start`: starts a draft, and waits while the node counts its people.
 
-use std::time::Duration;
-
-use anyhow::{Context, Result, anyhow, bail, ensure};
+use anyhow::{Context, Result, bail, ensure};
+use tokio::time::{Instant, sleep};
 use zajil_client::Reply;
 use zajil_contract::batches::{
     BatchDetail, BatchStart, BatchSummary, GetBatch, SealBatch, StartBatch,
 };
 use zajil_contract::words::BatchState;
 
-use super::screen;
+use super::{progress, screen};
 use crate::client::{Client, NodeClient};
 use crate::output::{self, shown};
 use crate::progress::Progress;
-
-/// Only a count of several seconds is followed, and each request takes from the quota of the key.
-const POLL_INTERVAL: Duration = Duration::from_secs(3);
 
 pub(super) async fn run(
     client: &NodeClient,
@@ -65,17 +61,18 @@ async fn start(
     if reply.data.batch.state != BatchState::Draft {
         return Ok(reply);
     }
-    let mut progress = Progress::new(None, "rows checked");
+    client
+        .changes
+        .continue_with(format!("zajil batch show {id}"));
+    let (mut checked, began) = (Progress::new(None, "rows checked"), Instant::now());
     while reply.data.batch.state == BatchState::Draft
         && let Some(check) = &reply.data.audience_check
     {
-        progress.set(check.rows_processed, &shown(&check.error));
-        tokio::time::sleep(POLL_INTERVAL).await;
-        reply = client.call(GetBatch::call(id)).await.map_err(|error| {
-            anyhow!("batch {id} starts when its people are counted, see `zajil batch show {id}`: {error}")
-        })?;
+        checked.set(check.rows_processed, &shown(&check.error));
+        sleep(client.poll_delay(began.elapsed())).await;
+        reply = progress::read(client, id).await?;
     }
-    progress.finish();
+    checked.finish();
     match &reply.data.batch {
         batch if batch.started_at.is_some() => Ok(reply),
         BatchSummary {

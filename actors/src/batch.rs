@@ -91,7 +91,6 @@ pub use remote_upload::Upload;
 pub use replace::{KeptRows, Replacement, Revision};
 pub use reports::BatchEvents;
 pub(crate) use reports::BatchReporter;
-pub use restore::former_batches;
 pub use retry::{RetryOption, RetryPlan, RetryRequest};
 pub use row_conversion::{NewRow, RowErrors};
 pub use row_notes::RowNotes;

@@ -3,15 +3,17 @@
 //! The owner of the account's shard alone changes a count, in groups and through its log. It has
 //! the count in memory, so a group needs one append and no read.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use zajil_model::first_contacts::FirstContactUsage;
+use zajil_model::first_contacts::{FirstContactUsage, UNLIMITED};
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::Instance;
+use zajil_storage::StoreError;
 
 use crate::directory::Directory;
 use crate::runtime::EngineError;
@@ -96,6 +98,24 @@ impl DailyLimits {
             .ok()?
             .ok()?
             .usage
+    }
+
+    /// Groups instances by their business, and leaves out the businesses that have no limit. If a
+    /// channel has not stated the limit of its business account yet, it may have one.
+    pub async fn limited<'a>(
+        &self,
+        instances: &'a [Instance],
+    ) -> Result<Vec<Vec<&'a Instance>>, StoreError> {
+        let mut businesses: BTreeMap<u64, Vec<&Instance>> = BTreeMap::new();
+        for instance in instances {
+            let Business { account, key } = Business::of(&self.directory, instance);
+            let row = stored::LIMITS.row((account, key), ());
+            let limit = row.get(&*self.node.store).await?.flatten();
+            if limit.map_or(key != instance.id.get(), |limit| limit != UNLIMITED) {
+                businesses.entry(key).or_default().push(instance);
+            }
+        }
+        Ok(businesses.into_values().collect())
     }
 
     pub(crate) async fn send(&self, request: CountPeople) -> Result<Counted, EngineError> {

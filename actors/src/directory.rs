@@ -208,6 +208,9 @@ impl Directory {
         self.inner.instances.by_id.clear();
         self.inner.instances.accounts.clear();
         self.inner.defaults.clear();
+        self.inner.keys.forget_all();
+        self.inner.opt_out_rules.clear();
+        self.inner.apps.on_instance_changed();
     }
 
     fn store(&self) -> &dyn RowStore {

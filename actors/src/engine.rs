@@ -24,6 +24,7 @@ use crate::runtime::read_cache::{Lifetime, ReadCache};
 use crate::runtime::shard_router::ClusterAccess;
 use features::Features;
 
+mod carry_over;
 mod contact_groups;
 pub mod dispatch;
 mod earlier;

@@ -135,7 +135,10 @@ impl Instances {
         self.registry.stop().await;
     }
 
-    async fn instance(&self, id: InstanceId) -> Result<Option<Arc<Instance>>, EngineError> {
+    pub(crate) async fn instance(
+        &self,
+        id: InstanceId,
+    ) -> Result<Option<Arc<Instance>>, EngineError> {
         let instance = self.context.directory.instance_by_id(id).await;
         instance.map_err(|error| to_engine_error(error, problem::instance_unreadable()))
     }

@@ -14,7 +14,6 @@ mod window;
 use std::sync::Arc;
 
 pub use erase::Erased;
-pub use restore::CarriedOver;
 
 use crate::batch::Batches;
 use crate::directory::Directory;

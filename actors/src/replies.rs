@@ -92,6 +92,10 @@ impl Replies {
         }
     }
 
+    pub(crate) fn forget_all(&self) {
+        self.stretches.clear();
+    }
+
     /// Hardly waits for the store: a slow read shows in a later call.
     pub async fn waiting(&self, account: AccountId) -> Result<WaitingReplies, DirectoryError> {
         let opt_outs = self.opt_outs.list().suppressions(account).await?;

@@ -3,20 +3,27 @@
 //! A restored store holds back sending until the operator has taken these steps. Each step can be
 //! repeated after a crash, because it ends that hold only after its other writes. The rules are in
 //! [`zajil_model::restore`].
+//!
+//! A carry-over brings everything that the old store knows: [`OldStore`] reads it in [`Part`]s, and
+//! the engine [stores](crate::engine::Engine::carry_over) them. No step knows what a row means.
 
-mod carry_over;
+mod messages;
+mod old_store;
 mod release;
+pub(crate) mod rows;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+pub use old_store::{OldStore, Part};
 pub use release::{ReleasePlan, UnconfirmedBatch};
 use zajil_model::id::InstanceId;
 use zajil_model::problem::{self, Problem};
+use zajil_model::restore::RestoreHold;
 use zajil_storage::StoreError;
 
 use crate::batch::{BatchError, Batches};
-use crate::directory::{stored_accounts, stored_instances};
+use crate::directory::{DirectoryError, stored_accounts, stored_instances};
 use crate::instance::Instances;
 use crate::opt_outs::OptOuts;
 use crate::runtime::EngineError;
@@ -41,12 +48,20 @@ pub enum RestoreError {
     #[error(transparent)]
     Batch(#[from] BatchError),
     #[error(transparent)]
+    Directory(#[from] DirectoryError),
+    #[error(transparent)]
     Engine(#[from] EngineError),
     #[error(transparent)]
     Store(#[from] StoreError),
 }
 
 impl Restore {
+    pub(crate) async fn hold_to_carry_over(&self) -> Result<RestoreHold, RestoreError> {
+        self.require_alone()?;
+        let hold = self.instances.restore_hold().await?;
+        hold.ok_or(RestoreError::Refused(problem::hold_ended()))
+    }
+
     /// Refuses a step unless this node owns all shards.
     fn require_alone(&self) -> Result<(), RestoreError> {
         self.instances
@@ -57,11 +72,11 @@ impl Restore {
 
     /// Returns the instances that may have unsettled messages, also deleted ones. The store knows
     /// the backlogs only of this node's shards, so in a cluster all stored instances are added.
-    async fn senders(&self, includes_idle: bool) -> Result<BTreeSet<InstanceId>, StoreError> {
+    pub(crate) async fn senders(&self) -> Result<BTreeSet<InstanceId>, StoreError> {
         let store = self.node.store.as_ref();
         let backlogs = store.backlogs().await?;
         let mut senders = BTreeSet::from_iter(backlogs.iter().map(|work| work.instance));
-        if includes_idle || !self.instances.owns_every_shard() {
+        if !self.instances.owns_every_shard() {
             for account in stored_accounts(store).await? {
                 let instances = stored_instances(store, account.id).await?;
                 senders.extend(instances.iter().map(|instance| instance.id));

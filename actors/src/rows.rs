@@ -19,8 +19,9 @@
 //! A key of several parts is a tuple, and an empty key is `()`. Keys are stored, so their types
 //! never change: pin each table with `testing::assert_key`.
 //!
-//! Every table is listed in [`engine::tables`](crate::engine::tables), which is the only reason why
-//! tables are visible outside their feature.
+//! Every table is listed in [`engine::tables`](crate::engine::tables), which also says
+//! [what a restore carries over](Carry). That is the only reason why tables are visible outside
+//! their feature.
 
 use std::marker::PhantomData;
 
@@ -28,6 +29,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use zajil_storage::{RowKey, RowStore, StoreError, Table};
 
+pub(crate) mod carry;
 mod concurrent;
 mod declaration;
 mod expiring;
@@ -44,6 +46,7 @@ pub(crate) mod testing;
 mod tests;
 mod update;
 
+pub use carry::{Carry, Versions, carry_of};
 pub(crate) use concurrent::{read_all, run_all};
 pub use declaration::{Age, Declaration, Export, Kept, OnErasure, Personal, Sweeper};
 pub(crate) use expiring::{ExpiringTable, delete_periods_before};

@@ -8,7 +8,8 @@ use tokio::sync::Mutex;
 use tokio_util::sync::CancellationToken;
 use zajil_contract::envelope::Data;
 use zajil_contract::operations::{
-    ClusterReport, Drain, GetClusterReport, Healthz, Livez, Readiness, Readyz,
+    CarryOverOutcomes, ClusterReport, Drain, GetClusterReport, Healthz, ListWaiting, Livez,
+    Readiness, Readyz,
 };
 use zajil_contract::route::{Nothing, Route};
 use zajil_model::problem;
@@ -34,6 +35,7 @@ mod metrics;
 mod readiness;
 mod recorder;
 mod restore;
+mod unknown_limits;
 
 pub use log_level::LogFilter;
 pub use recorder::MetricsRecorder;
@@ -115,8 +117,9 @@ pub(crate) fn commands() -> Router<OpsState> {
         .serve(restore::preview)
         .serve(restore::note_source)
         .serve(restore::carry_over)
-        .serve(restore::waiting)
-        .serve(restore::carry_over_outcomes)
+        .serve(restore::carry_over_part)
+        .serve(restore::replaced::<ListWaiting>)
+        .serve(restore::replaced::<CarryOverOutcomes>)
         .serve(restore::confirm)
         .serve(restore::release)
         .serve(log_level::show)

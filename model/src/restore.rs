@@ -4,16 +4,18 @@
 //! batch may also have been started or retried by hand, so each is *unconfirmed* until the operator
 //! or the old store says what has happened to it.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use crate::batch::hours::LocalHours;
-use crate::batch::{Batch, BatchRules, BatchState};
-use crate::id::{BatchId, InstanceId, MessageId};
+use crate::batch::{Batch, BatchState};
+use crate::id::{BatchId, MessageId};
 use crate::lifecycle::{MessageEvent, MessageState, Outcome, Status};
 use crate::message::{Chunk, Message};
 use crate::time::Timestamp;
 
-/// The source of a carry-over that is complete when the old store has told what it has sent.
+/// The source of a carry-over that is complete when the node knows all that the old store knows.
 pub const OUTCOMES_SOURCE: &str = "outcomes";
 
 /// The hold of sending after a restore or an import.
@@ -23,7 +25,7 @@ pub struct RestoreHold {
     /// Unknown for a database.
     pub backup_at: Option<Timestamp>,
     pub is_import: bool,
-    /// Whether the old store has told which messages it has sent.
+    /// Whether a carry-over has brought all that the old store knows.
     pub is_carried_over: bool,
 }
 
@@ -37,7 +39,8 @@ pub struct Doubt {
     pub resumes: bool,
     /// Whether only an import has raised the doubt.
     pub is_imported: bool,
-    /// Whether a retry has sent rows that the backup does not know.
+    /// Whether a retry has sent rows that the store lacks. Only a carry-over of version 0.4, which
+    /// did not bring later batches, has set this.
     pub is_retried: bool,
 }
 
@@ -62,32 +65,34 @@ pub struct Tally {
     pub repeated: u64,
 }
 
-/// A page of the messages that a carry-over looks up in the old store.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub struct WaitingPage {
-    pub instance: InstanceId,
-    pub status: Status,
-    pub before: Option<MessageId>,
+/// What a carry-over has brought that the store did not know.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct CarriedOver {
+    /// In these three, a person counts once for each of their addresses.
+    pub opt_outs: usize,
+    pub opt_ins: usize,
+    pub erasures: usize,
+    /// Messages of the backup that got a later outcome.
+    pub outcomes: usize,
+    /// Messages that were accepted after the backup.
+    pub messages: usize,
+    /// Later messages that cannot be added, because they are damaged or their ids are in use.
+    pub lost: usize,
+    /// The batches of the lost messages.
+    pub lost_from: BTreeSet<BatchId>,
 }
 
-/// Such messages with their times of acceptance, and the pages that follow.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Waiting {
-    pub messages: Vec<(MessageId, Timestamp)>,
-    pub next: Vec<WaitingPage>,
-}
-
-/// A batch as the store has it that the restore has replaced.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct FormerBatch {
-    pub id: BatchId,
-    pub name: String,
-    pub life: Batch,
-    pub start_at: Option<Timestamp>,
-    pub rules: BatchRules,
-    pub rows: u64,
-    /// Those that were started, with their numbers of rows.
-    pub retries: Vec<(BatchId, u64)>,
+impl CarriedOver {
+    pub fn add(&mut self, other: Self) {
+        self.opt_outs += other.opt_outs;
+        self.opt_ins += other.opt_ins;
+        self.erasures += other.erasures;
+        self.outcomes += other.outcomes;
+        self.messages += other.messages;
+        self.lost += other.lost;
+        self.lost_from.extend(other.lost_from);
+    }
 }
 
 impl RestoreHold {
@@ -125,6 +130,11 @@ impl RestoreHold {
         }
     }
 
+    /// Whether the limits do not count all that was sent before the restore.
+    pub const fn lacks_counts(self, resend: bool) -> bool {
+        !(self.is_carried_over || (self.is_import && resend))
+    }
+
     /// Returns until when the old installation may have run. The clock of a new machine may be behind.
     pub fn lost_until(self) -> Timestamp {
         self.restored_at.max(self.backup_at.unwrap_or_default())
@@ -143,6 +153,21 @@ impl Doubt {
             let opens_at = hours.and_then(|hours| hours.span(from).opens_at());
             opens_at.is_none_or(|at| at <= until)
         })
+    }
+}
+
+/// Returns what no outcome tells about a message in the old store: its attempts, and when it is
+/// due. The state is unsettled, and [`carried_outcomes`] lead from there to the end.
+pub fn before_outcomes(old: &MessageState) -> MessageState {
+    if !old.status.is_settled() {
+        return *old;
+    }
+    MessageState {
+        attempts: old.attempts,
+        forgiven: old.forgiven,
+        doubtful: old.doubtful,
+        first_attempt_at: old.first_attempt_at,
+        ..MessageState::default()
     }
 }
 
@@ -182,8 +207,13 @@ fn outcomes_of(id: MessageId, old: &MessageState, now: Timestamp) -> Vec<Outcome
         Status::Suppressed => Some(MessageEvent::Suppressed),
     };
     let sent_at = old.sent_at.filter(|_| end != Some(MessageEvent::Unknown));
+    let ack = if old.held_back {
+        MessageEvent::HeldBack
+    } else {
+        MessageEvent::Acked
+    };
     let events = [
-        sent_at.map(|at| (at, MessageEvent::Acked)),
+        sent_at.map(|at| (at, ack)),
         old.delivered_at.map(|at| (at, MessageEvent::Delivered)),
         old.read_at.map(|at| (at, MessageEvent::Read)),
         end.map(|event| (old.ended_at.unwrap_or(now), event)),

@@ -12,7 +12,7 @@ use hyper::body::Body as _;
 use hyper_util::rt::TokioExecutor;
 use serde_json::Value;
 use zajil_client::{Outgoing, Reply, ReplyError};
-use zajil_contract::operations::{Readiness, Readyz};
+use zajil_contract::operations::{PART_TYPE, Readiness, Readyz};
 use zajil_contract::route::{Audit, Content, DASHBOARD, INTEGRATION, Route, RouteClass, RouteInfo};
 use zajil_contract::words::ErrorCode;
 
@@ -212,7 +212,8 @@ impl NodeClient {
     /// The limit of an upload follows from its size, so that one that hangs can be repeated soon.
     fn time_limit(&self, request: &Outgoing) -> Duration {
         let content_type = request.content_type.as_deref();
-        let is_upload = content_type.is_some_and(|content_type| content_type != Content::JSON);
+        let is_upload =
+            content_type.is_some_and(|sent| ![Content::JSON, PART_TYPE].contains(&sent));
         if request.route.class == RouteClass::NoTimeout && !is_upload {
             return LONG_TIMEOUT;
         }

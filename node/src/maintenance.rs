@@ -7,7 +7,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use zajil_actors::engine::Engine;
 use zajil_actors::runtime::duties::{DutyError, Round};
-use zajil_model::time::Clock;
+use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::Store;
 
 use crate::config::Config;
@@ -47,6 +47,14 @@ struct Maintenance {
     store: Arc<dyn Store>,
     clock: Arc<RetentionClock>,
     retention: Duration,
+}
+
+impl Maintenance {
+    /// Returns `None` while retention pauses. It also does so until a restore is released, because
+    /// a carry-over adds data to the days and weeks that it would have deleted.
+    fn retention_time(&self, what: &'static str) -> Option<Timestamp> {
+        self.clock.now(what).filter(|_| !self.engine.is_held())
+    }
 }
 
 /// Starts all duties. They end when `stopping` is cancelled.
@@ -134,7 +142,7 @@ async fn check_clock(node: Maintenance) -> Result<Round, DutyError> {
 }
 
 async fn delete_old_messages(node: Maintenance) -> Result<Round, DutyError> {
-    let Some(now) = node.clock.now("messages") else {
+    let Some(now) = node.retention_time("messages") else {
         return Ok(Round::Skipped);
     };
     let periods = node.store.apply_retention(now, node.retention).await?;
@@ -145,7 +153,7 @@ async fn delete_old_messages(node: Maintenance) -> Result<Round, DutyError> {
 }
 
 async fn sweep(node: Maintenance) -> Result<Round, DutyError> {
-    let Some(now) = node.clock.now("events") else {
+    let Some(now) = node.retention_time("events") else {
         return Ok(Round::Skipped);
     };
     node.engine.run_retention_sweep(now, node.retention).await?;

@@ -15,6 +15,7 @@
 
 mod change_feed;
 mod codec;
+mod contents;
 #[cfg(feature = "cql")]
 pub mod cql;
 mod dated;
@@ -39,6 +40,7 @@ pub mod transfer;
 pub use change_feed::{
     ChangeFeed, FEED_RETENTION, FeedItem, FeedKey, FeedQuery, FeedStream, LoggedEvent,
 };
+pub use contents::{Contents, Pages, StoredChunk};
 #[cfg(feature = "cql")]
 pub use cql::{CqlConfig, CqlOpenError, CqlStore};
 pub use dated::DatedPartition;

@@ -25,8 +25,8 @@ use crate::projection::{Budgets, Positioned, Projection};
 use crate::row::is_violated;
 use crate::transfer::ExportSource;
 use crate::{
-    Append, AppendCallback, ChangeFeed, ChangePage, DatedPartition, ExpiryRange, FeedItem,
-    FeedQuery, Health, ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord,
+    Append, AppendCallback, ChangeFeed, ChangePage, Contents, DatedPartition, ExpiryRange,
+    FeedItem, FeedQuery, Health, ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord,
     QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError,
     Table, Totals, TotalsFilter, WriteResult,
 };
@@ -388,6 +388,10 @@ impl Store for MemoryStore {
             .write()
             .retain(|lsn, _| *lsn >= floor);
         Ok(before.saturating_sub(self.projection.kept_periods()))
+    }
+
+    fn contents(&self) -> Option<&dyn Contents> {
+        Some(&*self.projection)
     }
 
     async fn backup(&self, _file: &Path) -> Result<(), StoreError> {

@@ -185,6 +185,13 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         state.position = state.position.max(position);
     }
 
+    /// Makes the next chunk of each queue begin a new block. A block is never split, so this leaves
+    /// a place for any number of chunks whose ids are in between.
+    pub(crate) fn close_blocks(&self) {
+        let mut state = self.state.write();
+        state.blocks_closed_below = state.applied + 1;
+    }
+
     /// Estimates the size of the next flush.
     pub(crate) fn unflushed_bytes(&self) -> usize {
         self.state.read().unflushed_bytes()

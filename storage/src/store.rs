@@ -8,7 +8,9 @@ use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::time::Timestamp;
 
-use crate::{ChangeFeed, DatedPartition, MessageLog, MessageQueries, RowStore, StoreError, Table};
+use crate::{
+    ChangeFeed, Contents, DatedPartition, MessageLog, MessageQueries, RowStore, StoreError, Table,
+};
 
 /// A whole store. Code that needs only one of its parts asks for the trait of that part.
 #[warn(missing_docs)]
@@ -51,6 +53,11 @@ pub trait Store: RowStore + MessageLog + MessageQueries + ChangeFeed {
     /// Describes work that has failed for a while and is being retried, in one sentence each.
     fn stalled(&self) -> Vec<String> {
         Vec::new()
+    }
+
+    /// Returns `None` for a database, which cannot list its contents while nodes use it.
+    fn contents(&self) -> Option<&dyn Contents> {
+        None
     }
 
     /// Writes a consistent copy of all data to a new file while the store keeps working.

@@ -22,7 +22,8 @@ mod source;
 pub use check::{VerifiedExport, check};
 pub use error::{ExportError, ImportError};
 pub use export::export;
-pub use import::{FeedLayout, Import, import};
+pub use format::ExportedRow;
+pub use import::{FeedLayout, Import, import, partitions};
 pub use source::ExportSource;
 #[cfg(feature = "cql")]
 pub(crate) use source::{ExportPart, RowSource};

@@ -1,13 +1,11 @@
 //! Batches of a restored store: they are unconfirmed, until the operator or the old store tells more.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 use zajil_model::batch::hours::LocalHours;
 use zajil_model::batch::{BatchCommand, CommandEffect, MAX_BATCH_AGE};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem::{self, Problem};
-use zajil_model::restore::{FormerBatch, RestoreHold};
+use zajil_model::restore::RestoreHold;
 use zajil_model::time::Timestamp;
 use zajil_model::zone::Zone;
 use zajil_storage::{RowStore, StoreError, Table};
@@ -16,11 +14,10 @@ use super::command::JOB_TIMEOUT;
 use super::job::BatchJob;
 use super::{BatchError, BatchRecord, BatchUpdate, Batches, store};
 use crate::directory::stored_accounts;
-use crate::drafts;
-use crate::rows::{Kept, Personal, SCAN_ROWS, TypedTable};
+use crate::rows::{Kept, Personal, SCAN_ROWS, TypedTable, Versions, carry, encode};
 use crate::runtime::shard_router::owner_request;
 
-/// The time of the restore whose batches are all marked as unconfirmed.
+/// The time of the restore for which the first start has prepared the store.
 pub(crate) const MARKED: TypedTable<(), (), Timestamp> = TypedTable::new(
     Table::Meta,
     "mark of restored batches",
@@ -31,60 +28,30 @@ pub(crate) const MARKED: TypedTable<(), (), Timestamp> = TypedTable::new(
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum RestoreStep {
-    Adopt {
-        former: Box<FormerBatch>,
-        is_retried: bool,
-    },
-    Release {
-        resend: bool,
-    },
+    Release { resend: bool },
     Confirm,
 }
 
-/// Reads the batches of an account from the store that a restore has replaced.
-pub async fn former_batches(
-    old: &dyn RowStore,
-    account: AccountId,
-) -> Result<Vec<FormerBatch>, StoreError> {
-    let (mut batches, mut retries) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
-    for record in store::BATCHES.scan(account).all(old).await? {
-        let BatchRecord {
-            id,
-            name,
-            life,
-            start_at,
-            rules,
-            retry_of,
-            ..
-        } = record;
-        let rows = stored_rows(old, id).await?;
-        if let Some(retry) = retry_of.filter(|_| life.started_at.is_some()) {
-            retries.entry(retry.batch).or_default().push((id, rows));
+/// Merges the versions of a batch in a carry-over. The fields of its state depend on each other, so
+/// they come from one of the two stores.
+pub(crate) fn merge(row: Versions<'_>) -> Option<Vec<u8>> {
+    let merged = carry::by_field(row)?;
+    let decode = |value: Option<&[u8]>| store::BATCHES.decode(value?).ok();
+    match [Some(&merged[..]), row.ours, row.theirs].map(decode) {
+        [Some(mut record), Some(ours), Some(theirs)] if row.base != row.theirs => {
+            record.life = ours.life;
+            record.life.adopt(&theirs.life);
+            Some(encode(&record))
         }
-        batches.push(FormerBatch {
-            id,
-            name,
-            life,
-            start_at,
-            rules,
-            rows,
-            retries: Vec::new(),
-        });
+        _ => Some(merged),
     }
-    for batch in &mut batches {
-        batch.retries = retries.remove(&batch.id).unwrap_or_default();
-    }
-    Ok(batches)
 }
 
-/// Marks the batches and drafts of a backup, once for each hold. No actor may run yet.
+/// Marks the batches of a backup as unconfirmed. No actor may run yet.
 pub(crate) async fn mark_unconfirmed(
     rows: &dyn RowStore,
     hold: RestoreHold,
 ) -> Result<(), StoreError> {
-    if MARKED.row((), ()).get(rows).await? == Some(hold.restored_at) {
-        return Ok(());
-    }
     let since = hold.backup_at.unwrap_or(hold.restored_at);
     let may_send = |record: &BatchRecord| {
         record
@@ -100,8 +67,7 @@ pub(crate) async fn mark_unconfirmed(
             rows.write(vec![row.replace(version, &record)]).await?;
         }
     }
-    Box::pin(drafts::mark_restored(rows)).await?;
-    MARKED.row((), ()).set(rows, &hold.restored_at).await
+    Ok(())
 }
 
 impl Batches {
@@ -109,37 +75,6 @@ impl Batches {
     pub async fn record_by_id(&self, id: BatchId) -> Result<BatchRecord, BatchError> {
         let account = store::ACCOUNTS.row(id, ()).get(self.store()).await?;
         self.record(account.ok_or(BatchError::NotFound)?, id).await
-    }
-
-    /// Gives a batch the state that it has in the old store, whose outcomes must be stored already.
-    /// Returns the number of its rows that the backup lacks.
-    pub async fn carry_over(
-        &self,
-        account: AccountId,
-        mut former: FormerBatch,
-    ) -> Result<u64, BatchError> {
-        let Some(record) = store::BATCHES
-            .row(account, former.id)
-            .get(self.store())
-            .await?
-        else {
-            return Ok(former.rows);
-        };
-        let lost = former
-            .rows
-            .saturating_sub(stored_rows(self.store(), former.id).await?);
-        if lost > 0 {
-            // They may be uploaded again only if none of them was sent.
-            former.life.sealed = former.life.started_at.is_some();
-        }
-        let mut is_retried = false;
-        for (retry, rows) in &former.retries {
-            is_retried |= stored_rows(self.store(), *retry).await? < *rows;
-        }
-        let former = Box::new(former);
-        self.restore(&record, RestoreStep::Adopt { former, is_retried })
-            .await?;
-        Ok(lost)
     }
 
     pub(crate) async fn unconfirmed(&self) -> Result<Vec<BatchRecord>, StoreError> {
@@ -187,12 +122,6 @@ impl RestoreStep {
             return CommandEffect::Unchanged;
         };
         match self {
-            Self::Adopt { former, is_retried } => {
-                record.life.adopt(&former.life, *is_retried);
-                (record.name, record.start_at) = (former.name.clone(), former.start_at);
-                record.has_zones |= former.rules.needs_zones();
-                record.rules = former.rules.clone();
-            }
             Self::Release { resend } => record.life.release(*resend, now),
             Self::Confirm => record.life.confirm(now),
         }
@@ -245,11 +174,6 @@ impl BatchRecord {
             _ => Ok(()),
         }
     }
-}
-
-async fn stored_rows(rows: &dyn RowStore, id: BatchId) -> Result<u64, StoreError> {
-    let progress = store::PROGRESS.row(id, ()).get(rows).await?;
-    Ok(progress.unwrap_or_default().accepted)
 }
 
 /// Searches all accounts. Skips a damaged batch, which cannot send either.

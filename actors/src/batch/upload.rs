@@ -133,6 +133,8 @@ impl LocalUpload {
     ) -> Result<Self, BatchError> {
         let (shared, epoch) = (Arc::clone(&open.shared), open.epoch);
         uploader.may_add(&shared)?;
+        // After a restore, a carry-over may still bring the same rows.
+        shared.record().check_confirmed()?;
         let cache = Arc::clone(&shared.upload)
             .try_lock_owned()
             .map_err(|_| row_gap(&shared))?;

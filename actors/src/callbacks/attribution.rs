@@ -10,11 +10,13 @@ use zajil_model::opt_out::StopWords;
 use zajil_model::results::{ButtonKey, MessageResult, REPLY_WITHIN, may_be_answered};
 use zajil_model::suppression::Wish;
 use zajil_model::time::Timestamp;
-use zajil_storage::{ListFilter, ListRequest, MessageRecord, StoreError};
+use zajil_storage::{Entry, ListFilter, ListRequest, MessageRecord, StoreError};
 
 use super::Callbacks;
 use super::reply::Reply;
+use crate::inbound::InboundRecord;
 use crate::rows::read_all;
+use crate::runtime::EngineError;
 
 /// Number of a person's latest messages among which the row is searched. After more, they are in a
 /// conversation about something else.
@@ -76,6 +78,27 @@ impl Callbacks {
                 .extend(events.map(|event| Outcome { id, at, event }));
         }
         found
+    }
+
+    /// Counts a stored reply for a row that was missing when the reply arrived.
+    pub(super) async fn attribute_stored(
+        &self,
+        record: &InboundRecord,
+        words: &StopWords,
+    ) -> Result<(), EngineError> {
+        let Some(instance) = self.instances.instance(record.instance).await? else {
+            return Ok(());
+        };
+        let reply = Reply::Message(Box::new(record.message.clone()));
+        let found = self
+            .attribute(&instance, &[reply], &[record.reply_to], words)
+            .await;
+        if found.outcomes.is_empty() {
+            return Ok(());
+        }
+        self.instances
+            .append(instance.id, Entry::Outcomes(found.outcomes))
+            .await
     }
 
     async fn rows_of(

@@ -52,7 +52,7 @@ impl Callbacks {
         let ((progress, people), (done, ended)) = (watch::channel(0), oneshot::channel());
         self.node.duties.spawn(async move {
             let _running = permit;
-            let searched = callbacks.search_replies(account, &progress).await;
+            let searched = callbacks.search_replies(account, None, &progress).await;
             if let Err(error) = &searched {
                 tracing::warn!(%account, %error, "stop words and buttons are not applied to all earlier replies: declare one again");
             }
@@ -72,15 +72,27 @@ impl Callbacks {
         }
     }
 
+    /// Reads the replies since a restore again, now that a carry-over has brought later
+    /// declarations and batches.
+    pub(crate) async fn review_replies(
+        &self,
+        account: AccountId,
+        restored_at: Timestamp,
+    ) -> Result<(), EngineError> {
+        self.search_replies(account, Some(restored_at), &watch::Sender::new(0))
+            .await
+    }
+
     async fn search_replies(
         &self,
         account: AccountId,
+        restored_at: Option<Timestamp>,
         progress: &watch::Sender<usize>,
     ) -> Result<(), EngineError> {
-        let (store, ever) = (&*self.node.store, Timestamp::default());
+        let (store, from) = (&*self.node.store, restored_at.unwrap_or_default());
         let (mut people, mut before) = (BTreeSet::<Address>::new(), None);
         loop {
-            let records = inbound::since(store, account, ever, before, STEP).await?;
+            let records = inbound::since(store, account, from, before, STEP).await?;
             let words = self.words_for_stored(account, &records).await?;
             let request = |record: &InboundRecord| {
                 let message = &record.message;
@@ -98,6 +110,9 @@ impl Callbacks {
                     .await?,
             );
             progress.send_replace(people.len());
+            for record in records.iter().filter(|_| restored_at.is_some()) {
+                Box::pin(self.attribute_stored(record, &words)).await?;
+            }
             if records.len() < STEP {
                 return Ok(());
             }

@@ -202,7 +202,10 @@ impl Callbacks {
             .into_iter()
             .for_each(|id| self.media.download_soon(id));
         appended?;
-        messages.on_stored(count);
+        // A carry-over changes the stored count, so it is read each time while sending is on hold.
+        if !self.node.is_sending_held() {
+            messages.on_stored(count);
+        }
         self.node.metrics.inbound.increment(received);
         attribution
             .outcomes

@@ -112,6 +112,10 @@ impl DailyLimits {
         for entry in Entry::of_rows(rows, APPEND_ROWS) {
             node.append(shard, epoch, vec![entry]).await?;
         }
+        // A carry-over changes the stored count, so it is read each time while sending is on hold.
+        if node.is_sending_held() {
+            return Ok(answers);
+        }
         self.counts.lock().insert(
             business,
             LoadedCount {

@@ -168,6 +168,16 @@ impl Directory {
         Ok(ids)
     }
 
+    /// Makes the change feed read the instances that a carry-over after a restore has added.
+    pub(crate) async fn add_feed_shards(&self, account: AccountId) -> Result<(), StoreError> {
+        if let Some(feeds) = &self.inner.feeds {
+            for shard in instance_shards(self.store(), account).await? {
+                feeds.add_shard(account, shard).await?;
+            }
+        }
+        Ok(())
+    }
+
     /// Creates an instance. Its name is unique in its account.
     ///
     /// # Errors

@@ -15,10 +15,9 @@ use zajil_storage::transfer::wa_key_row_key;
 use zajil_storage::{Condition, MessageQueries, RowStore, RowWrite, StoreError, WriteResult};
 
 use super::features::Features;
-use super::{EnginePorts, StartError};
+use super::{EnginePorts, StartError, tables};
 use crate::accept::Acceptor;
 use crate::audit::AuditLog;
-use crate::batch::restore::mark_unconfirmed;
 use crate::batch::{BatchPorts, BatchReporter, Batches};
 use crate::callbacks::{Callbacks, MAX_REPORTS};
 use crate::channel::Channels;
@@ -40,6 +39,7 @@ use crate::opt_outs::{OptOutList, OptOuts, WithoutErased};
 use crate::people::People;
 use crate::replies::Replies;
 use crate::restore::Restore;
+use crate::restore::rows::begin_hold;
 use crate::runtime::context::{MAX_CHANGES, NodeContext, Runtimes};
 use crate::runtime::duties::{self, Driver, Duties};
 use crate::runtime::ids::{OpenMode, ShardClocks};
@@ -202,7 +202,7 @@ async fn create_context(ports: &EnginePorts, sending: Handle) -> Result<NodeCont
     let main = Handle::current();
     let hold = restore_hold::read(store.as_ref()).await?;
     if let Some(hold) = hold {
-        mark_unconfirmed(store.as_ref(), hold).await?;
+        Box::pin(begin_hold(store.as_ref(), hold, &tables::with_carry())).await?;
     }
     let (ownership, stop) = (shard_router.ownership().clone(), CancellationToken::new());
     Ok(NodeContext {

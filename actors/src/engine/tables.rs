@@ -1,4 +1,5 @@
-//! The list of all tables of rows. The retention sweep and the tests of personal data follow it.
+//! The list of all tables of rows. The retention sweep, the carry-over after a restore and the
+//! tests of personal data follow it. The group of a table says how it is [carried over](Carry).
 //!
 //! A test of the repository fails if a table is declared anywhere in this crate, but is missing
 //! here. Messages and the change feed are no rows: the store keeps them in its logs, and deletes
@@ -8,39 +9,84 @@ use zajil_storage::Table;
 use zajil_storage::transfer::META_ROWS;
 
 use super::upgrade;
-use crate::rows::TypedTable;
 pub use crate::rows::{
-    Age, Declaration, Export, Kept, KeyPattern, OnErasure, Personal, Shape, Sweep, Sweeper, Swept,
+    Age, Carry, Declaration, Export, Kept, KeyPattern, OnErasure, Personal, Shape, Sweep, Sweeper,
+    Swept, Versions, carry_of,
 };
+use crate::rows::{TypedTable, carry};
 use crate::runtime::duties::Duty as _;
 use crate::{
     audit, batch, channel, daily_limit, devices, directory, drafts, feed, idempotency, identity,
-    inbound, instance, key_quota, marketing_cap, media, opt_outs, people, rows, runtime, webhooks,
+    inbound, instance, key_quota, marketing_cap, media, opt_outs, people, restore, rows, runtime,
+    webhooks,
 };
 
 /// Returns the tables of all features, and those that the stores write for themselves.
 pub fn all() -> Vec<Declaration> {
-    let of_stores = META_ROWS.map(|name| META_ROW.prefixed(name).declaration);
-    [OF_FEATURES, &of_stores, &[DATED_PARTITIONS.declaration]].concat()
+    with_carry().into_iter().map(|(table, _)| table).collect()
 }
 
-const OF_FEATURES: &[Declaration] = &[
+/// Returns all tables, each with what a carry-over after a restore does with its rows.
+pub fn with_carry() -> Vec<(Declaration, Carry)> {
+    let of_stores = META_ROWS.map(|name| (META_ROW.prefixed(name).declaration, OF_THIS_STORE));
+    let listed = GROUPS
+        .iter()
+        .flat_map(|(carry, tables)| tables.iter().map(|table| (*table, *carry)));
+    listed.chain(of_stores).collect()
+}
+
+const OF_THIS_STORE: Carry = Carry::No("they describe the store or the node itself");
+
+const GROUPS: &[(Carry, &[Declaration])] = &[
+    (Carry::Copied, RECORDS),
+    (Carry::Merged(carry::by_field), SETTINGS),
+    (
+        Carry::Merged(batch::restore::merge),
+        &[batch::store::BATCHES.declaration],
+    ),
+    (
+        Carry::Merged(carry::as_count),
+        &[inbound::tables::COUNTS.declaration],
+    ),
+    // A record of the old store is void here, because it names another restore. It only tells the
+    // node that a later instance can be paired.
+    (
+        Carry::Merged(carry::if_missing),
+        &[devices::record::RECORDS.declaration],
+    ),
+    (
+        Carry::No("old keys must never be used again"),
+        &[
+            devices::rows::EXPIRING.declaration,
+            devices::rows::LASTING.declaration,
+        ],
+    ),
+    (
+        Carry::No("their positions belong to the change feed of the old folder"),
+        &[
+            webhooks::parked::BLOCKS.declaration,
+            webhooks::progress::PROGRESS.declaration,
+        ],
+    ),
+    (
+        Carry::No("a restore is the way to undo a wrong import or deletion"),
+        CONTACTS,
+    ),
+    (OF_THIS_STORE, BOOKKEEPING),
+];
+
+/// What was sent, received and counted. Most new tables belong here.
+const RECORDS: &[Declaration] = &[
     audit::EARLIER_LINES.declaration,
     audit::HOURS.declaration,
     audit::LINES.declaration,
     batch::attempts::RELATIVES.declaration,
-    batch::attempts::earlier::CONVERTED.declaration,
     batch::attempts::earlier::FOLLOW_UP_NOTES.declaration,
     batch::attempts::earlier::RETRY_LISTS.declaration,
     batch::attempts::holders::HOLDERS.declaration,
     batch::cells::PIECES.declaration,
-    batch::refused::EXPIRED.declaration,
-    batch::restore::MARKED.declaration,
     batch::store::ACCOUNTS.declaration,
-    batch::store::ACTIVE.declaration,
-    batch::store::BATCHES.declaration,
     batch::store::PARTS.declaration,
-    batch::store::PROGRESS.declaration,
     batch::store::REFUSED.declaration,
     channel::earlier::CHANNEL_IDS.declaration,
     channel::earlier::MESSAGE_IDS.declaration,
@@ -50,52 +96,12 @@ const OF_FEATURES: &[Declaration] = &[
     daily_limit::counted_people::PEOPLE.declaration,
     daily_limit::stored::LIMITS.declaration,
     daily_limit::stored::PEOPLE.declaration,
-    devices::record::RECORDS.declaration,
-    devices::rows::EXPIRING.declaration,
-    devices::rows::LASTING.declaration,
-    directory::accounts::ACCOUNTS.declaration,
-    directory::accounts::NAMES.declaration,
     directory::bootstrap::FIRST_START.declaration,
-    directory::callback_times::ARRIVED.declaration,
-    directory::callback_times::BAN_STATED.declaration,
-    directory::callback_times::LIMIT_STATED.declaration,
-    directory::callback_times::RESTRICTION_STATED.declaration,
-    directory::campaign_settings::SETTINGS.declaration,
-    directory::channel_templates::MOVED.declaration,
-    directory::channel_templates::REJECTIONS.declaration,
-    directory::channel_templates::TEMPLATES.declaration,
-    directory::channel_warnings::WARNINGS.declaration,
-    directory::contacts::COUNTS.declaration,
-    directory::contacts::PHONES.declaration,
-    directory::contacts::earlier::ALL_INDEXED.declaration,
-    directory::contacts::earlier::PROGRESS.declaration,
-    directory::contacts::generations::STARTS.declaration,
-    directory::contacts::groups::GROUPS.declaration,
-    directory::contacts::index::MEMBERS.declaration,
-    directory::contacts::index::SIZES.declaration,
-    directory::contacts::partitions::FIRST.declaration,
-    directory::contacts::partitions::FURTHER.declaration,
-    directory::contacts::partitions::SPREAD.declaration,
-    directory::instances::ACCOUNTS.declaration,
     directory::instances::DELETED.declaration,
-    directory::instances::INSTANCES.declaration,
-    directory::instances::NAMES.declaration,
-    directory::keys::HASHES.declaration,
-    directory::keys::KEYS.declaration,
-    directory::routes::NUMBERS.declaration,
-    directory::routes::ROUTES.declaration,
-    directory::sessions::LISTED.declaration,
-    directory::sessions::SESSIONS.declaration,
-    directory::stop_buttons::BUTTONS.declaration,
     directory::templates::NAMES.declaration,
     directory::templates::TEMPLATES.declaration,
-    directory::users::EMAILS.declaration,
-    directory::users::USERS.declaration,
-    drafts::DRAFTS.declaration,
     feed::Feed::ROWS.declaration,
     feed::earlier::EVENTS.declaration,
-    feed::shards::ADDED.declaration,
-    feed::shards::FOUND.declaration,
     idempotency::sweep::EARLIER_LISTS.declaration,
     idempotency::sweep::LISTS.declaration,
     idempotency::sweep::RESPONSES.declaration,
@@ -110,22 +116,14 @@ const OF_FEATURES: &[Declaration] = &[
     inbound::earlier::INDEXED.declaration,
     inbound::earlier::MESSAGES.declaration,
     inbound::tables::BY_INSTANCE.declaration,
-    inbound::tables::COUNTS.declaration,
     inbound::tables::DAYS.declaration,
     inbound::tables::DISMISSED.declaration,
     inbound::tables::MESSAGES.declaration,
     inbound::tables::SLOTS.declaration,
     inbound::votes::VOTES.declaration,
     inbound::window::WINDOWS.declaration,
-    instance::actor::checkpoint::CHECKPOINTS.declaration,
     instance::actor::daily_cap::RESERVATIONS.declaration,
-    instance::actor::purge::PURGED.declaration,
-    instance::actor::status_reports::REPORTED.declaration,
-    instance::restore_hold::CARRIED_OVER.declaration,
-    instance::uptime::UPTIME.declaration,
-    key_quota::actor::RESERVATIONS.declaration,
     marketing_cap::pages::PAGES.declaration,
-    marketing_cap::setting::SETTINGS.declaration,
     media::MediaLibrary::ROWS.declaration,
     media::channel_files::CHANNEL_FILES.declaration,
     media::rows::CONTENTS.declaration,
@@ -141,20 +139,80 @@ const OF_FEATURES: &[Declaration] = &[
     people::People::ROWS.declaration,
     rows::sweep::LAST_RUNS.declaration,
     runtime::duties::damaged::SET_ASIDE.declaration,
-    runtime::shard_router::ownership_store::AUTHORITY.declaration,
-    runtime::shard_router::ownership_store::CLUSTER.declaration,
-    runtime::shard_router::ownership_store::LEASES.declaration,
-    runtime::shard_router::ownership_store::MEMBERS.declaration,
-    runtime::shard_router::ownership_store::OWNERS.declaration,
     upgrade::FORMAT_3.declaration,
     upgrade::FORMAT_4.declaration,
     webhooks::delivery_log::BLOCKS.declaration,
     webhooks::delivery_log::LARGE.declaration,
     webhooks::list::VERSIONS.declaration,
-    webhooks::parked::BLOCKS.declaration,
-    webhooks::progress::PROGRESS.declaration,
+];
+
+/// Settings and access, and small rows that the node changes by itself while sending is on hold.
+const SETTINGS: &[Declaration] = &[
+    batch::store::ACTIVE.declaration,
+    batch::store::PROGRESS.declaration,
+    directory::accounts::ACCOUNTS.declaration,
+    directory::accounts::NAMES.declaration,
+    directory::callback_times::ARRIVED.declaration,
+    directory::callback_times::BAN_STATED.declaration,
+    directory::callback_times::LIMIT_STATED.declaration,
+    directory::callback_times::RESTRICTION_STATED.declaration,
+    directory::campaign_settings::SETTINGS.declaration,
+    directory::channel_templates::MOVED.declaration,
+    directory::channel_templates::REJECTIONS.declaration,
+    directory::channel_templates::TEMPLATES.declaration,
+    directory::channel_warnings::WARNINGS.declaration,
+    directory::instances::ACCOUNTS.declaration,
+    directory::instances::INSTANCES.declaration,
+    directory::instances::NAMES.declaration,
+    directory::keys::HASHES.declaration,
+    directory::keys::KEYS.declaration,
+    directory::routes::NUMBERS.declaration,
+    directory::routes::ROUTES.declaration,
+    directory::sessions::LISTED.declaration,
+    directory::sessions::SESSIONS.declaration,
+    directory::stop_buttons::BUTTONS.declaration,
+    directory::users::EMAILS.declaration,
+    directory::users::USERS.declaration,
+    drafts::DRAFTS.declaration,
+    instance::actor::checkpoint::CHECKPOINTS.declaration,
+    instance::actor::purge::PURGED.declaration,
+    instance::actor::status_reports::REPORTED.declaration,
+    marketing_cap::setting::SETTINGS.declaration,
     webhooks::record::BY_SHARD.declaration,
     webhooks::record::ENDPOINTS.declaration,
+];
+
+const CONTACTS: &[Declaration] = &[
+    directory::contacts::COUNTS.declaration,
+    directory::contacts::PHONES.declaration,
+    directory::contacts::earlier::ALL_INDEXED.declaration,
+    directory::contacts::earlier::PROGRESS.declaration,
+    directory::contacts::generations::STARTS.declaration,
+    directory::contacts::groups::GROUPS.declaration,
+    directory::contacts::index::MEMBERS.declaration,
+    directory::contacts::index::SIZES.declaration,
+    directory::contacts::partitions::FIRST.declaration,
+    directory::contacts::partitions::FURTHER.declaration,
+    directory::contacts::partitions::SPREAD.declaration,
+];
+
+const BOOKKEEPING: &[Declaration] = &[
+    DATED_PARTITIONS.declaration,
+    batch::attempts::earlier::CONVERTED.declaration,
+    batch::refused::EXPIRED.declaration,
+    batch::restore::MARKED.declaration,
+    feed::shards::ADDED.declaration,
+    feed::shards::FOUND.declaration,
+    instance::restore_hold::CARRIED_OVER.declaration,
+    instance::restore_hold::REPORTS.declaration,
+    instance::uptime::UPTIME.declaration,
+    key_quota::actor::RESERVATIONS.declaration,
+    restore::rows::BASE.declaration,
+    runtime::shard_router::ownership_store::AUTHORITY.declaration,
+    runtime::shard_router::ownership_store::CLUSTER.declaration,
+    runtime::shard_router::ownership_store::LEASES.declaration,
+    runtime::shard_router::ownership_store::MEMBERS.declaration,
+    runtime::shard_router::ownership_store::OWNERS.declaration,
 ];
 
 /// Each of [`META_ROWS`], such as the epoch of a store or the hold after a restore.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 
 use zajil_model::id::Shard;
+use zajil_model::lifecycle::Outcome;
 use zajil_model::restore::{OUTCOMES_SOURCE, RestoreHold};
 use zajil_model::time::Timestamp;
 use zajil_storage::transfer::{
@@ -13,7 +14,7 @@ use zajil_storage::{RowKey, RowStore, RowWrite, StoreError, Table};
 
 use crate::instance::Instances;
 use crate::instance::actor::InstanceMsg;
-use crate::rows::{Kept, Personal, TypedTable};
+use crate::rows::{Kept, Personal, RowGroup, TypedTable, encode};
 use crate::runtime::EngineError;
 
 async fn read_time(store: &dyn RowStore, mark: RowKey) -> Result<Option<Timestamp>, StoreError> {
@@ -50,6 +51,26 @@ pub(crate) const CARRIED_OVER: TypedTable<(), (), (Option<Timestamp>, Sources)> 
     Personal::No,
 )
 .prefixed("carried");
+
+/// The outcomes since the restore. A channel repeats the receipts of the outage as soon as the node
+/// runs, and the log ignores those whose messages only the carry-over brings.
+pub(crate) const REPORTS: TypedTable<(), (Shard, Vec<u8>), Outcome> = TypedTable::new(
+    Table::Checkpoints,
+    "outcome during a restore",
+    Kept::Until("the restore is released"),
+    Personal::No,
+)
+.prefixed("held outcomes");
+
+/// Returns the row that keeps an outcome for a carry-over.
+pub(super) fn report_row(outcome: &Outcome) -> RowGroup {
+    let (mut group, key) = (
+        RowGroup::default(),
+        (outcome.id.issuing_shard(), encode(outcome)),
+    );
+    group.rows.push(REPORTS.row((), key).put(outcome));
+    group
+}
 
 impl Instances {
     /// Returns the sources of a carry-over that were read during this hold.

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use zajil_model::id::{BatchId, InstanceId};
+use zajil_model::id::{BatchId, InstanceId, MessageId};
 use zajil_model::lifecycle::{MessageEvent, Outcome, Status};
 use zajil_storage::{Entry, ListFilter, ListRequest, MessageQueries, MessageRecord, StoreError};
 
 use crate::batch::part_state;
 use crate::instance::Instances;
+use crate::instance::actor::purge::PURGED;
 use crate::runtime::EngineError;
 
 /// Messages that are read at once, and that one append settles.
@@ -23,25 +24,16 @@ impl Unsettled {
         [Status::Processing, Status::Pending, Status::Scheduled];
 
     pub(crate) fn of(instance: InstanceId, batch: Option<BatchId>) -> Self {
-        Self(
-            Self::STATUSES
-                .map(|status| Self::list(instance, batch, status))
-                .into(),
-        )
-    }
-
-    pub(crate) fn list(
-        instance: InstanceId,
-        batch: Option<BatchId>,
-        status: Status,
-    ) -> ListRequest {
-        let filter = ListFilter {
-            instances: vec![instance],
-            status: Some(status),
-            batch,
-            ..ListFilter::default()
+        let list = |status| {
+            let filter = ListFilter {
+                instances: vec![instance],
+                status: Some(status),
+                batch,
+                ..ListFilter::default()
+            };
+            ListRequest::new(filter, None, PAGE)
         };
-        ListRequest::new(filter, None, PAGE)
+        Self(Self::STATUSES.map(list).into())
     }
 
     pub(crate) async fn next(
@@ -73,6 +65,26 @@ impl Instances {
         };
         let settled = self.settle_all(instance, None, end).await?;
         tracing::info!(%instance, settled, "settled the messages of a deleted instance");
+        Ok(())
+    }
+
+    /// Settles the messages that must not wait after a carry-over: those of an instance that either
+    /// store has purged or deleted, and those below the oldest id that the old store has kept.
+    pub(crate) async fn settle_carried(
+        &self,
+        instance: InstanceId,
+        kept_from: Option<MessageId>,
+    ) -> Result<(), EngineError> {
+        let purged = PURGED.row(instance, ()).get(&*self.node.store).await?;
+        let end = move |record: &MessageRecord| match Some(record.id()) {
+            // Retention deletes only messages that have ended.
+            id if id < kept_from => Some(MessageEvent::Unknown),
+            id => (id <= purged).then_some(MessageEvent::Cancelled),
+        };
+        self.settle_all(instance, None, end).await?;
+        if self.instance(instance).await?.is_none() {
+            self.settle_deleted_instance(instance).await?;
+        }
         Ok(())
     }
 

@@ -109,7 +109,8 @@ impl KnownCaps {
     fn merge(&self, account: AccountId, setting: Setting) {
         let mut all = self.0.write();
         let known = all.entry(account).or_default();
-        if setting.version > known.version {
+        // A carry-over after a restore can change a setting without a new version.
+        if setting.version >= known.version {
             *known = setting;
         }
     }

@@ -2,18 +2,11 @@
 
 use zajil_model::id::AccountId;
 use zajil_model::problem::Problem;
+use zajil_model::restore::CarriedOver;
 use zajil_model::suppression::{OptOutRequest, Wish};
 
 use super::People;
 use crate::runtime::EngineError;
-
-/// Requests that the store did not know. A person counts once for each of their addresses.
-#[derive(Debug, Default)]
-pub struct CarriedOver {
-    pub opt_outs: usize,
-    pub opt_ins: usize,
-    pub erasures: usize,
-}
 
 impl People {
     /// Adds requests of another store. They keep their times, so later ones still win.
@@ -36,23 +29,35 @@ impl People {
             opt_outs,
             opt_ins: others.len() - opt_outs,
             erasures: erasures.len(),
+            ..CarriedOver::default()
         };
-        let mut is_confirmed = self.opt_outs.enter(account, others).await?.is_confirmed();
-        for erasure in erasures {
-            is_confirmed &= self
-                .erase(
-                    account,
-                    &erasure.recipient,
-                    &erasure.source,
-                    Some(erasure.at),
-                )
-                .await?
-                .barrier
-                .is_confirmed();
-        }
-        if !is_confirmed {
+        let barrier = self.opt_outs.enter(account, others).await?;
+        self.repeat_erasures(account, erasures).await?;
+        if !barrier.is_confirmed() {
             return Err(EngineError::OutcomeUnknown.into());
         }
         Ok(carried)
+    }
+
+    /// Erases what was stored about each person up to the time of their request.
+    pub(crate) async fn repeat_erasures(
+        &self,
+        account: AccountId,
+        erasures: Vec<OptOutRequest>,
+    ) -> Result<(), EngineError> {
+        let mut result = Ok(());
+        for OptOutRequest {
+            recipient,
+            source,
+            at,
+            ..
+        } in erasures
+        {
+            let erased = self.erase(account, &recipient, &source, Some(at)).await;
+            if !erased.is_ok_and(|erased| erased.barrier.is_confirmed()) {
+                result = Err(EngineError::OutcomeUnknown);
+            }
+        }
+        result
     }
 }

@@ -1,6 +1,6 @@
 //! Ends the hold, and confirms batches. A dry run is a release that stores nothing.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rustc_hash::FxHashMap;
 use zajil_model::batch::retry::RETRY_WITHIN;
@@ -12,9 +12,9 @@ use zajil_model::restore::{Fate, RestoreHold, Tally};
 use zajil_model::time::Timestamp;
 use zajil_storage::{Entry, MessageRecord};
 
-use super::{Restore, RestoreError};
-use crate::batch::BatchRecord;
+use super::{Restore, RestoreError, rows};
 use crate::batch::restore::RestoreStep;
+use crate::batch::{BatchRecord, part_state};
 use crate::instance::settle::Unsettled;
 use crate::opt_outs::SuppressionSet;
 use crate::runtime::EngineError;
@@ -31,6 +31,8 @@ pub struct ReleasePlan {
     recipients: FxHashMap<u64, bool>,
     /// Whether the rows of a queue were due. Sending hours are too slow to ask for each row.
     due: FxHashMap<Queue, bool>,
+    /// Batches of which an incomplete carry-over has brought only the rows. Nothing can send those.
+    missing_batches: BTreeSet<BatchId>,
     resend: bool,
     now: Timestamp,
 }
@@ -111,7 +113,16 @@ impl Restore {
             );
         }
         if let Some(hold) = self.instances.restore_hold().await? {
-            for instance in self.senders(false).await? {
+            for work in self.node.store.backlogs().await? {
+                if let Some(batch) = work.queue.batch()
+                    && part_state(&*self.node.store, batch, work.instance)
+                        .await?
+                        .is_none()
+                {
+                    plan.missing_batches.insert(batch);
+                }
+            }
+            for instance in self.senders().await? {
                 self.review(instance, hold, &mut plan, is_real).await?;
             }
             if is_real {
@@ -145,27 +156,33 @@ impl Restore {
         is_real: bool,
     ) -> Result<(), EngineError> {
         let mut unsettled = Unsettled::of(instance, None);
-        while let Some(mut page) = unsettled.next(&*self.node.queries).await? {
+        while let Some(page) = unsettled.next(&*self.node.queries).await? {
             let Some(first) = page.first() else { continue };
             let opt_outs = self
                 .opt_outs
                 .list()
                 .suppressions(first.chunk.account)
                 .await?;
-            page.retain(|record| plan.add(hold, record, &opt_outs) != Fate::Keep);
-            if is_real && !plan.resend {
+            let (mut unknown, mut repeated) = (Vec::new(), Vec::new());
+            for record in page {
+                match plan.add(hold, &record, &opt_outs) {
+                    Fate::Unknown => unknown.push(record),
+                    Fate::Repeat => repeated.push(record),
+                    Fate::Keep => {}
+                }
+            }
+            if is_real && self.node.ownership.owns(instance.shard()) {
                 self.instances
-                    .settle(instance, &page, |_| Some(MessageEvent::Unknown))
+                    .settle(instance, &unknown, |_| Some(MessageEvent::Unknown))
                     .await?;
-            } else if is_real && self.node.ownership.owns(instance.shard()) {
-                self.mark_doubtful(instance, &page).await?;
+                self.mark_doubtful(instance, &repeated).await?;
             }
         }
         Ok(())
     }
 
     /// If these messages do not leave again, they end as `unknown`. No retry takes them.
-    pub(super) async fn mark_doubtful(
+    async fn mark_doubtful(
         &self,
         instance: InstanceId,
         records: &[MessageRecord],
@@ -206,6 +223,7 @@ impl Restore {
                     .await?;
             }
         }
+        rows::delete_notes(&*self.node.store).await?;
         Ok(self.instances.end_hold().await?)
     }
 }
@@ -232,7 +250,10 @@ impl ReleasePlan {
                 .or_insert_with(|| batch.record.was_due(queue.zone())),
             None => hold.was_due(&record.chunk, message),
         };
-        let fate = hold.fate(was_due, self.resend);
+        let fate = match queue.batch() {
+            Some(id) if self.missing_batches.contains(&id) => Fate::Unknown,
+            _ => hold.fate(was_due, self.resend),
+        };
         let mut leaves = fate != Fate::Unknown;
         self.tally.unknown += u64::from(!leaves);
         self.tally.repeated += u64::from(fate == Fate::Repeat);

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::time::Timestamp;
-use zajil_storage::{DatedPartition, Table};
+use zajil_storage::{DatedPartition, RowKey, Table};
 
 use super::{KeyPattern, Sweep, Swept};
 
@@ -93,6 +93,14 @@ pub enum OnErasure {
     Hidden,
     /// The text says why. `docs/PERSONAL_DATA.md` must have the same words.
     Stays(&'static str),
+}
+
+impl Declaration {
+    /// Whether a key fits the patterns of this table. A table without a prefix may also fit the
+    /// keys of others, so the longest prefix decides.
+    pub fn has_key(&self, key: &RowKey) -> bool {
+        self.table == key.table && self.partition.fits(&key.partition) && self.sort.fits(&key.sort)
+    }
 }
 
 impl Age {

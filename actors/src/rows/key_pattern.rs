@@ -20,6 +20,17 @@ pub struct KeyPattern {
     pub shape: Shape,
 }
 
+impl KeyPattern {
+    pub(super) fn fits(self, key: &[u8]) -> bool {
+        let shape = self.shape;
+        key.strip_prefix(self.prefix.as_bytes())
+            .is_some_and(|rest| {
+                (shape.min_len..=shape.max_len).contains(&rest.len())
+                    && (!shape.begins_with_id || rest[0] == 0)
+            })
+    }
+}
+
 impl Shape {
     pub(super) const ANY: Self = Self::between(0, usize::MAX);
     pub(super) const ID: Self = Self {

@@ -136,6 +136,16 @@ impl ShardClocks {
         *self.slot(shard).open.lock() = None;
     }
 
+    /// Makes a shard issue only ids above a tick, because another store has used those up to it.
+    pub(crate) async fn skip_to(&self, shard: Shard, tick: Tick) -> Result<(), StoreError> {
+        let epoch = self.ensure_available(shard, 1).await?;
+        let ceiling = self.store.raise_id_ceiling(shard, epoch, tick).await?;
+        if let Some(OpenClock { clock, .. }) = self.slot(shard).open.lock().as_mut() {
+            *clock = ShardClock::new(clock.last().max(tick), clock.ceiling().max(ceiling));
+        }
+        Ok(())
+    }
+
     /// Takes the tick for the id of a row, from a shard of this node.
     async fn allocate_for_row(self: &Arc<Self>) -> Result<(Tick, Shard), StoreError> {
         let mut shard = Shard::new(ROWS_SHARD).expect("the shard of rows is below 1,024");

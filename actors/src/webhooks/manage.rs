@@ -191,6 +191,33 @@ impl Webhooks {
         .await
     }
 
+    /// Returns the stored endpoints of an account.
+    pub(crate) async fn records(
+        &self,
+        account: AccountId,
+    ) -> Result<Vec<EndpointRecord>, StoreError> {
+        let list = EndpointList::read(&*self.0.context.node.store, account).await?;
+        Ok(list.records)
+    }
+
+    /// Makes an endpoint take effect that a carry-over has added, changed or deleted.
+    /// An added endpoint gets all events from now on.
+    pub(crate) async fn after_carry_over(&self, record: &EndpointRecord) -> Result<(), StoreError> {
+        let (context, account, id) = (&self.0.context, record.account, record.id);
+        let store = &*context.node.store;
+        let exists = ENDPOINTS.row(account, id).get(store).await?.is_some();
+        if exists && EndpointProgress::load(store, id).await?.is_none() {
+            let progress = EndpointProgress::new(record, context.feed.end(account).await?);
+            store.write(vec![progress.put(id)]).await?;
+        }
+        context.relay.on_endpoint_changed(account);
+        self.notify_owner(account, id).await;
+        if !exists {
+            self.delete_progress(id).await?;
+        }
+        Ok(())
+    }
+
     /// Changes an endpoint, and notifies its owner.
     async fn update(
         &self,

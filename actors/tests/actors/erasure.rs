@@ -211,7 +211,7 @@ async fn no_file_has_the_person_after_the_stated_time() {
         [2; 2],
         "the opt-out and the erasure"
     );
-    zajil_storage::embedded::restore(&backup, &copy, clock, |_| Ok(())).unwrap();
+    zajil_storage::embedded::restore(&backup, &copy, clock, false, |_| Ok(())).unwrap();
     let copy: &dyn Store = &EmbeddedStore::open(EmbeddedConfig {
         dir: copy,
         ..config

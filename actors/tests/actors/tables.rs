@@ -1,9 +1,11 @@
-//! Tests of the declarations of all tables: their keys, and whether the sweep can find their rows.
+//! Tests of the declarations of all tables: their keys, and whether the sweep and a carry-over find
+//! their rows.
 
 use std::collections::BTreeSet;
 
-use zajil_actors::engine::tables::{self, Declaration, Kept, KeyPattern, Sweeper};
-use zajil_storage::{MemoryStore, RowKey, RowStore as _, RowWrite, Store as _};
+use zajil_actors::engine::tables::{self, Carry, Declaration, Kept, KeyPattern, Sweeper};
+use zajil_actors::restore::{OldStore, Part};
+use zajil_storage::{MemoryStore, RowKey, RowStore as _, RowWrite, Store as _, StoreError};
 
 /// The keys of this table begin with the name of a channel instead of a prefix.
 const NUMBERS: &str = "number of an instance";
@@ -107,5 +109,41 @@ async fn store_lists_the_days_of_every_table_swept_by_day() {
             "add `{}` to storage/src/dated.rs",
             table.what
         );
+    }
+}
+
+#[tokio::test]
+async fn every_table_is_carried_over_or_has_a_reason() {
+    let (manual, all) = (
+        include_str!("../../../docs/BACKUP.md"),
+        tables::with_carry(),
+    );
+    let shortest = |key: KeyPattern| [key.prefix.as_bytes(), &vec![0; key.shape.min_len]].concat();
+
+    for (mut table, carry) in all.iter().copied() {
+        if table.what == NUMBERS {
+            table.partition.prefix = CHANNELS[0];
+        }
+        let key = RowKey::new(table.table, shortest(table.partition), shortest(table.sort));
+        let (store, mut sent) = (MemoryStore::new(), Vec::new());
+        store
+            .write(vec![RowWrite::put(key.clone(), Vec::new())])
+            .await
+            .unwrap();
+        let keep = async |part: Part| {
+            if let Part::Rows(_, rows) = part {
+                sent.extend(rows.into_iter().filter_map(|row| Some(row.row()?.key)));
+            }
+            Ok::<_, StoreError>(())
+        };
+
+        let mut old = OldStore::open(&store).await.unwrap();
+        old.send_rows(&all, keep).await.unwrap();
+
+        if let Carry::No(reason) = carry {
+            assert!(manual.contains(reason), "add to docs/BACKUP.md: {reason}");
+        }
+        let is_left_out = matches!(carry, Carry::No(_));
+        assert_ne!(sent.contains(&key), is_left_out, "{}", table.what);
     }
 }

@@ -1,20 +1,25 @@
 //! Operator commands for backups, and for the steps after a restore.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
-use zajil_actors::restore::{self, RestoreError};
+use zajil_actors::engine::StoreError;
+use zajil_actors::restore::{self, Part, RestoreError};
 use zajil_actors::runtime::EngineError;
 use zajil_contract::operations::{
-    Backup, BatchConfirmation, CarriedOver, CarryOver, CarryOverOutcomes, CarryOverRequests,
-    ConfirmRestoredBatch, CreateBackup, HeldMessages, ListWaiting, NoteSource, Noted,
-    PreviewRestore, ReleasePlan, ReleaseRestore, Released, RestorePreview, UnconfirmedBatch,
-    WaitingQuery,
+    Backup, BatchConfirmation, CarriedOver, CarryOver, CarryOverPart, CarryOverRequests,
+    ConfirmRestoredBatch, CreateBackup, HeldMessages, NoteSource, Noted, PreviewRestore,
+    ReleasePlan, ReleaseRestore, Released, RestorePreview, UnconfirmedBatch, UnknownLimit,
 };
+use zajil_contract::route::{Nothing, Route};
 use zajil_contract::time::optional_time;
 use zajil_model::problem;
-use zajil_model::restore::Waiting;
+use zajil_model::restore::OUTCOMES_SOURCE;
 
 use super::OpsCall;
+use super::unknown_limits::unknown_limits;
+use crate::auth::Caller;
+use crate::body::{self, MAX_UPLOAD};
 use crate::error::{Answer, ApiError};
 
 pub(super) async fn backup(call: &OpsCall<CreateBackup>) -> Answer<Backup> {
@@ -33,21 +38,23 @@ pub(super) async fn backup(call: &OpsCall<CreateBackup>) -> Answer<Backup> {
 pub(super) async fn release(call: &OpsCall<ReleaseRestore>) -> Answer<Released> {
     let body = call.body()?;
     let resend = body.resend.unwrap_or_default();
-    let mut callers = Vec::new();
+    let (mut callers, mut detail) = (Vec::new(), None);
     if let Some(hold) = call.instances().restore_hold().await? {
         // Tells auditors why the log has a gap.
-        let detail = optional_time(hold.backup_at).map(|at| format!("backup of {at}"));
-        for account in call.directory().accounts().await? {
-            callers.push((
-                call.acting_for(account.id).await?,
-                account.id,
-                detail.clone(),
-            ));
+        detail = optional_time(hold.backup_at).map(|at| format!("backup of {at}"));
+        callers = acting_for_all(call).await?;
+        // The node must send by what an interrupted carry-over has stored, such as a pause.
+        if call.instances().carried_over().await?.get(OUTCOMES_SOURCE) == Some(&false) {
+            match Box::pin(call.engine.carry_over(Part::End(None))).await {
+                Ok(_) | Err(RestoreError::NotAlone) => {}
+                Err(error) => return Err(error.into()),
+            }
         }
     }
-    let plan = show_plan(&call.restore().release(resend).await?);
-    for (caller, account, detail) in callers {
-        caller.changed(account, detail);
+    let limits = unknown_limits(&call.engine, resend).await?;
+    let plan = show_plan(&call.restore().release(resend).await?, limits);
+    for caller in callers {
+        caller.changed(caller.account, detail.clone());
     }
     let (settled, plan) = (plan.tally.unknown, Some(plan));
     Ok(Released {
@@ -61,17 +68,15 @@ pub(super) async fn preview(call: &OpsCall<PreviewRestore>) -> Answer<RestorePre
     let body = call.body()?;
     let engine = &call.engine;
     let hold = engine.instances().restore_hold().await?;
-    let plan = engine
-        .restore()
-        .preview(body.resend.unwrap_or_default())
-        .await?;
+    let resend = body.resend.unwrap_or_default();
+    let plan = engine.restore().preview(resend).await?;
     let (messages, people) = (plan.waiting, plan.waiting_people());
     Ok(RestorePreview {
         held: hold.is_some(),
         backup_at: optional_time(hold.and_then(|hold| hold.backup_at)),
         waiting: HeldMessages { messages, people },
         carried_over: engine.instances().carried_over().await?,
-        plan: Some(show_plan(&plan)),
+        plan: Some(show_plan(&plan, unknown_limits(engine, resend).await?)),
     })
 }
 
@@ -98,8 +103,6 @@ pub(super) async fn carry_over(call: &OpsCall<CarryOver>) -> Answer<CarriedOver>
     let CarryOverRequests {
         account_id,
         requests,
-        batches,
-        paused,
     } = call.body()?;
     let (engine, directory) = (&call.engine, call.directory());
     directory
@@ -110,56 +113,41 @@ pub(super) async fn carry_over(call: &OpsCall<CarryOver>) -> Answer<CarriedOver>
     let carried = engine.people().carry_over(account_id, requests).await;
     let carried = carried.inspect_err(|_| caller.may_have_changed())?;
     let (opt_outs, opt_ins, erasures) = (carried.opt_outs, carried.opt_ins, carried.erasures);
-    let detail = if batches.is_empty() && paused.is_empty() {
-        format!("{opt_outs} opt-outs, {opt_ins} opt-ins, {erasures} erasures")
-    } else {
-        format!(
-            "{} batches, {} paused instances",
-            batches.len(),
-            paused.len()
-        )
-    };
-    if opt_outs + opt_ins + erasures + batches.len() + paused.len() > 0 {
+    if opt_outs + opt_ins + erasures > 0 {
+        let detail = format!("{opt_outs} opt-outs, {opt_ins} opt-ins, {erasures} erasures");
         caller.changed(account_id, Some(detail));
     } else {
         caller.unchanged();
     }
-    for id in paused {
-        if directory.instance_of(account_id, id).await?.is_some() {
-            engine
-                .instances()
-                .change_instance(account_id, id, |instance| instance.set_paused(true))
-                .await?;
-        }
-    }
-    let mut lost_rows = Vec::new();
-    for former in batches {
-        lost_rows.push(engine.batches().carry_over(account_id, former).await?);
-    }
-    Ok(CarriedOver {
-        opt_outs,
-        opt_ins,
-        erasures,
-        outcomes: 0,
-        lost_rows,
-    })
+    Ok(carried)
 }
 
-pub(super) async fn waiting(call: &OpsCall<ListWaiting>) -> Answer<Waiting> {
-    let WaitingQuery { page } = call.body()?;
-    Ok(call.restore().waiting(page).await?)
+pub(super) async fn carry_over_part(call: &OpsCall<CarryOverPart>) -> Answer<CarriedOver> {
+    let (head, body) = call.upload().into_parts();
+    let bytes = body::read_all(&head.headers, body, MAX_UPLOAD, &call.bodies).await?;
+    let part = Part::decode(&bytes).map_err(|_| problem::carry_over_replaced())?;
+    // One line for each account stands for the thousands of parts.
+    let callers = match part {
+        Part::End(_) => acting_for_all(call).await?,
+        _ => Vec::new(),
+    };
+    let carried = Box::pin(call.engine.carry_over(part)).await?;
+    for caller in callers {
+        caller.changed(caller.account, Some("messages and settings".to_owned()));
+    }
+    Ok(carried)
 }
 
-pub(super) async fn carry_over_outcomes(call: &OpsCall<CarryOverOutcomes>) -> Answer<CarriedOver> {
-    let body = call.body()?;
-    let outcomes = call
-        .restore()
-        .carry_over(body.instance_id, &body.states)
-        .await?;
-    Ok(CarriedOver {
-        outcomes,
-        ..CarriedOver::default()
-    })
+pub(super) async fn replaced<R: Route>(_: &OpsCall<R>) -> Answer<Nothing> {
+    Err(problem::carry_over_replaced().into())
+}
+
+async fn acting_for_all<R: Route>(call: &OpsCall<R>) -> Answer<Vec<Arc<Caller>>> {
+    let mut callers = Vec::new();
+    for account in call.directory().accounts().await? {
+        callers.push(call.acting_for(account.id).await?);
+    }
+    Ok(callers)
 }
 
 impl From<RestoreError> for ApiError {
@@ -167,8 +155,12 @@ impl From<RestoreError> for ApiError {
         match error {
             RestoreError::NotAlone => problem::not_alone().into(),
             RestoreError::Refused(why) => why.into(),
+            RestoreError::Store(StoreError::Full)
+            | RestoreError::Engine(EngineError::Store(StoreError::Full)) => {
+                problem::disk_full().into()
+            }
             // Each step consists of many writes.
-            RestoreError::Batch(_) | RestoreError::Engine(_) | RestoreError::Store(_) => {
+            _ => {
                 tracing::error!(?error, "a step after a restore was interrupted; repeat it");
                 EngineError::OutcomeUnknown.into()
             }
@@ -176,7 +168,7 @@ impl From<RestoreError> for ApiError {
     }
 }
 
-fn show_plan(plan: &restore::ReleasePlan) -> ReleasePlan {
+fn show_plan(plan: &restore::ReleasePlan, unknown_limits: Vec<UnknownLimit>) -> ReleasePlan {
     let show = |restore::UnconfirmedBatch { record, due, kept }: &restore::UnconfirmedBatch| {
         UnconfirmedBatch {
             id: record.id,
@@ -192,5 +184,6 @@ fn show_plan(plan: &restore::ReleasePlan) -> ReleasePlan {
     ReleasePlan {
         tally: plan.tally,
         batches: plan.batches.values().map(show).collect(),
+        unknown_limits,
     }
 }

@@ -1,7 +1,6 @@
-//! Transitions of a batch that is unconfirmed after a restore. They change no other batch.
+//! Transitions of a batch after a restore.
 
 use super::{Batch, BatchState};
-use crate::restore::Doubt;
 use crate::time::Timestamp;
 
 impl Batch {
@@ -30,8 +29,8 @@ impl Batch {
     }
 
     /// Takes the state that the old store has. A cancel or pause during the hold stays.
-    pub fn adopt(&mut self, former: &Self, is_retried: bool) {
-        let was_running = self.doubt.is_some_and(|doubt| doubt.due.is_some());
+    pub fn adopt(&mut self, former: &Self) {
+        let was_running = self.doubt.is_none_or(|doubt| doubt.due.is_some());
         let stays = match self.state {
             BatchState::Draft | BatchState::Running => false,
             BatchState::Paused => was_running && !former.state.is_ended(),
@@ -46,10 +45,6 @@ impl Batch {
                 ..former.clone()
             };
         }
-        let retried = Doubt {
-            is_retried,
-            ..Doubt::default()
-        };
-        self.doubt = is_retried.then_some(retried).or(former.doubt);
+        self.doubt = former.doubt;
     }
 }

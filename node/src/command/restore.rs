@@ -8,6 +8,7 @@ use anyhow::{Result, bail};
 use clap::{Args, Subcommand};
 use zajil_actors::runtime::shard_router::StoredOwnership;
 use zajil_contract::time::ApiTime;
+use zajil_model::restore::OUTCOMES_SOURCE;
 use zajil_model::time::Clock;
 use zajil_storage::transfer::restore_marks;
 use zajil_storage::{Store, embedded};
@@ -46,8 +47,8 @@ pub enum RestoreAction {
     /// Mark a database or a copied data folder as restored, before any node starts on it. Holds
     /// sending, and discards the sessions of linked phones.
     Hold,
-    /// Repeat what came after the backup, on the running restored node: opt-outs, erasures, and
-    /// from the old folder also what was sent, cancelled and paused.
+    /// Bring over what came after the backup, on the running restored node: from the old folder
+    /// its messages, replies, limits, settings, opt-outs and erasures, or the last two from lists.
     CarryOver(Box<carry_over::CarryOverArgs>),
     /// Allow sending after a restore or import. Messages that may have left settle as `unknown`.
     Release(release::ReleaseArgs),
@@ -75,6 +76,7 @@ fn restore(settings: &Settings, file: &Path) -> Result<ExitCode> {
         file,
         &config.data_dir,
         Arc::new(SystemClock::new()),
+        config.zero_fill,
         |store| {
             let checked = runtime.block_on(left_out::check_data(store));
             checked.map_err(|error| exit::describe(&error))
@@ -110,16 +112,17 @@ fn hold(settings: &Settings) -> Result<ExitCode> {
 }
 
 fn what_is_missing(backup_at: Option<ApiTime>, carried_over: &[&str]) -> String {
+    let time = backup_at.map(shown_time);
+    let time = time.as_deref().unwrap_or("a time that it does not name");
     let later = match carried_over {
-        [] => "It lacks later opt-outs and erasures: `zajil restore carry-over` repeats them."
+        [] => "It lacks later messages, opt-outs and erasures: see `zajil restore carry-over`."
             .to_owned(),
         sources => format!("Carried over: {}.", sources.join(", ")),
     };
-    let time = backup_at.map(shown_time);
-    let time = time.as_deref().unwrap_or("a time that it does not name");
-    format!(
-        "The backup is of {time}.\n\
-         {later}\n\
-         Keys, passwords and users that were withdrawn since then are valid again."
-    )
+    let caveat = if carried_over.contains(&OUTCOMES_SOURCE) {
+        "Contacts and their groups are as in the backup."
+    } else {
+        "Keys, passwords and users that were withdrawn since then are valid again."
+    };
+    format!("The backup is of {time}.\n{later}\n{caveat}")
 }

@@ -12,9 +12,7 @@ mod test_node;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use zajil_actors::engine::tables::{
-    self, Declaration, Export, Kept, KeyPattern, OnErasure, Personal,
-};
+use zajil_actors::engine::tables::{self, Declaration, Export, Kept, OnErasure, Personal};
 use zajil_storage::{Row, RowKey, RowStore as _, RowWrite};
 
 use activities::{Activity, OMAR, SARA};
@@ -38,24 +36,9 @@ fn names_where(is_wanted: impl Fn(&Declaration) -> bool) -> BTreeSet<String> {
     all.iter().map(name).collect()
 }
 
-fn fits(pattern: KeyPattern, key: &[u8]) -> bool {
-    let shape = pattern.shape;
-    key.strip_prefix(pattern.prefix.as_bytes())
-        .is_some_and(|rest| {
-            (shape.min_len..=shape.max_len).contains(&rest.len())
-                && (!shape.begins_with_id || rest[0] == 0)
-        })
-}
-
-fn has_key(table: &Declaration, key: &RowKey) -> bool {
-    table.table == key.table && fits(table.partition, &key.partition) && fits(table.sort, &key.sort)
-}
-
 /// Returns the table of a row. A table without a prefix may fit, too, so the longest prefix wins.
 fn table_of(key: &RowKey) -> Declaration {
-    let fitting = tables::all()
-        .into_iter()
-        .filter(|table| has_key(table, key));
+    let fitting = tables::all().into_iter().filter(|table| table.has_key(key));
     let found = fitting.max_by_key(|table| table.partition.prefix.len());
     found.unwrap_or_else(|| panic!("no table is declared for {key:?}"))
 }

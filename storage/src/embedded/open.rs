@@ -14,7 +14,7 @@ use super::log::{AppendClass, FileLog, LogConfig, LogError, Lsn, NewRecord};
 use super::shared::{LogChunkSource, StoreInner};
 use crate::codec::{self, Record, encode_single};
 use crate::projection::{Positioned, Projection};
-use crate::transfer::{CEILING, EPOCH, STORE, meta};
+use crate::transfer::{CEILING, EPOCH, STORE, held_row_key, meta};
 use crate::{RowKey, StoreError, metrics};
 
 const LOCK: &str = "lock";
@@ -97,6 +97,10 @@ pub(super) fn open(config: &EmbeddedConfig) -> Result<OpenedStore, OpenError> {
     space_monitor.check(projection.least_demand());
     projection.source().open(Arc::clone(&log));
     projection.advance(log.end().0);
+    // A carry-over inserts messages between those of the backup and those that are accepted now.
+    if projection.row(&held_row_key())?.is_some() {
+        projection.close_blocks();
+    }
 
     let shared = StoreInner::new(projection, space_monitor, config);
     let epoch = Epoch(number(&shared, EPOCH)?.unwrap_or(0)).next();

@@ -14,7 +14,7 @@ use super::fjall_kv::FjallKv;
 use super::log::{Failpoints, segment_name};
 use super::open::{LOG, OpenError, PROJECTION};
 use super::redo_file::STEP_WRITES;
-use super::{EmbeddedConfig, EmbeddedStore, projector};
+use super::{EmbeddedConfig, EmbeddedStore, last_backup, projector};
 use crate::codec::{self, varint::Reader};
 use crate::kv::{Kv, KvWrite, read_space};
 use crate::staged::{StageError, StagedFolder};
@@ -66,6 +66,7 @@ fn failed<'a>(
 
 /// Creates a data directory from a backup. Builds it beside the target and renames it at the end.
 /// Returns the time of the backup, if it has one. Before the rename, `check` may refuse the data.
+/// `zero_fill` is that of [`EmbeddedConfig`].
 ///
 /// The restored store has a restore hold: nothing is sent before an operator releases it. The hold
 /// is the row `Meta`/`restored`. Its value is the time in microseconds since the Unix epoch, as
@@ -78,11 +79,20 @@ pub fn restore(
     file: &Path,
     dir: &Path,
     clock: Arc<dyn Clock>,
+    zero_fill: bool,
     check: impl FnOnce(&dyn RowStore) -> Result<(), String>,
 ) -> Result<Option<Timestamp>, RestoreError> {
     let folder = StagedFolder::begin(dir, ".restoring")?;
-    let size = build(file, folder.path())?;
-    let backup_time = hold_sending(folder.path(), size, clock, check)?;
+    let on_failed = Arc::new(|reason: &str| tracing::error!(reason, "the restored store failed"));
+    let config = EmbeddedConfig {
+        segment_bytes: build(file, folder.path())?,
+        zero_fill,
+        ..EmbeddedConfig::new(folder.path(), clock, on_failed)
+    };
+    let backup_time = hold_sending(config, check)?;
+    if let Some(at) = backup_time {
+        last_backup::record(folder.path(), at);
+    }
     folder.publish()?;
     Ok(backup_time)
 }
@@ -196,17 +206,10 @@ impl Segments<'_> {
 
 /// Opens the restored store, which also verifies it, and sets the restore hold.
 fn hold_sending(
-    part: &Path,
-    segment_bytes: u64,
-    clock: Arc<dyn Clock>,
+    config: EmbeddedConfig,
     check: impl FnOnce(&dyn RowStore) -> Result<(), String>,
 ) -> Result<Option<Timestamp>, RestoreError> {
-    let row = Entry::Rows(restore_marks(clock.now()));
-    let on_failed = Arc::new(|reason: &str| tracing::error!(reason, "the restored store failed"));
-    let config = EmbeddedConfig {
-        segment_bytes,
-        ..EmbeddedConfig::new(part, clock, on_failed)
-    };
+    let row = Entry::Rows(restore_marks(config.clock.now()));
     let store = EmbeddedStore::open(config)?;
     check(&store).map_err(RestoreError::Refused)?;
     let (sender, receiver) = std::sync::mpsc::sync_channel(1);

@@ -23,10 +23,10 @@ use crate::kv::Direction;
 use crate::projection::Projection;
 use crate::projection::key::QueueKey;
 use crate::{
-    Append, AppendCallback, ChangeFeed, ChangePage, Condition, DatedPartition, DiskPressure,
-    ExpiryRange, FeedItem, FeedQuery, Health, ListPage, ListRequest, MessageLog, MessageQueries,
-    MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store,
-    StoreError, Table, Totals, TotalsFilter, WriteResult, metrics,
+    Append, AppendCallback, ChangeFeed, ChangePage, Condition, Contents, DatedPartition,
+    DiskPressure, ExpiryRange, FeedItem, FeedQuery, Health, ListPage, ListRequest, MessageLog,
+    MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite,
+    ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult, metrics,
 };
 
 /// How long a read on the caller's thread may wait for the lock on the projection. Most appends
@@ -440,6 +440,10 @@ impl Store for EmbeddedStore {
             Ok(())
         });
         scrubbed.await.unwrap_or(Err(StoreError::Closed))
+    }
+
+    fn contents(&self) -> Option<&dyn Contents> {
+        Some(&*self.shared.projection)
     }
 
     async fn backup(&self, file: &Path) -> Result<(), StoreError> {

@@ -24,12 +24,8 @@ use crate::kv::Kv;
 enum BlockPlacement {
     /// An existing block.
     Block(BlockKey),
-    /// A new block after the newest block of the queue, which begins with this id.
-    Behind(MessageId),
-    /// A new block before the oldest block of the queue, which begins with this id.
-    Before(MessageId),
-    /// The first block of a new queue.
-    First,
+    /// A new block between those that begin with these ids. `None` is an end of the queue.
+    Between(Option<MessageId>, Option<MessageId>),
 }
 
 impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
@@ -83,25 +79,29 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         count: u32,
     ) -> Result<BlockPlacement, StoreError> {
         let Some(head) = self.head(queue)? else {
-            return Ok(BlockPlacement::First);
+            return Ok(BlockPlacement::Between(None, None));
         };
-        let (oldest, open, last) = (head.first, head.open, head.last);
-        if first <= last {
-            // Chunks of a queue normally arrive in the order of their ids. A late chunk is inserted
-            // where its id belongs.
-            return Ok(match self.seek(queue, first)? {
-                Some(key) => BlockPlacement::Block(key),
-                None => BlockPlacement::Before(oldest),
-            });
+        let (oldest, open, is_late) = (head.first, head.open, first <= head.last);
+        // Chunks of a queue normally arrive in the order of their ids. A late chunk is inserted
+        // where its id belongs. After a restore, a carry-over brings any number of them.
+        let mut key = BlockKey { queue, first: open };
+        if is_late {
+            let Some(before) = self.seek(queue, first)? else {
+                return Ok(BlockPlacement::Between(None, Some(oldest)));
+            };
+            key = before;
         }
-        let key = BlockKey { queue, first: open };
-        let fits = self.block(key)?.is_some_and(|block| {
-            block.has_room_for(count) && key::period_of(open) == key::period_of(first)
-        });
-        Ok(if fits {
+        let Some(block) = self.block(key)? else {
+            return Ok(BlockPlacement::Between(Some(key.first), None));
+        };
+        let is_closed = |slot: &Slot| slot.lsn < self.state.blocks_closed_below;
+        let fits = block.has_room_for(count)
+            && key::period_of(key.first) == key::period_of(first)
+            && !block.slots.last().is_some_and(is_closed);
+        Ok(if fits || first <= block.last() {
             BlockPlacement::Block(key)
         } else {
-            BlockPlacement::Behind(open)
+            BlockPlacement::Between(Some(key.first), block.next)
         })
     }
 
@@ -112,57 +112,40 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         chunk: &Chunk,
         placement: &BlockPlacement,
     ) -> Result<BlockKey, StoreError> {
-        let (key, account) = (
-            BlockKey {
-                queue,
-                first: chunk.first,
-            },
-            chunk.account,
-        );
-        match *placement {
-            BlockPlacement::Block(key) => {
-                self.block(key)?;
-                return Ok(key);
-            }
-            BlockPlacement::First => {
-                self.state.cache_block(Block::new(key, account, None));
-                self.state
-                    .heads
-                    .insert(queue, QueueHead::new(account, chunk.first));
-            }
-            BlockPlacement::Behind(open) => {
-                self.state.cache_block(Block::new(key, account, Some(open)));
-                let before = BlockKey { queue, first: open };
-                self.block(before)?;
-                if let Some(block) = self.state.block_mut(before) {
-                    block.next = Some(chunk.first);
-                    block.index_dirty = true;
+        let (first, key_of) = (chunk.first, |first| BlockKey { queue, first });
+        let (prev, next) = match *placement {
+            BlockPlacement::Block(key) => return self.block(key).map(|_| key),
+            BlockPlacement::Between(prev, next) => (prev, next),
+        };
+        let mut block = Block::new(key_of(first), chunk.account, prev);
+        block.next = next;
+        self.state.cache_block(block);
+        for neighbour in prev.into_iter().chain(next) {
+            self.block(key_of(neighbour))?;
+            if let Some(block) = self.state.block_mut(key_of(neighbour)) {
+                if Some(neighbour) == prev {
+                    block.next = Some(first);
+                } else {
+                    block.prev = Some(first);
                 }
-                if let Some(head) = self.head(queue)? {
-                    head.open = chunk.first;
-                    head.dirty = true;
-                }
-            }
-            BlockPlacement::Before(oldest) => {
-                let mut block = Block::new(key, account, None);
-                block.next = Some(oldest);
-                self.state.cache_block(block);
-                let after = BlockKey {
-                    queue,
-                    first: oldest,
-                };
-                self.block(after)?;
-                if let Some(block) = self.state.block_mut(after) {
-                    block.prev = Some(chunk.first);
-                    block.index_dirty = true;
-                }
-                if let Some(head) = self.head(queue)? {
-                    head.first = chunk.first;
-                }
+                block.index_dirty = true;
             }
         }
-        self.block(key)?;
-        Ok(key)
+        if prev.or(next).is_none() {
+            self.state
+                .heads
+                .insert(queue, QueueHead::new(chunk.account, first));
+        } else if let Some(head) = self.head(queue)? {
+            if prev.is_none() {
+                head.first = first;
+            }
+            if next.is_none() {
+                head.open = first;
+            }
+            head.dirty = true;
+        }
+        self.block(key_of(first))?;
+        Ok(key_of(first))
     }
 
     fn count_accepted(

@@ -1,19 +1,25 @@
-//! Reads the projection for an export: lists all queues, accounts and rows.
+//! Reads the whole projection, for an export or a carry-over: all queues, accounts and rows.
 
 use std::collections::BTreeSet;
+use std::iter;
 use std::ops::ControlFlow;
 
 use zajil_model::id::MessageId;
 
 use super::Projection;
+use super::block::Slot;
 use super::chunk_cache::ChunkSource;
 use super::key::{self, BlockKey, QueueKey};
 use super::load::corrupt;
+use super::pending_cancel::effective_all;
 use super::queue_head::QueueHead;
-use super::read::{SCAN_STEP, after};
+use super::read::after;
 use crate::kv::{Direction, KeyRange, Kv, KvSpace};
 use crate::row::{Row, RowKey, Table};
-use crate::{FeedKey, StoreError};
+use crate::{Contents, FeedKey, Pages, StoreError, StoredChunk};
+
+/// Number of rows in a page. The largest rows, which are the parts of files, make that 16 MiB.
+const PAGE_ROWS: usize = 64;
 
 impl<K: Kv, C: ChunkSource> Projection<K, C> {
     /// Returns every queue that has or had messages.
@@ -99,18 +105,69 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         &self,
         visit: &mut dyn FnMut(Row) -> Result<(), StoreError>,
     ) -> Result<(), StoreError> {
-        let mut range = KeyRange::prefix(b"R");
-        loop {
-            let pairs = self.scan(&range, Direction::Up, SCAN_STEP)?;
-            let Some((last, _)) = pairs.last() else {
-                return Ok(());
-            };
-            range.from = after(last);
-            for (name, value) in pairs {
-                let key = read_row(&name).ok_or_else(|| corrupt("row"))?;
-                visit(Row { key, value })?;
-            }
+        let mut pages = Table::ALL
+            .into_iter()
+            .flat_map(|table| self.table_rows(table));
+        pages.try_for_each(|page| page?.into_iter().try_for_each(&mut *visit))
+    }
+
+    /// Returns the chunks of a queue, with one page for each block.
+    fn blocks_of(&self, queue: QueueKey) -> Pages<'_, StoredChunk> {
+        // A cancel that is written into a block meanwhile is applied twice, which is harmless.
+        let cancels = self.pending_cancels_of(queue.instance);
+        let stored = move |slot: &Slot| StoredChunk {
+            first: slot.first,
+            created_at: slot.created_at,
+            batch: queue.queue.batch(),
+            chunk: self.chunk_cache.get(slot.lsn, slot.len).ok(),
+            states: effective_all(&cancels, queue.queue, slot),
+        };
+        let oldest = |head: Option<_>| head.map_or(Ok(None), |head| self.oldest(queue, &head));
+        let mut next = self.head(queue).and_then(oldest).transpose();
+        Box::new(iter::from_fn(move || {
+            let block = next
+                .take()?
+                .and_then(|first| self.block(BlockKey { queue, first }));
+            Some(block.transpose()?.map(|block| {
+                next = block.next.map(Ok);
+                block.slots.iter().map(&stored).collect()
+            }))
+        }))
+    }
+}
+
+impl<K: Kv, C: ChunkSource> Contents for Projection<K, C> {
+    fn table_rows(&self, table: Table) -> Pages<'_, Row> {
+        let mut rest = Some(KeyRange::prefix(&[b'R', table as u8]));
+        Box::new(iter::from_fn(move || {
+            let mut range = rest.take()?;
+            Some(
+                self.scan(&range, Direction::Up, PAGE_ROWS)
+                    .and_then(|pairs| {
+                        if let Some((last, _)) = pairs.last() {
+                            range.from = after(last);
+                            rest = Some(range);
+                        }
+                        let row = |(name, value): (Vec<u8>, _)| {
+                            let key = read_row(&name).ok_or_else(|| corrupt("row"))?;
+                            Ok(Row { key, value })
+                        };
+                        pairs.into_iter().map(row).collect()
+                    }),
+            )
+        }))
+    }
+
+    fn all_chunks(&self) -> Pages<'_, StoredChunk> {
+        match self.queues() {
+            Ok(queues) => Box::new(queues.into_iter().flat_map(|queue| self.blocks_of(queue))),
+            Err(error) => Box::new(iter::once(Err(error))),
         }
+    }
+
+    fn kept_from(&self) -> MessageId {
+        let last_deleted = self.state.read().retired.checked_sub(1);
+        last_deleted.map_or_else(key::lowest, key::period_end)
     }
 }
 

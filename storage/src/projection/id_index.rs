@@ -175,5 +175,6 @@ fn merged<K: Kv>(
         let index = row.partition_point(|other| other.first < entry.first);
         row.insert(index, *entry);
     }
-    Ok(rows.into_values().collect())
+    let pieces = rows.values().flat_map(|row| row.chunks(ROW_ENTRIES));
+    Ok(pieces.map(<[_]>::to_vec).collect())
 }

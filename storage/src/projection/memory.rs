@@ -75,6 +75,8 @@ pub(crate) struct ProjectionState {
     /// Log position from which a restart would replay: the end of the last group of log records
     /// that is applied completely.
     pub(crate) position: u64,
+    /// No chunk is added at the end of a block whose last chunk has a lower LSN.
+    pub(crate) blocks_closed_below: u64,
     pub(crate) blocks: IndexedMap<BlockKey, CachedBlock>,
     /// Index of the cached chunks by shard and first id.
     pub(crate) chunks: FxHashMap<Shard, BTreeMap<MessageId, BlockKey>>,

@@ -47,8 +47,9 @@ pub(super) struct Header {
     pub(super) feed_end: u64,
 }
 
+/// A row on its way to another store.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct ExportedRow {
+pub struct ExportedRow {
     table: u8,
     partition: Blob,
     sort: Blob,
@@ -56,7 +57,7 @@ pub(super) struct ExportedRow {
 }
 
 impl ExportedRow {
-    pub(super) fn new(row: Row) -> Self {
+    pub fn new(row: Row) -> Self {
         Self {
             table: row.key.table as u8,
             partition: Blob(row.key.partition),
@@ -66,7 +67,7 @@ impl ExportedRow {
     }
 
     /// Returns `None` if this build does not know the table.
-    pub(super) fn row(self) -> Option<Row> {
+    pub fn row(self) -> Option<Row> {
         let table = Table::from_number(self.table)?;
         Some(Row {
             key: RowKey::new(table, self.partition.0, self.sort.0),

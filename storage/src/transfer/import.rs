@@ -170,7 +170,7 @@ fn joined<T>(
 }
 
 /// Groups rows that are written together: consecutive rows of one partition, up to the limits.
-fn partitions(rows: Vec<RowWrite>) -> Vec<Vec<RowWrite>> {
+pub fn partitions(rows: Vec<RowWrite>) -> Vec<Vec<RowWrite>> {
     let mut parts: Vec<Vec<RowWrite>> = Vec::new();
     let mut bytes = 0;
     for row in rows {

@@ -20,6 +20,9 @@ use zajil_tests::scenario::ScenarioBuilder;
 use zajil_tests::test_run::seeded_rng;
 use zajil_tests::wait::seconds;
 
+const DRAFT: &str = "--draft --instance cloud-0 --channel-template appointment \
+                     --parameter=1=Noura --parameter=2=Monday";
+
 /// Scenario whose node was backed up under load, and then killed.
 struct KilledNode {
     scenario: Scenario,
@@ -229,9 +232,8 @@ async fn day_of_campaigns() -> Result<(CloudScenario, [Value; 4])> {
             folder.join("list.csv"),
             format!("phone\n+9665000001{n}1\n+9665000001{n}2\n"),
         )?;
-        let draft = "batch send list.csv --draft --instance cloud-0 --channel-template appointment \
-                     --parameter=1=Noura --parameter=2=Monday";
-        *id = run_json(&scenario, draft).await?["id"].take();
+        let draft = format!("batch send list.csv {DRAFT}");
+        *id = run_json(&scenario, &draft).await?["id"].take();
     }
     scenario.run_command("backup saved", &[]).await?;
     deliver(&scenario, &format!("batch start {}", ids[0]), &ids[0]).await?;
@@ -243,8 +245,14 @@ async fn day_of_campaigns() -> Result<(CloudScenario, [Value; 4])> {
     }
     let retry = retry(&scenario, &ids[2]).await.expect_status(201).data()["id"].take();
     deliver(&scenario, &format!("batch start {retry}"), &retry).await?;
-    scenario.node.kill().await;
+    restore_saved(&mut scenario).await?;
+    Ok((scenario, ids))
+}
 
+/// Kills the node, keeps its folder as `old`, and starts it on the backup `saved`.
+async fn restore_saved(scenario: &mut CloudScenario) -> Result<()> {
+    let folder = scenario.folder.path().to_owned();
+    scenario.node.kill().await;
     std::fs::rename(folder.join("data"), folder.join("old"))?;
     scenario.run_command("restore saved", &[]).await?;
     std::fs::copy(
@@ -252,7 +260,7 @@ async fn day_of_campaigns() -> Result<(CloudScenario, [Value; 4])> {
         folder.join("data/secrets.key"),
     )?;
     scenario.node.start_again().await?;
-    Ok((scenario, ids))
+    Ok(())
 }
 
 async fn retry(scenario: &CloudScenario, batch: &Value) -> Response {
@@ -282,19 +290,11 @@ async fn old_folder_tells_what_was_sent_cancelled_and_retried() -> Result<()> {
         );
     }
 
-    assert_eq!(release(&scenario).await?, std::slice::from_ref(&retried));
+    assert!(release(&scenario).await?.is_empty());
     let shown = async |id: &Value| scenario.customer.must_get(&format!("/batches/{id}")).await;
     assert_eq!(shown(&sent).await["by_status"]["read"], 2);
     assert_eq!(shown(&cancelled).await["state"], "cancelled");
     retry(&scenario, &retried).await.expect_status(409);
-    let audience = json!({ "batches": [{ "batch_id": retried, "outcome": "cancelled" }] });
-    let new = json!({ "name": "again", "instances": ["cloud-0"], "content": "Hello" });
-    let path = format!("{}/audience", scenario.customer.create_batch(&new).await);
-    scenario
-        .customer
-        .post(&path, &audience)
-        .await
-        .expect_status(409);
     retry(&scenario, &cancelled).await.expect_status(201);
     deliver(&scenario, &format!("batch start {stays}"), &stays).await?;
     assert_eq!(scenario.cloud_api.frames().len(), 6);
@@ -304,10 +304,18 @@ async fn old_folder_tells_what_was_sent_cancelled_and_retried() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn without_the_folder_only_confirmed_batches_start() -> Result<()> {
     let (scenario, ids) = day_of_campaigns().await?;
-    let [sent, .., stays] = &ids;
+    let [sent, _, retried, stays] = &ids;
 
     assert_eq!(release(&scenario).await?, ids);
 
+    let audience = json!({ "batches": [{ "batch_id": retried, "outcome": "cancelled" }] });
+    let new = json!({ "name": "again", "instances": ["cloud-0"], "content": "Hello" });
+    let path = format!("{}/audience", scenario.customer.create_batch(&new).await);
+    scenario
+        .customer
+        .post(&path, &audience)
+        .await
+        .expect_status(409);
     let refused = scenario
         .run_command(&format!("batch start {sent}"), &[])
         .await
@@ -322,5 +330,99 @@ async fn without_the_folder_only_confirmed_batches_start() -> Result<()> {
         .await?;
     deliver(&scenario, &format!("batch start {stays}"), stays).await?;
     assert_eq!(scenario.cloud_api.frames().len(), 6);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn old_folder_has_follow_ups_replies_and_idempotency_keys() -> Result<()> {
+    const PERSON: &str = "+966500000101";
+    let mut scenario = CloudScenario::start_default().await?;
+    let list = format!("phone\n{PERSON}\n+966500000102\n");
+    std::fs::write(scenario.folder.path().join("list.csv"), list)?;
+    let first = run_json(&scenario, &format!("batch send list.csv {DRAFT}")).await?["id"].take();
+    scenario.run_command("backup saved", &[]).await?;
+    scenario
+        .customer
+        .must_post(&format!("/batches/{first}/cancel"))
+        .await;
+    let rest = format!("batch send --from-batch {first}:cancelled {DRAFT}");
+    let rest = run_json(&scenario, &rest).await?["id"].take();
+    deliver(&scenario, &format!("batch start {rest}"), &rest).await?;
+    scenario
+        .cloud_api
+        .receive_text(PERSON, "Monday suits me")
+        .await;
+    let replies = async || scenario.customer.inbound().await.len();
+    zajil_tests::eventually(seconds(30), 1, replies).await;
+    let (instance, answer) = (scenario.instance, TextMessage::to(PERSON, "answer"));
+    let accepted = ids(&scenario.customer.send_idempotently(instance, &answer).await);
+    scenario.customer.await_read(accepted[0], seconds(30)).await;
+    restore_saved(&mut scenario).await?;
+
+    let carried = run_json(&scenario, "restore carry-over old").await?;
+
+    assert_eq!(carried["messages"], 3);
+    assert!(release(&scenario).await?.is_empty());
+    let advice = scenario
+        .run_command(&format!("batch show {first}"), &[])
+        .await?;
+    assert!(!advice.contains("zajil batch retry"), "{advice}");
+    retry(&scenario, &first).await.expect_status(409);
+    let replies = scenario.run_command("message replies", &[]).await?;
+    assert!(replies.contains("Monday suits me"), "{replies}");
+    let repeated = scenario.customer.send_idempotently(instance, &answer).await;
+    assert_eq!(ids(&repeated), accepted);
+    assert_eq!(scenario.cloud_api.frames().len(), 3);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn release_names_the_limits_that_it_cannot_know() -> Result<()> {
+    let mut scenario = CloudScenario::start_default().await?;
+    scenario
+        .run_command("account set --marketing-cap 1/7d", &[])
+        .await?;
+    scenario.run_command("backup saved", &[]).await?;
+    restore_saved(&mut scenario).await?;
+    let unknown = async || {
+        let mut shown = run_json(&scenario, "restore release --dry-run").await?;
+        anyhow::Ok(shown["plan"]["unknown_limits"].take())
+    };
+
+    let cap = unknown().await?[0].take();
+    scenario.run_command("restore carry-over old", &[]).await?;
+
+    let (message, until) = (
+        cap["message"].as_str().unwrap(),
+        cap["until"].as_str().unwrap(),
+    );
+    assert_eq!(cap["kind"], "marketing_cap");
+    assert!(
+        message.contains("scenario") && message.contains(until),
+        "{message}"
+    );
+    assert_eq!(unknown().await?, json!([]));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn foreign_or_earlier_folder_confirms_no_batch() -> Result<()> {
+    let (scenario, ids) = day_of_campaigns().await?;
+    let mut foreign = CloudScenario::start_default().await?;
+    foreign.node.kill().await;
+    // This is how a copy from before the backup looks.
+    std::fs::write(scenario.folder.path().join("old/last-backup"), "1700000000")?;
+
+    let refused = scenario
+        .run_command("restore carry-over", &[text(foreign.node.folder())])
+        .await;
+    let earlier = run_json(&scenario, "restore carry-over old").await?;
+
+    assert!(format!("{:#}", refused.unwrap_err()).contains("none of this node's accounts"));
+    assert_eq!(
+        (&earlier["messages"], &earlier["outcomes"]),
+        (&json!(0), &json!(0))
+    );
+    assert_eq!(release(&scenario).await?, ids);
     Ok(())
 }

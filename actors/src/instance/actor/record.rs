@@ -10,6 +10,7 @@ use crate::instance::actor::appender::AppendResult;
 use crate::instance::actor::checkpoint::{CHECKPOINTS, InstanceCheckpoint};
 use crate::instance::actor::message_window::QueuedMessage;
 use crate::instance::actor::{InstanceMsg, InstanceState};
+use crate::instance::restore_hold::report_row;
 
 impl InstanceState {
     /// Records an event of a message. With every event except `Due`, `Refused` and `Result`, the
@@ -37,7 +38,11 @@ impl InstanceState {
         );
         let ends = !stays && self.reads.remember(id);
         let claim = self.claims.get(id);
-        self.outcomes.add(Outcome { id, at, event }, claim, ends);
+        let outcome = Outcome { id, at, event };
+        if self.inbox.awaits_release {
+            self.outcomes.add_rows(report_row(&outcome));
+        }
+        self.outcomes.add(outcome, claim, ends);
         self.count_delivery(id, event);
         self.settle_place(id, event);
     }

@@ -46,7 +46,7 @@ fn code(recipient: &str) -> Message {
 }
 
 /// Returns whether a template goes out within a second.
-async fn gets_code(world: &World, recipient: &str) -> bool {
+pub(super) async fn gets_code(world: &World, recipient: &str) -> bool {
     let id = world.send(vec![code(recipient)]).await.first;
     seconds(1).await;
     world.state(id).await.status == Status::Sent

@@ -5,17 +5,17 @@ use std::time::Duration;
 
 use zajil_actors::batch::{BatchError, NewBatch};
 use zajil_actors::instance::CancelError;
-use zajil_actors::restore::RestoreError;
+use zajil_actors::restore::{Part, RestoreError};
 use zajil_model::batch::hours::{SendingHours, Window};
 use zajil_model::batch::{BatchCommand, BatchState, MAX_BATCH_AGE};
 use zajil_model::id::{BatchId, MessageId};
-use zajil_model::lifecycle::{MessageEvent, Status};
+use zajil_model::lifecycle::{MessageEvent, MessageState, Status};
 use zajil_model::problem::{self, code};
 use zajil_model::restore::Tally;
 use zajil_model::results::MessageResult;
 use zajil_model::zone::Zone;
-use zajil_storage::RowWrite;
 use zajil_storage::transfer::{imported_at_row_key, restore_marks};
+use zajil_storage::{RowWrite, StoredChunk};
 use zajil_transport::TransportEvent;
 
 use super::seconds;
@@ -99,6 +99,20 @@ impl World {
         let confirmed = self.engine.restore().confirm(&record, resend).await;
         seconds(5).await;
         confirmed
+    }
+
+    /// Carries over the state of one message, and returns the number of changed messages.
+    async fn carry_state(&self, id: MessageId, old: MessageState) -> usize {
+        let record = self.store.message(id).await.unwrap().unwrap();
+        let chunk = StoredChunk {
+            first: id,
+            created_at: record.chunk.created_at,
+            batch: None,
+            chunk: None,
+            states: vec![old],
+        };
+        let carried = self.engine.carry_over(Part::Messages(vec![chunk])).await;
+        carried.unwrap().outcomes
     }
 
     async fn assert_rows(&self, id: BatchId, state: BatchState, status: Status) {
@@ -335,7 +349,7 @@ async fn carry_over_takes_later_receipts_and_results() {
     let id = world.single(0).await;
     world.wait_for_status(id, Status::Sent).await;
     world.restore_later(false).await;
-    let (restore, mut old) = (world.engine.restore(), world.state(id).await);
+    let mut old = world.state(id).await;
 
     // Each round finds the message in the state that the round before has given it.
     for later in [
@@ -345,15 +359,9 @@ async fn carry_over_takes_later_receipts_and_results() {
         MessageEvent::Result(MessageResult::Replied),
     ] {
         old.apply(later, world.clock.now());
-        let mut states = Vec::new();
-        for page in restore.waiting(None).await.unwrap().next {
-            let listed = restore.waiting(Some(page)).await.unwrap().messages;
-            states.extend(listed.into_iter().map(|(id, at)| (id, at, Some(old))));
-        }
 
         for changed in [1, 0] {
-            let carried = restore.carry_over(world.instance.id, &states).await;
-            assert_eq!(carried, Ok(changed), "{later:?}");
+            assert_eq!(world.carry_state(id, old).await, changed, "{later:?}");
         }
         assert_eq!(world.state(id).await, old);
     }
@@ -390,14 +398,26 @@ async fn carry_over_keeps_the_doubt_about_an_earlier_attempt() {
     old.apply(MessageEvent::Acked, accepted_at);
     old.doubtful = true;
 
-    let states = [(id, accepted_at, Some(old))];
-    world
-        .engine
-        .restore()
-        .carry_over(world.instance.id, &states)
-        .await
-        .unwrap();
+    world.carry_state(id, old).await;
 
     let state = world.state(id).await;
     assert_eq!((state.status, state.doubtful), (Status::Sent, true));
+}
+
+#[tokio::test(start_paused = true)]
+async fn batch_takes_rows_only_after_its_confirmation() {
+    let mut world = before_the_backup().await;
+    let new = new_batch(std::slice::from_ref(&world.instance));
+    let created = world.engine.batches().create(world.account, new).await;
+    let draft = created.unwrap().record.id;
+    world.restore_later(false).await;
+    let upload = || world.engine.batches().upload(world.account, draft, 0);
+
+    let refused = upload().await.map(drop);
+    world.confirm_batch(draft, false).await.unwrap();
+
+    assert!(
+        matches!(refused, Err(BatchError::NotPossible(why)) if why.code() == code::BATCH_RESTORED)
+    );
+    assert!(upload().await.is_ok());
 }

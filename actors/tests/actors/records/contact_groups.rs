@@ -151,7 +151,7 @@ async fn released_groups_of_0_3_are_indexed_whole() {
     let backup = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/data/0.3/backup");
     let (folder, clock) = (tempfile::tempdir().unwrap(), Node::new().clock);
     let data = folder.path().join("data");
-    restore(&backup, &data, clock.clone(), |_| Ok(())).unwrap();
+    restore(&backup, &data, clock.clone(), false, |_| Ok(())).unwrap();
     let config = EmbeddedConfig {
         zero_fill: false,
         ..EmbeddedConfig::new(&data, clock.clone(), Arc::new(|why| panic!("{why}")))

@@ -3,11 +3,10 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
-use zajil_model::lifecycle::MessageState;
-use zajil_model::restore::{FormerBatch, Tally, WaitingPage};
+use zajil_model::id::{AccountId, BatchId, InstanceId};
+pub use zajil_model::restore::CarriedOver;
+use zajil_model::restore::Tally;
 use zajil_model::suppression::OptOutRequest;
-use zajil_model::time::Timestamp;
 
 use crate::time::ApiTime;
 use crate::words::BatchState;
@@ -34,6 +33,23 @@ pub struct ReleasePlan {
     #[serde(flatten)]
     pub tally: Tally,
     pub batches: Vec<UnconfirmedBatch>,
+    /// Empty after a carry-over from the old folder.
+    #[serde(default)]
+    pub unknown_limits: Vec<UnknownLimit>,
+}
+
+/// A limit whose count lacks what was sent after the backup.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct UnknownLimit {
+    pub account_id: AccountId,
+    /// `marketing_cap`, `daily_limit` or `daily_cap`.
+    pub kind: String,
+    /// Empty for the marketing cap, which applies to all numbers of its account.
+    pub instances: Vec<InstanceId>,
+    /// Until this time, the count may be too low.
+    pub until: ApiTime,
+    /// Says what can happen, and what the operator can do.
+    pub message: String,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -48,7 +64,7 @@ pub struct UnconfirmedBatch {
     pub due: u64,
     /// Rows that wait for the confirmation. Of an ended batch, those that a retry might take.
     pub kept: u64,
-    /// Whether the old store has sent a retry that the backup lacks.
+    /// Whether a carry-over of version 0.4 has found a retry that the backup lacks.
     pub retried: bool,
 }
 
@@ -66,36 +82,6 @@ pub struct CarryOverRequests {
     pub account_id: AccountId,
     /// Opt-outs, opt-ins and erasures.
     pub requests: Vec<OptOutRequest>,
-    #[serde(default)]
-    pub batches: Vec<FormerBatch>,
-    #[serde(default)]
-    pub paused: Vec<InstanceId>,
-}
-
-/// What the store did not know. A person counts once for each of their addresses.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct CarriedOver {
-    pub opt_outs: usize,
-    pub opt_ins: usize,
-    pub erasures: usize,
-    /// Messages that got a later outcome.
-    pub outcomes: usize,
-    /// For each batch of the request, the number of rows that the backup lacks.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub lost_rows: Vec<u64>,
-}
-
-#[derive(Debug, Serialize, Deserialize)]
-pub struct WaitingQuery {
-    pub page: Option<WaitingPage>,
-}
-
-/// Waiting messages, with their times of acceptance and their states in the old store.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct FormerStates {
-    pub instance_id: InstanceId,
-    pub states: Vec<(MessageId, Timestamp, Option<MessageState>)>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

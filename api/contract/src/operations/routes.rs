@@ -1,13 +1,11 @@
 //! Routes of the operations API.
 
 use zajil_model::id::InstanceId;
-use zajil_model::restore::Waiting;
 
 use super::{
     AccountChange, AccountDetail, Backup, BatchConfirmation, CarriedOver, CarryOverRequests,
-    ClusterReport, FormerStates, LogLevel, MAX_WORDS, NewAccount, NewAccountUser, NewBackup,
-    NewLevel, Noted, Readiness, Release, Released, RestorePreview, Source, Suspension,
-    WaitingQuery,
+    ClusterReport, LogLevel, MAX_WORDS, NewAccount, NewAccountUser, NewBackup, NewLevel, Noted,
+    Readiness, Release, Released, RestorePreview, Source, Suspension,
 };
 use crate::route::Access::{Operator, Probe};
 use crate::route::{File, Nothing, routes};
@@ -16,6 +14,9 @@ use crate::validate::values::{Text, Whole};
 
 /// Maximum number of instances in a response of `/metrics/instances`.
 pub const MAX_INSTANCE_METRICS: i64 = 1_000;
+
+/// Media type of the body of `/restore/part`.
+pub const PART_TYPE: &str = "application/msgpack";
 
 routes! {
     /// Responds as long as the event loop runs.
@@ -180,7 +181,7 @@ routes! {
         returns: Noted,
     }
 
-    /// Adds the opt-outs, erasures, pauses and states of batches from the store that the restore has replaced.
+    /// Adds the opt-outs and erasures from the store that the restore has replaced.
     CarryOver {
         carry_over: POST "/restore/carry-over",
         access: Operator,
@@ -191,26 +192,30 @@ routes! {
         returns: CarriedOver,
     }
 
-    /// Lists the messages that a carry-over has to look up in the old store.
+    /// Adds messages or rows of that store. The body is a part of the type `PART_TYPE`, which only
+    /// the command of the same version can make.
+    CarryOverPart {
+        carry_over_part: POST "/restore/part",
+        access: Operator,
+        class: NoTimeout,
+        audit: RestoreCarriedOver,
+        returns: CarriedOver,
+    }
+
+    /// Tells the command of version 0.4 that it cannot carry over to this node.
     ListWaiting {
         list_waiting: POST "/restore/waiting",
         access: Operator,
-        class: NoTimeout,
         no_audit: ChangesNothing,
-        body: WaitingQuery,
-        read_with: serde,
-        returns: Waiting,
+        returns: Nothing,
     }
 
-    /// Gives waiting messages the outcomes that they have in the old store.
+    /// The same as `/restore/waiting`.
     CarryOverOutcomes {
         carry_over_outcomes: POST "/restore/outcomes",
         access: Operator,
-        class: NoTimeout,
-        no_audit: Message,
-        body: FormerStates,
-        read_with: serde,
-        returns: CarriedOver,
+        no_audit: ChangesNothing,
+        returns: Nothing,
     }
 
     /// Lets a batch of a backup send, and be retried.

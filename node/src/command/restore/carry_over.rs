@@ -30,6 +30,7 @@ const COLUMNS: &[Column<CarriedOver>] = &[
     ("opt-ins", |total| shown(&total.opt_ins)),
     ("erasures", |total| shown(&total.erasures)),
     ("outcomes", |total| shown(&total.outcomes)),
+    ("messages", |total| shown(&total.messages)),
 ];
 
 #[derive(Args, Debug)]

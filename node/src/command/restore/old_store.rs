@@ -3,14 +3,15 @@
 use std::error::Error;
 use std::sync::Arc;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use parking_lot::Mutex;
-use zajil_actors::batch::former_batches;
-use zajil_actors::directory::{stored_accounts, stored_instances};
+use zajil_actors::directory::stored_accounts;
+use zajil_actors::engine::tables;
 use zajil_actors::opt_outs::OptOutList;
+use zajil_actors::restore::{OldStore, Part};
 use zajil_contract::operations::{
-    CarriedOver, CarryOver, CarryOverOutcomes, CarryOverRequests, FormerStates, ListAccounts,
-    ListWaiting, NoteSource, PreviewRestore, Release, Source, WaitingQuery,
+    CarriedOver, CarryOver, CarryOverPart, CarryOverRequests, ListAccounts, NoteSource, PART_TYPE,
+    PreviewRestore, Release, Source,
 };
 use zajil_contract::route::Fields;
 use zajil_contract::time::ApiTime;
@@ -18,17 +19,14 @@ use zajil_model::id::AccountId;
 use zajil_model::restore::OUTCOMES_SOURCE;
 use zajil_model::time::Timestamp;
 use zajil_storage::Store;
-use zajil_storage::transfer::held_row_key;
+use zajil_storage::transfer::{held_row_key, last_restore_row_key};
 
 use crate::client::Client;
-use crate::output::{self, shown, shown_time};
+use crate::output::{self, shown_time};
 use crate::progress::Progress;
 
 /// Requests in one call. With the longest reasons, they stay below the limit of 1 MiB for a body.
 const REQUESTS_AT_ONCE: usize = 500;
-
-/// The same for batches, with the longest sending hours.
-const BATCHES_AT_ONCE: usize = 100;
 
 const INTERRUPTED: &str = "interrupted: run the command again";
 
@@ -38,42 +36,103 @@ pub async fn carry_over(
     old: Arc<dyn Store>,
     last_backup: Option<Timestamp>,
 ) -> Result<CarriedOver> {
+    let accounts = common_accounts(client, &*old).await?;
+    ensure!(
+        !accounts.is_empty(),
+        "the folder has none of this node's accounts: name the one that the restore has replaced"
+    );
     note(client, "folder", false).await?;
+    let total = if let Some(why) = obstacle(client, &*old, last_backup).await? {
+        output::warning(&format!(
+            "{why}: only opt-outs and erasures are carried over"
+        ));
+        requests(client, &old, &accounts).await?
+    } else {
+        Box::pin(everything(client, &old, &accounts)).await?
+    };
+    note(client, "folder", true).await?;
+    Ok(total)
+}
+
+/// Says why the messages and rows of the old store cannot be carried over.
+async fn obstacle(
+    client: &impl Client<Error: Error + Sync + 'static>,
+    old: &dyn Store,
+    last_backup: Option<Timestamp>,
+) -> Result<Option<&'static str>> {
     let state = client
         .call(PreviewRestore::call(Release::fields()))
         .await?
         .data;
-    let accounts = common_accounts(client, &*old).await?;
-    let mut changed = 0;
-    let times = last_backup.zip(state.backup_at);
-    let obstacle = if !state.held || state.plan.is_none() {
+    // A restore of version 0.4 did not note the time of its backup in the folder.
+    let was_restored = old.row(&last_restore_row_key()).await?.is_some();
+    let is_older = |ApiTime(backup): ApiTime| {
+        last_backup.map_or(!was_restored, |last| {
+            last.as_seconds() < backup.as_seconds()
+        })
+    };
+    Ok(if !state.held || state.plan.is_none() {
         Some("the hold has ended, or the node has an earlier version")
-    } else if times.is_some_and(|(last, backup)| last.as_seconds() < backup.0.as_seconds()) {
+    } else if state.backup_at.is_some_and(is_older) {
         Some("the folder is older than the backup")
     } else {
-        old.row(&held_row_key())
-            .await?
-            .map(|_| "the folder is itself a restore that was not released")
-    };
-    if let Some(why) = obstacle {
-        output::warning(&format!(
-            "{why}: only opt-outs and erasures are carried over"
-        ));
-    } else {
-        // Outcomes come first, because a batch that is carried over may send its waiting rows.
-        changed = outcomes(client, &*old).await.context(INTERRUPTED)?;
-        for &account in &accounts {
-            batches_and_pauses(client, &*old, account).await?;
-        }
-        note(client, OUTCOMES_SOURCE, true).await?;
-    }
-    // An erasure before the outcomes would make the waiting messages of its person `unknown`.
-    let total = requests(client, OptOutList::new(old), &accounts).await?;
-    note(client, "folder", true).await?;
-    Ok(CarriedOver {
-        outcomes: changed,
-        ..total
+        let hold = old.row(&held_row_key()).await?;
+        hold.map(|_| "the folder is itself a restore that was not released")
     })
+}
+
+async fn everything(
+    client: &impl Client<Error: Error + Sync + 'static>,
+    store: &Arc<dyn Store>,
+    accounts: &[AccountId],
+) -> Result<CarriedOver> {
+    let mut old = OldStore::open(&**store).await?;
+    let (mut total, mut done) = (CarriedOver::default(), 0);
+    let mut progress = Progress::new(None, "messages and rows compared");
+    let mut send = async |part: Part| {
+        let reply = client.upload(CarryOverPart::call(), PART_TYPE, part.encode().into());
+        total.add(reply.await.context(INTERRUPTED)?.data);
+        done += part.count() as u64;
+        progress.set(done, "");
+        anyhow::Ok(())
+    };
+    note(client, OUTCOMES_SOURCE, false).await?;
+    old.send_messages(&mut send).await?;
+    // An erasure before the messages would make the waiting ones of its person `unknown`. After the
+    // rows, the node would take it for done, and keep what only the backup has about the person.
+    let entered = requests(client, store, accounts).await?;
+    old.send_rows(&tables::with_carry(), &mut send).await?;
+    progress.finish();
+    total.add(entered);
+    let mut later = common_accounts(client, &**store).await?;
+    later.retain(|account| !accounts.contains(account));
+    total.add(requests(client, store, &later).await?);
+
+    if total.lost > 0 {
+        output::warning(&format!(
+            "{} later messages are damaged or have ids that are in use, and are left out; people \
+             may have got them, so upload no rows again to their batches: {}",
+            total.lost,
+            output::shown(&Vec::from_iter(total.lost_from.iter().copied()))
+        ));
+    }
+    // Only the operator can tell an earlier copy from the folder on which the node ran last.
+    if let Some(at) = old.last_attempt.filter(|_| old.waiting > 0) {
+        output::warning(&format!(
+            "messages that still wait in this folder: {}; the last one left at {}; if it is an \
+             earlier copy, restore again without it, or they may arrive twice",
+            old.waiting,
+            shown_time(ApiTime(at))
+        ));
+    }
+    if let Some(error) = old.damage.first() {
+        bail!(
+            "a part of the folder cannot be read ({error}), and the rest is carried over; \
+             `zajil restore release --yes` treats what is open like a restore without the folder"
+        );
+    }
+    note(client, OUTCOMES_SOURCE, true).await?;
+    Ok(total)
 }
 
 pub(super) async fn note(
@@ -89,140 +148,38 @@ async fn common_accounts(
     client: &impl Client<Error: Error + Sync + 'static>,
     old: &dyn Store,
 ) -> Result<Vec<AccountId>> {
-    let (restored, mut common) = (client.call(ListAccounts::call()).await?.data, Vec::new());
-    for account in stored_accounts(old).await? {
-        if restored.iter().any(|kept| kept.id == account.id.get()) {
-            common.push(account.id);
-        } else {
-            output::warning(&format!("the backup lacks the account {}", account.name));
-        }
-    }
-    ensure!(
-        !common.is_empty(),
-        "the folder has none of this node's accounts: name the one that the restore has replaced"
-    );
+    let restored = client.call(ListAccounts::call()).await?.data;
+    let mut common = Vec::from_iter(stored_accounts(old).await?.iter().map(|account| account.id));
+    common.retain(|id| restored.iter().any(|kept| kept.id == id.get()));
     Ok(common)
 }
 
-/// Sends all requests, because a late callback can make one look older than the backup.
+/// Sends all opt-outs and erasures, because a late callback can date one before the backup.
 async fn requests(
     client: &impl Client<Error: Error + Sync + 'static>,
-    list: OptOutList,
+    old: &Arc<dyn Store>,
     accounts: &[AccountId],
 ) -> Result<CarriedOver> {
-    let (mut total, mut done) = (CarriedOver::default(), 0);
-    let mut progress = Progress::new(None, "requests compared");
-    for account in accounts {
+    let (list, mut total) = (OptOutList::new(old.clone()), CarriedOver::default());
+    for &account_id in accounts {
         let requests = Mutex::new(Vec::new());
-        list.visit_stored(*account, &|request| requests.lock().push(request))
+        list.visit_stored(account_id, &|request| requests.lock().push(request))
             .await?;
         // An early request also has the row of its owner.
         let mut requests = requests.into_inner();
         requests.sort();
         requests.dedup();
+        let (mut progress, mut done) = (Progress::new(None, "opt-outs and erasures compared"), 0);
         for some in requests.chunks(REQUESTS_AT_ONCE) {
-            let counts = send(client, *account, |body| body.requests = some.to_vec()).await?;
-            total.opt_outs += counts.opt_outs;
-            total.opt_ins += counts.opt_ins;
-            total.erasures += counts.erasures;
+            let body = CarryOverRequests {
+                account_id,
+                requests: some.to_vec(),
+            };
+            let reply = client.call(CarryOver::call(Fields::of_body(&body))).await;
+            total.add(reply.context(INTERRUPTED)?.data);
             done += some.len() as u64;
             progress.set(done, "");
         }
     }
-    progress.finish();
     Ok(total)
-}
-
-async fn outcomes(
-    client: &impl Client<Error: Error + Sync + 'static>,
-    old: &dyn Store,
-) -> Result<usize> {
-    let list = |page| ListWaiting::call(Fields::of_body(&WaitingQuery { page }));
-    let mut pages = client.call(list(None)).await?.data.next;
-    let mut progress = Progress::new(None, "messages compared");
-    let (mut compared, mut settled) = (0, 0);
-    let (mut last_attempt, mut unsent) = (None, 0_u64);
-    while let Some(page) = pages.pop() {
-        let waiting = client.call(list(Some(page))).await?.data;
-        pages.extend(waiting.next);
-        if waiting.messages.is_empty() {
-            continue;
-        }
-        let ids = Vec::from_iter(waiting.messages.iter().map(|(id, _)| *id));
-        let (records, mut states) = (old.messages(&ids).await?, Vec::new());
-        for ((id, at), record) in waiting.messages.into_iter().zip(records) {
-            // Both stores may have given the same id to different messages after the backup.
-            let same = record.filter(|record| record.chunk.created_at == at);
-            if let Some(record) = &same {
-                last_attempt = last_attempt.max(record.state.first_attempt_at);
-                unsent += u64::from(!record.state.status.is_settled());
-            }
-            states.push((id, at, same.map(|record| record.state)));
-        }
-        let body = Fields::of_body(&FormerStates {
-            instance_id: page.instance,
-            states,
-        });
-        settled += client
-            .call(CarryOverOutcomes::call(body))
-            .await?
-            .data
-            .outcomes;
-        compared += ids.len() as u64;
-        progress.set(compared, "");
-    }
-    progress.finish();
-    // Only the operator can tell an earlier copy from the folder on which the node ran last.
-    if let Some(at) = last_attempt.filter(|_| unsent > 0) {
-        output::warning(&format!(
-            "messages of the backup that still wait in this folder: {unsent}; the last one left at {}; \
-             if it is an earlier copy, restore again without it, or they may arrive twice",
-            shown_time(ApiTime(at))
-        ));
-    }
-    Ok(settled)
-}
-
-async fn batches_and_pauses(
-    client: &impl Client<Error: Error + Sync + 'static>,
-    old: &dyn Store,
-    account: AccountId,
-) -> Result<()> {
-    let instances = stored_instances(old, account).await?.into_iter();
-    let paused = Vec::from_iter(
-        instances
-            .filter(|instance| instance.paused)
-            .map(|instance| instance.id),
-    );
-    send(client, account, |body| body.paused = paused).await?;
-    for some in former_batches(old, account).await?.chunks(BATCHES_AT_ONCE) {
-        let carried = send(client, account, |body| body.batches = some.to_vec()).await?;
-        for (batch, rows) in some
-            .iter()
-            .zip(carried.lost_rows)
-            .filter(|(_, rows)| *rows > 0)
-        {
-            let (id, name, state) = (batch.id, shown(&batch.name), batch.life.state);
-            output::warning(&format!(
-                "the backup lacks {rows} rows of the {state} batch {id}, {name}"
-            ));
-        }
-    }
-    Ok(())
-}
-
-async fn send(
-    client: &impl Client<Error: Error + Sync + 'static>,
-    account_id: AccountId,
-    fill: impl FnOnce(&mut CarryOverRequests),
-) -> Result<CarriedOver> {
-    let mut body = CarryOverRequests {
-        account_id,
-        requests: Vec::new(),
-        batches: Vec::new(),
-        paused: Vec::new(),
-    };
-    fill(&mut body);
-    let reply = client.call(CarryOver::call(Fields::of_body(&body))).await;
-    Ok(reply.context(INTERRUPTED)?.data)
 }

@@ -109,6 +109,9 @@ pub(super) async fn run(settings: &Settings, args: ReleaseArgs) -> Result<()> {
         result = output::merged(output::merged(result, released.json()), now);
         plan = released.data.plan;
     }
+    for limit in plan.iter().flat_map(|plan| &plan.unknown_limits) {
+        output::warning(&limit.message);
+    }
     let mut text = describe(plan.as_ref(), is_held && dry_run);
     if let Some(plan) = plan.filter(|_| dry_run) {
         result["settled"] = plan.tally.unknown.into();

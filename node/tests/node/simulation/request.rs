@@ -158,11 +158,7 @@ impl World {
         let lifted = match route {
             "pause_batch" | "pause_instance" => return vec![Barrier::Pause(subject)],
             "cancel_batch" | "cancel_message" => return vec![Barrier::Cancel(subject)],
-            "delete_instance" => {
-                // A restore brings a deleted number back as it was at the backup.
-                ledger.barriers.remove(&Barrier::Pause(subject.clone()));
-                return vec![Barrier::Deletion(subject)];
-            }
+            "delete_instance" => return vec![Barrier::Deletion(subject)],
             "erase_person" => return ledger.on_erasing(&subject, &self.disk.messages()),
             "suspend_account" if choices["suspended"] == "true" => {
                 return vec![Barrier::Suspension];

@@ -1,13 +1,15 @@
 //! Backups, lost disks, and the steps of the runbook in `docs/BACKUP.md`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use http::Method;
 use rand::Rng as _;
 use rand::seq::IndexedRandom as _;
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::Status;
+use zajil_model::restore::CarriedOver;
 use zajil_model::time::Timestamp;
 use zajil_node::command::restore::old_store;
 use zajil_storage::transfer::{backup_time_row_key, restore_marks};
@@ -16,12 +18,15 @@ use zajil_storage::{MessageRecord, RowWrite};
 use super::choices::{Choices, text};
 use super::clock::{DAY, HOUR, SECOND};
 use super::disk::{Disk, Snapshot, WriteFault};
-use super::ledger::{Barrier, Fate, Row};
+use super::ledger::{Barrier, Facts, Fate, Row};
 use super::process::Answer;
 use super::world::World;
 
 /// So many that one of them has no fault.
 const ATTEMPTS: usize = 10;
+
+/// A crash meets one of this many writes of a carry-over. Most have fewer.
+const CARRY_OVER_WRITES: u32 = 40;
 
 pub(super) struct Backup {
     snapshot: Snapshot,
@@ -31,8 +36,17 @@ pub(super) struct Backup {
 /// A restore that is not released yet.
 pub(super) struct Restored {
     /// `None` if it is lost.
-    old_folder: Option<Arc<Disk>>,
+    old_folder: Option<OldFolder>,
     plans: BTreeSet<MessageId>,
+}
+
+struct OldFolder {
+    disk: Arc<Disk>,
+    /// The rows that the backup lacks. The ledger expects them again after the carry-over.
+    later_rows: BTreeMap<Row, Facts>,
+    /// The pauses and the suspension of the backup that the old store has ended. To request one of
+    /// them again during the hold changes nothing, so the carry-over ends it all the same.
+    lifted: BTreeSet<Barrier>,
 }
 
 impl World {
@@ -61,15 +75,16 @@ impl World {
 
         // The operator may have ended some during the hold.
         let mut plans = &restored.plans & &self.plans();
-        match &restored.old_folder {
+        let has_folder = restored.old_folder.is_some();
+        match restored.old_folder {
             Some(folder) => {
-                plans = &plans - &unknown(folder);
+                plans = &plans - &unknown(&folder.disk);
                 self.carry_over(folder);
             }
             None => self.enter_lists(),
         }
         let resend = self.dice.random_ratio(1, 4);
-        if resend && restored.old_folder.is_none() {
+        if resend && !has_folder {
             let mut ledger = self.ledger.lock();
             for record in self
                 .disk
@@ -196,22 +211,41 @@ impl World {
         disk.put(restore_marks(now));
         std::fs::remove_file(self.folder.path().join("clock.json")).unwrap();
         let old = std::mem::replace(&mut self.disk, Arc::new(disk));
-        self.forget_what_is_lost(has_folder);
+        let later_rows = self.forget_what_is_lost(has_folder);
         self.start(now);
         self.restored = Some(Restored {
-            old_folder: has_folder.then_some(old),
+            old_folder: has_folder.then(|| OldFolder {
+                disk: old,
+                later_rows,
+                lifted: self.lifted_since_backup(),
+            }),
             plans: self.plans(),
         });
     }
 
-    fn forget_what_is_lost(&self, has_folder: bool) {
+    fn lifted_since_backup(&self) -> BTreeSet<Barrier> {
+        let mut paused = [self.list("/instances"), self.list("/batches?per_page=100")].concat();
+        paused.retain(|entry| entry["paused"] == true || entry["state"] == "paused");
+        let mut lifted = BTreeSet::from_iter(
+            paused
+                .iter()
+                .map(|entry| Barrier::Pause(text(&entry["id"]))),
+        );
+        let is_suspended = self.get("operations:/accounts")["data"][0]["suspended"] == true;
+        lifted.extend(is_suspended.then_some(Barrier::Suspension));
+        &lifted - &self.ledger.lock().barriers
+    }
+
+    /// Takes the rows that the backup lacks out of the ledger, and returns them.
+    fn forget_what_is_lost(&self, has_folder: bool) -> BTreeMap<Row, Facts> {
         let (ledger, messages) = (&mut *self.ledger.lock(), self.disk.messages());
         let kept: BTreeSet<_> = messages
             .iter()
             .map(|record| Row::of(record.message()))
             .collect();
-        // Only a new request of the operator can bring the other rows back.
-        ledger.rows.retain(|row, _| kept.contains(row));
+        let rows = std::mem::take(&mut ledger.rows).into_iter();
+        let (rows, later_rows) = rows.partition(|(row, _)| kept.contains(row));
+        ledger.rows = rows;
         for (id, fate) in ledger.rows.values().flat_map(|facts| &facts.submitted) {
             let situation = match messages.iter().find(|record| record.id() == *id) {
                 _ if *fate != Fate::Shown => continue,
@@ -224,19 +258,20 @@ impl World {
             };
             ledger.reached.insert(situation);
         }
+        // Without the folder, the operator's own records have only opt-outs and erasures.
         ledger.barriers.retain(|barrier| match barrier {
             Barrier::Block(_) | Barrier::Stop(_) => true,
-            Barrier::Erasure(row) => kept.contains(row),
-            Barrier::Pause(_) | Barrier::Cancel(_) => has_folder,
-            Barrier::Hold | Barrier::Suspension | Barrier::Deletion(_) => false,
+            Barrier::Erasure(row) => has_folder || kept.contains(row),
+            _ => has_folder,
         });
         ledger.barriers.insert(Barrier::Hold);
+        later_rows
     }
 
-    fn carry_over(&mut self, folder: &Disk) {
+    fn carry_over(&mut self, folder: OldFolder) {
         self.reach("a release with the old folder");
         // Its erasures also cover what an audience has copied from the backup during the hold.
-        let known = BTreeSet::from_iter(folder.messages().iter().map(MessageRecord::id));
+        let known = BTreeSet::from_iter(folder.disk.messages().iter().map(MessageRecord::id));
         for record in self.disk.messages() {
             let (mut ledger, row) = (self.ledger.lock(), Row::of(record.message()));
             let is_new_copy = record.message().origin_at.is_some() && !known.contains(&record.id());
@@ -245,19 +280,55 @@ impl World {
             }
         }
         if self.dice.random_ratio(1, 4) {
-            self.arm(WriteFault::Crash, 12);
+            self.arm(WriteFault::Crash, CARRY_OVER_WRITES);
         }
+        let mut later_rows = folder.later_rows;
+        // A clock that was set back during the hold can give a new message the id of a later one.
+        if self.run_carry_over(&folder.disk).lost > 0 {
+            let messages = self.disk.messages();
+            later_rows.retain(|row, _| {
+                messages
+                    .iter()
+                    .any(|record| Row::of(record.message()) == *row)
+            });
+        }
+
+        let mut ledger = self.ledger.lock();
+        ledger
+            .barriers
+            .retain(|barrier| !folder.lifted.contains(barrier));
+        for (row, mut facts) in later_rows {
+            // An erasure during the hold also covers the rows that arrive afterwards.
+            facts.may_be_erased |= ledger.erased.contains(&row.person);
+            ledger.rows.insert(row, facts);
+        }
+        drop(ledger);
+        self.check_statuses();
+        let node = self.node();
+        let preview = node
+            .run(node.api.ask(&Method::POST, "/restore/preview", "{}"))
+            .unwrap();
+        let plan = &preview.body["data"]["plan"];
+        if plan["unknown"] != 0 || plan["unknown_limits"].get(0).is_some() {
+            self.fail(format!(
+                "the release lacks what the old folder knows: {plan}"
+            ));
+        }
+    }
+
+    /// Repeats the command until it succeeds.
+    fn run_carry_over(&mut self, folder: &Disk) -> CarriedOver {
+        let last_backup = self.backup.as_ref().map(|backup| backup.at);
         loop {
             self.note("zajil restore carry-over");
-            let done = self.node().run(old_store::carry_over(
-                &self.node().api,
-                folder.store.clone(),
-                None,
-            ));
+            let command =
+                old_store::carry_over(&self.node().api, folder.store.clone(), last_backup);
+            let done = self.node().run(command);
             self.wait(SECOND / 10);
-            if let Some(done) = done {
-                done.unwrap();
-                return;
+            match done {
+                Some(Err(_)) if self.disk.is_full.load(Ordering::Relaxed) => self.set_full(false),
+                Some(done) => return done.unwrap(),
+                None => {}
             }
         }
     }

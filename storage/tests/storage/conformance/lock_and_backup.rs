@@ -55,7 +55,7 @@ fn restored_backup_gives_the_same_results() {
         world.store.backup(&file).await.unwrap();
         let late = world.chunk(1, Queue::High, vec![message(99)]);
         world.accept(1, &late).await;
-        restore(&file, &dir, Arc::new(Still), |_| Ok(())).unwrap();
+        restore(&file, &dir, Arc::new(Still), false, |_| Ok(())).unwrap();
 
         world.store = Arc::new(open_embedded(&dir, SMALL));
         assert_matches_model(&world, &naive).await;
@@ -81,7 +81,7 @@ fn restore_into_a_nonempty_directory_is_refused() {
         let file = target.path().join("copy.bak");
         world.store.backup(&file).await.unwrap();
 
-        let refused = restore(&file, target.path(), Arc::new(Still), |_| Ok(()));
+        let refused = restore(&file, target.path(), Arc::new(Still), false, |_| Ok(()));
 
         assert!(matches!(
             refused,
@@ -103,7 +103,7 @@ fn failed_restore_leaves_no_files() {
         let dir = target.path().join("data");
         let try_restore = |bytes: &[u8]| {
             fs::write(&file, bytes).unwrap();
-            restore(&file, &dir, Arc::new(Still), |_| Ok(()))
+            restore(&file, &dir, Arc::new(Still), false, |_| Ok(()))
         };
 
         let mut flipped = good.clone();

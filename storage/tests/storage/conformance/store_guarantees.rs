@@ -417,3 +417,32 @@ fn late_chunk_is_sorted_by_its_ids() {
         assert_matches_model(&world, &naive).await;
     });
 }
+
+/// A carry-over after a restore brings many chunks that are older than the newest one.
+#[test]
+fn contents_have_many_late_chunks_in_order() {
+    on_every_kind(|mut world| async move {
+        if world.store.contents().is_none() {
+            return;
+        }
+        let (mut naive, mut chunks) = (Naive::default(), Vec::new());
+        for n in 0..30 {
+            let messages = (0..64).map(|m| message(n * 64 + m)).collect();
+            chunks.push(world.chunk(1, Queue::Normal, messages));
+        }
+
+        // The first four fill a block, so the last one begins another.
+        for n in (0..4).chain([29]).chain(4..29) {
+            naive.accept(&chunks[n]);
+            world.accept(1, &chunks[n]).await;
+        }
+        world.reopen(Ending::Dropped).await;
+
+        assert_matches_model(&world, &naive).await;
+        let pages = world.store.contents().unwrap().all_chunks();
+        let listed = pages
+            .flat_map(Result::unwrap)
+            .map(|stored| stored.chunk.unwrap().first);
+        assert!(listed.eq(chunks.iter().map(|chunk| chunk.first)));
+    });
+}

@@ -12,7 +12,7 @@ use zajil_model::id::{BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
 use zajil_storage::{
-    Append, AppendCallback, ChangeFeed, ChangePage, DatedPartition, DiskPressure, Entry,
+    Append, AppendCallback, ChangeFeed, ChangePage, Contents, DatedPartition, DiskPressure, Entry,
     ExpiryRange, FeedItem, FeedQuery, Health, ListPage, ListRequest, MessageLog, MessageQueries,
     MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store,
     StoreError, Table, Totals, TotalsFilter, WriteResult,
@@ -245,6 +245,10 @@ impl Store for Mount {
     async fn backup(&self, _file: &Path) -> Result<(), StoreError> {
         *self.backup.lock() = Some(Snapshot(self.disk.journal.lock().clone()));
         Ok(())
+    }
+
+    fn contents(&self) -> Option<&dyn Contents> {
+        self.disk.store.contents()
     }
 
     fn health(&self) -> Health {

@@ -1,0 +1,119 @@
+//! Stores the parts of a [carry-over](crate::restore), and lets the running features see them.
+//!
+//! A carry-over writes to the store behind the features. That is safe while sending is on hold, and
+//! its last part makes them read everything again, as the next owner of a shard would.
+
+use parking_lot::Mutex;
+use zajil_model::id::{AccountId, MessageId, Shard, Tick};
+use zajil_model::restore::{CarriedOver, RestoreHold};
+use zajil_model::suppression::{OptOutRequest, Wish};
+use zajil_storage::RowWrite;
+
+use super::{Engine, tables};
+use crate::restore::{Part, RestoreError};
+use crate::runtime::duties;
+
+impl Engine {
+    /// Stores one part of the old store.
+    ///
+    /// # Errors
+    /// The hold has ended, this node is not alone, or the store fails. The part can be repeated.
+    pub async fn carry_over(&self, part: Part) -> Result<CarriedOver, RestoreError> {
+        let hold = self.restore().hold_to_carry_over().await?;
+        match part {
+            Part::Ids(ceilings) => {
+                for (shard, ceiling) in ceilings {
+                    self.0.node.clocks.skip_to(shard, ceiling).await?;
+                }
+            }
+            Part::Messages(chunks) => return Ok(self.restore().carry_messages(&chunks).await?),
+            Part::Rows(version, rows) => {
+                let rows = rows.into_iter().filter_map(|row| row.row());
+                let rows = Vec::from_iter(rows.map(|row| RowWrite::put(row.key, row.value)));
+                let tables = tables::with_carry();
+                self.restore().carry_rows(&tables, version, &rows).await?;
+            }
+            Part::End(whole) => Box::pin(self.end_carry_over(hold, whole)).await?,
+        }
+        Ok(CarriedOver::default())
+    }
+
+    async fn end_carry_over(
+        &self,
+        hold: RestoreHold,
+        whole: Option<(Tick, MessageId)>,
+    ) -> Result<(), RestoreError> {
+        let (restore, mut endpoints) = (self.restore(), Vec::new());
+        let accounts = self.directory().accounts().await?;
+        for account in &accounts {
+            endpoints.extend(self.webhooks().records(account.id).await?);
+        }
+        if let Some((version, _)) = whole {
+            restore
+                .carry_deletions(&tables::with_carry(), version)
+                .await?;
+        }
+        for account in &accounts {
+            // The numbers of one store may be newer than the suspension in the other.
+            self.directory()
+                .set_held(account.id, account.suspended)
+                .await?;
+            self.directory().add_feed_shards(account.id).await?;
+            self.opt_outs().on_account_changed(account);
+        }
+        // A folder of version 0.4 has its retries and follow-ups in their earlier tables.
+        if self.batches().has_converted_attempts().await? {
+            Box::pin(self.batches().convert_attempts()).await?;
+        }
+        self.reload().await?;
+        for endpoint in &endpoints {
+            self.webhooks().after_carry_over(endpoint).await?;
+        }
+        restore.repeat_reports().await?;
+        for instance in restore.senders().await? {
+            let kept_from = whole.map(|(_, kept_from)| kept_from);
+            self.instances().settle_carried(instance, kept_from).await?;
+        }
+        for account in &accounts {
+            Box::pin(self.repeat_requests(account.id, hold)).await?;
+        }
+        Ok(())
+    }
+
+    /// Drops what the features have in memory. Caches that expire within seconds need no line here.
+    async fn reload(&self) -> Result<(), RestoreError> {
+        self.directory().forget_all();
+        self.replies().forget_all();
+        self.marketing_caps().read_settings().await?;
+        for shard in Shard::all() {
+            self.batches().close_shard(shard).await;
+            self.instances().close_shard(shard).await;
+        }
+        self.batches().resume_batches();
+        duties::resume_all(self.media().clone(), Shard::all().collect()).await;
+        duties::resume_all(self.feed().clone(), Shard::all().collect()).await;
+        Ok(())
+    }
+
+    /// Applies the erasures and the replies since the restore to what the carry-over has brought.
+    async fn repeat_requests(
+        &self,
+        account: AccountId,
+        hold: RestoreHold,
+    ) -> Result<(), RestoreError> {
+        let erasures = Mutex::new(Vec::new());
+        let note = |request: OptOutRequest| {
+            if request.wish == Wish::Erase && request.at >= hold.restored_at {
+                erasures.lock().push(request);
+            }
+        };
+        self.opt_outs().list().visit_stored(account, &note).await?;
+        self.people()
+            .repeat_erasures(account, erasures.into_inner())
+            .await?;
+        Ok(self
+            .callbacks()
+            .review_replies(account, hold.restored_at)
+            .await?)
+    }
+}

@@ -26,7 +26,6 @@ use account::find_account;
 
 mod access;
 pub(crate) mod account;
-mod room;
 mod token_in_body;
 pub(crate) mod trail;
 

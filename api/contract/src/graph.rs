@@ -38,6 +38,7 @@ routes! {
         graph_upload: POST "/{id}/media",
         access: Graph(Grant::SEND),
         class: NoTimeout,
+        adds_data: true,
         no_audit: Routine,
         path: [id: String = "The number"],
         returns: File,

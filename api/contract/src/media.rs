@@ -59,6 +59,7 @@ routes! {
         upload_media: POST "/media",
         access: KeyOrUser(Grant::SEND, Sender),
         class: NoTimeout,
+        adds_data: true,
         repeatable: true,
         no_audit: Routine,
         query: [

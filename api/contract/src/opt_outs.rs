@@ -76,6 +76,7 @@ routes! {
         import_suppressions: POST "/suppressions/import",
         access: KeyOrUser(Grant::CONTACTS, Sender),
         class: NoTimeout,
+        adds_data: true,
         repeatable: true,
         audit: SuppressionCreated,
         query: [

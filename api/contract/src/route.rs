@@ -76,6 +76,10 @@ pub struct RouteInfo {
     pub path: &'static str,
     pub access: Access,
     pub class: RouteClass,
+    /// Whether the route writes much, or programs call it for each entry of a list. It is then
+    /// refused while the disk is nearly full, before it stores anything. Sends are refused later
+    /// instead, so that a repeated request still gets its stored response.
+    pub adds_data: bool,
     pub audit: Audit,
     pub body: BodyKind,
     /// The status of a success, unless the handler has a reason for another.

@@ -17,6 +17,7 @@ routes! {
     CreateTemplate {
         create_template: POST "/templates",
         access: KeyOrUser(Grant::TEMPLATES, Sender),
+        adds_data: true,
         audit: TemplateCreated,
         body: NewTemplate,
         returns: Template,

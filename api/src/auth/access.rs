@@ -69,7 +69,9 @@ impl Admitted<ApiState> for Caller {
         head: &mut Parts,
     ) -> Answer<Arc<Self>> {
         let caller = authorize(head, route.access.grant())?;
-        super::room::require(&api, route)?;
+        if route.adds_data {
+            api.rows().disk_pressure().require_none()?;
+        }
         let Some(trail) = head.extensions.remove::<Trail>() else {
             return Ok(caller);
         };

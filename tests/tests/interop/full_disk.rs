@@ -102,6 +102,8 @@ async fn assert_only_new_work_is_refused(scenario: &Scenario) -> Result<()> {
             .expect_status(503);
     }
     for (method, path) in [
+        (Method::POST, "/drafts"),
+        (Method::PATCH, "/drafts/1"),
         (Method::PUT, "/drafts/1/list"),
         (Method::POST, "/drafts/1/rows"),
     ] {

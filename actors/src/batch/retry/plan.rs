@@ -127,7 +127,7 @@ impl Batches {
         // have. Version 0.3 numbered the rows of a block in another way, so its rows still count.
         let interrupted = plan.interrupted.as_ref();
         let continued = interrupted.filter(|retry| retry.copying.is_some());
-        self.read_rows(campaign, continued.map(|retry| retry.id))
+        self.read_rows(campaign, continued.map(|retry| retry.id).as_slice())
             .await?;
         let attempts = &mut plan.relatives.attempts;
         attempts.retain(|attempt| !campaign.given_back.contains(&attempt.batch));

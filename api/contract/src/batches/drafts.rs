@@ -38,6 +38,7 @@ routes! {
     CreateDraft {
         create_draft: POST "/drafts",
         access: User(Sender),
+        adds_data: true,
         audit: DraftCreated,
         body: NewDraft,
         read_with: read_strictly,
@@ -60,6 +61,7 @@ routes! {
     UpdateDraft {
         update_draft: PATCH "/drafts/{id}",
         access: User(Sender),
+        adds_data: true,
         no_audit: Routine,
         path: [id: BatchId = ID],
         body: DraftChange,
@@ -84,6 +86,7 @@ routes! {
         upload_draft_list: PUT "/drafts/{id}/list",
         access: User(Sender),
         class: NoTimeout,
+        adds_data: true,
         audit: DraftListStored,
         path: [id: BatchId = ID],
         query: [filename: Text<1, MAX_FILE_NAME> = "Name of the file"],
@@ -140,6 +143,7 @@ routes! {
         add_draft_rows: POST "/drafts/{id}/rows",
         access: User(Sender),
         class: NoTimeout,
+        adds_data: true,
         repeatable: true,
         audit: BatchRowsAdded,
         path: [id: BatchId = ID],

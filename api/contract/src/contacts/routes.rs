@@ -36,6 +36,7 @@ routes! {
     CreateContact {
         create_contact: POST "/contacts",
         access: KeyOrUser(Grant::CONTACTS, Sender),
+        adds_data: true,
         no_audit: Routine,
         body: NewContact,
         returns: Contact,
@@ -58,6 +59,7 @@ routes! {
     ReplaceContact {
         replace_contact: PUT "/contacts/{id}",
         access: KeyOrUser(Grant::CONTACTS, Sender),
+        adds_data: true,
         no_audit: Routine,
         path: [id: ContactId],
         body: ContactChange,
@@ -72,6 +74,7 @@ routes! {
     UpdateContact {
         update_contact: PATCH "/contacts/{id}",
         access: KeyOrUser(Grant::CONTACTS, Sender),
+        adds_data: true,
         no_audit: Routine,
         path: [id: ContactId],
         body: ContactChange,
@@ -105,6 +108,7 @@ routes! {
     CreateContactGroup {
         create_contact_group: POST "/contact-groups",
         access: KeyOrUser(Grant::CONTACTS, Sender),
+        adds_data: true,
         audit: ContactGroupCreated,
         body: ContactGroupName,
         returns: ContactGroup,
@@ -145,6 +149,7 @@ routes! {
         add_to_contact_group: POST "/contact-groups/{id}/add",
         access: KeyOrUser(Grant::CONTACTS, Sender),
         class: NoTimeout,
+        adds_data: true,
         repeatable: true,
         audit: ContactGroupJoined,
         path: [id: i64 (example "5")],
@@ -162,6 +167,7 @@ routes! {
         remove_from_contact_group: POST "/contact-groups/{id}/remove",
         access: KeyOrUser(Grant::CONTACTS, Sender),
         class: NoTimeout,
+        adds_data: true,
         repeatable: true,
         audit: ContactGroupLeft,
         path: [id: i64 (example "5")],
@@ -179,6 +185,7 @@ routes! {
         clear_contact_group: POST "/contact-groups/{id}/clear",
         access: KeyOrUser(Grant::CONTACTS, Sender),
         class: NoTimeout,
+        adds_data: true,
         repeatable: true,
         audit: ContactGroupCleared,
         path: [id: i64 (example "5")],
@@ -196,6 +203,7 @@ routes! {
         import_contacts: POST "/contacts/import",
         access: KeyOrUser(Grant::CONTACTS, Sender),
         class: NoTimeout,
+        adds_data: true,
         repeatable: true,
         audit: ContactImported,
         query: [

@@ -28,6 +28,7 @@
 /// |---|---|
 /// | `access: User(Admin)` | Who may call the route: an [`Access`](super::Access). |
 /// | `class: NoTimeout` | A [`RouteClass`](super::RouteClass). The default is `Ordinary`. |
+/// | `adds_data: true` | A disk that is nearly full refuses the route. See [`RouteInfo`](super::RouteInfo). |
 /// | `repeatable: true` | Repeating this POST changes nothing, so it has no `Idempotency-Key`. |
 /// | `audit: KeyRotated` | The action in the audit log. |
 /// | `no_audit: Message` | Why there is none: an [`Audit`](super::Audit). |
@@ -54,6 +55,7 @@ macro_rules! routes {
             $name:ident: $method:ident $path:literal,
             access: $access:expr,
             $(class: $class:ident,)?
+            $(adds_data: $adds_data:literal,)?
             $(repeatable: $repeatable:literal,)?
             $(audit: $action:ident,)?
             $(no_audit: $reason:ident,)?
@@ -119,6 +121,7 @@ macro_rules! routes {
                     class: routes!(
                         @first $((route::RouteClass::$class))? (route::RouteClass::Ordinary)
                     ),
+                    adds_data: routes!(@first $(($adds_data))? (false)),
                     audit: routes!(@audit $method [$($action)?] [$($reason)?]),
                     body: routes!(@body_kind $($body $($body_kind)?)?),
                     status: routes!(@first $(($status))? $(($first_status))? (200)),

@@ -79,6 +79,7 @@ routes! {
     ResendWebhookEvents {
         resend_webhook_events: POST "/webhooks/{id}/resend",
         access: KeyOrUser(Grant::WEBHOOKS, Admin),
+        adds_data: true,
         audit: WebhookResent,
         path: [id: EndpointId],
         body: WebhookResend,

@@ -38,8 +38,10 @@ fn rows_of_a_follow_up_are_neither_advised_nor_taken_twice() {
     assert!(is_advised());
     let rest = format!("{send} --from-batch {first}:cancelled");
 
-    result(&format!("{rest} --draft"));
+    let draft = result(&format!("{rest} --draft"))["id"].to_string();
+    let changed = result(&format!("batch set {draft} --content Hello"));
 
+    assert_eq!(changed["taken"], 1);
     assert!(!is_advised());
     assert_eq!(result(&format!("{rest} --dry-run"))["counts"]["taken"], 0);
     let again = result(&format!("{rest} --again --dry-run"));

@@ -1,6 +1,8 @@
 //! Seeded simulation of a single node under every operation that changes state.
 //!
-//! An operator calls the [`routes`] in random order and follows the [`advice`] that Zajil prints.
+//! An operator calls the [`routes`] in random order, makes [`campaigns`] for [`groups`] that
+//! change, and follows the [`advice`] that Zajil prints. Meta delivers some messages that it has
+//! called failed.
 //! Meanwhile clients hang up, the node dies between any two writes or stays off for months, its
 //! [`disk`] fills up or is [restored](restore), and its clock jumps. At the [`end`], the faults stop.
 //! The [`ledger`] knows what people got and what Zajil has confirmed, and [`request`] compares each
@@ -27,10 +29,12 @@ use self::routes::{LEFT_OUT, OPERATIONS};
 use self::world::World;
 
 mod advice;
+mod campaigns;
 mod choices;
 mod clock;
 mod disk;
 mod end;
+mod groups;
 mod ledger;
 mod outside;
 mod process;
@@ -61,6 +65,10 @@ const RARE: &[&str] = &[
     "a release without the old folder",
     "a release with plans",
     "a row shown by a retry",
+    "a row shown by a follow-up",
+    "a delivery after a failure",
+    "a row skipped as already sent",
+    "a row skipped for a changed group",
     "a pause of retention",
 ];
 

@@ -170,11 +170,7 @@ async fn rows_stay_if_retention_has_deleted_their_source() {
         let key = RowKey::new(Table::Batches, partition, Vec::new());
         let write = RowWrite::put(key, rmp_serde::to_vec_named(&progress).unwrap());
         fixture.node.store.write(vec![write]).await.unwrap();
-        let unread = EarlierRows {
-            batch: source,
-            outcome: RowOutcome::NotRead,
-            button: None,
-        };
+        let unread = EarlierRows::of(source, RowOutcome::NotRead);
         let audience = Audience {
             groups: Vec::new(),
             batches: vec![unread],

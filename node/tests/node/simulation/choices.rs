@@ -6,6 +6,7 @@ use rand::Rng as _;
 use rand::seq::{IndexedRandom as _, IteratorRandom as _};
 use serde_json::Value;
 
+use super::campaigns::{FOLLOW_UP, campaign_of};
 use super::clock::{DAY, HOUR, SECOND};
 use super::world::World;
 
@@ -35,6 +36,8 @@ const RULES: &[&str] = &[
     r#","on_ambiguous":"resend""#,
     r#","rate":{"count":60,"per":"minute"}"#,
     r#","media":{"media_id":$media}"#,
+    r#","exclude":{"group_id":$group}"#,
+    r#","audience_mode":"growing""#,
 ];
 
 impl World {
@@ -66,6 +69,13 @@ impl World {
     fn choose(&mut self, word: &str, choices: &mut Choices) -> Option<String> {
         let templates: &[&str] = match word {
             "rules" => RULES,
+            "campaign" => &["campaign-$serial"],
+            "name" => &["$campaign"],
+            "draft_change" => &[r#"{"forms":{"message":"name=$serial"}}"#],
+            "replacement" => &[
+                r#"{"content":"$same_text"}"#,
+                r#"{"exclude":{"group_id":$group}}"#,
+            ],
             "private" => &[PRIVATE],
             "tester" => &[TESTER],
             "suspended" => &["true", "false", "false"],
@@ -124,6 +134,8 @@ impl World {
             "next_row" => {
                 text(&self.get(&format!("/batches/{}", choices["batch"]))["rows_received"])
             }
+            "same_text" => campaign_of(&self.get(&format!("/batches/{}", choices["batch"]))),
+            "form" => self.any("/drafts", "id", "create_draft")?,
             "senders" => {
                 let mut ids = vec![
                     self.find("instance", choices)?,
@@ -189,10 +201,17 @@ impl World {
                 "draft" | "running" | "paused" => batch["state"] == kind,
                 _ => panic!("nothing chooses ${kind}"),
             };
-            let mut batches = self.list("/batches");
+            // Other rows in a follow-up would be the same campaign for people who have it already.
+            let list = |world: &Self| {
+                let mut batches = world.list("/batches");
+                batches
+                    .retain(|batch| kind != "open" || !text(&batch["name"]).starts_with(FOLLOW_UP));
+                batches
+            };
+            let mut batches = list(self);
             if kind == "open" && !batches.iter().any(fits) {
                 self.call("create_batch", &mut Choices::new());
-                batches = self.list("/batches");
+                batches = list(self);
             }
             let batch =
                 batches.choose_weighted(&mut self.dice, |batch| if fits(batch) { 30 } else { 1 });

@@ -5,9 +5,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use rand::Rng as _;
+use zajil_model::id::BatchId;
 use zajil_model::lifecycle::Status;
+use zajil_model::refusal::Reason;
 use zajil_storage::MessageRecord;
 
+use super::campaigns::campaign_of;
 use super::choices::{Choices, PRIVATE, text};
 use super::clock::{DAY, HOUR, SECOND};
 use super::ledger::{Fate, Row};
@@ -35,7 +38,7 @@ impl World {
                 self.wait(SECOND);
             }
             for batch in self.list("/batches?per_page=100") {
-                if open.keys().any(|row| batch["name"] == row.campaign) {
+                if open.keys().any(|row| campaign_of(&batch) == row.campaign) {
                     self.finish(&batch);
                 }
             }
@@ -95,10 +98,18 @@ impl World {
     fn open_rows(&mut self) -> BTreeMap<Row, Vec<MessageRecord>> {
         self.check_statuses();
         let mut rows: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        // The rows of a changed draft are those of its replacement, once that is complete.
+        let mut void = self.list("/batches?per_page=100");
+        void.retain(|batch| {
+            !batch["replaced_by"].is_null()
+                || batch["start_refusal"]["code"] == "replacement_unfinished"
+        });
         for record in self.disk.messages() {
-            rows.entry(Row::of(record.message()))
-                .or_default()
-                .push(record);
+            let batch = record.chunk.queue.batch().map(BatchId::get);
+            if batch.is_none_or(|id| void.iter().all(|other| other["id"] != id)) {
+                let row = Row::of(record.message());
+                rows.entry(row).or_default().push(record);
+            }
         }
         let unconfirmable = &self.unconfirmed() & &self.commanded;
         let opted_out = ["/suppressions", "/possible-opt-outs"]
@@ -124,7 +135,17 @@ impl World {
                 |copy: &MessageRecord| copy.state.doubtful && copy.state.by_channel;
             // 131049 gets two retries.
             let is_out_of_retries = facts.count(Fate::Limited) > 0 && copies.len() > 2;
+            // The ledger has checked the reason.
+            let is_unwanted = |copy: &MessageRecord| {
+                let reason = copy.state.final_failure().map(|why| why.reason);
+                matches!(
+                    reason,
+                    Some(Reason::ContactDeleted | Reason::LeftGroup | Reason::Excluded)
+                )
+            };
             let is_done = facts.count(Fate::Shown) > 0
+                || has(Status::Delivered)
+                || copies.iter().any(is_unwanted)
                 || has(Status::Unknown)
                 || lacks_report
                 || facts.may_be_erased

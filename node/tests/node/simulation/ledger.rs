@@ -7,11 +7,15 @@ use std::fmt;
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::{Message, MessageRef};
+use zajil_model::refusal::Reason;
 use zajil_model::time::Timestamp;
 use zajil_storage::MessageRecord;
 
 use super::choices::TESTER;
+use super::groups::Memberships;
 use super::world::RETENTION;
+
+const CHANGED_GROUP: &str = "a row skipped for a changed group";
 
 #[derive(Debug, Default)]
 pub(super) struct Ledger {
@@ -26,9 +30,16 @@ pub(super) struct Ledger {
     pub(super) unwilling: BTreeSet<String>,
     /// The same for an erasure.
     pub(super) erased: BTreeSet<String>,
+    pub(super) members: Memberships,
+    /// People who were ever in a group, and those who have ever left one.
+    pub(super) joiners: BTreeSet<String>,
+    pub(super) leavers: BTreeSet<String>,
+    /// Drafts of the console that have become a batch.
+    pub(super) closed_drafts: BTreeSet<String>,
+    pub(super) follow_ups: BTreeSet<String>,
 }
 
-/// A person in a campaign, which is a batch with all its retries, or one request that sends.
+/// A person in a campaign, which is a batch with all its attempts, or one request that sends.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Row {
     pub(super) campaign: String,
@@ -43,6 +54,9 @@ pub(super) struct Facts {
     /// Whether an erasure of the person was requested while the row was stored.
     pub(super) may_be_erased: bool,
     pub(super) created_at: Option<Timestamp>,
+    /// Whether Zajil had stored a delivery after a failure when it last stopped. While it runs, a
+    /// copy that has just passed its check may still leave.
+    pub(super) is_delivered_late: bool,
 }
 
 /// What Meta did with a message.
@@ -50,6 +64,8 @@ pub(super) struct Facts {
 pub(super) enum Fate {
     Shown,
     Dropped,
+    /// Reported as dropped, and then delivered all the same.
+    Late,
     Limited,
     Lost,
 }
@@ -68,6 +84,8 @@ pub(super) enum Barrier {
     Cancel(String),
     /// With the id of an instance.
     Deletion(String),
+    /// A row whose person was not in its audience at the start of its batch.
+    Unwanted(MessageId),
 }
 
 impl Row {
@@ -124,6 +142,7 @@ impl Ledger {
             Barrier::Block(person) | Barrier::Stop(person) => *person == row.person,
             Barrier::Erasure(erased) => *erased == row,
             Barrier::Pause(id) | Barrier::Cancel(id) | Barrier::Deletion(id) => ids.contains(id),
+            Barrier::Unwanted(unwanted) => *unwanted == id,
         });
         if let Some(barrier) = passed {
             self.fail(format!("{row} is sent in spite of {barrier:?}"));
@@ -138,10 +157,26 @@ impl Ledger {
         }
         facts.submitted.push((id, fate));
         if fate == Fate::Shown && facts.submitted[0].0 != id {
-            self.reached.insert("a row shown by a retry");
+            self.reached.insert(if self.follow_ups.contains(&ids[2]) {
+                "a row shown by a follow-up"
+            } else {
+                "a row shown by a retry"
+            });
         }
-        if facts.count(Fate::Shown) > 1 + facts.repeats {
+        if facts.is_delivered_late || facts.count(Fate::Shown) > 1 + facts.repeats {
             self.fail(format!("{row} is shown twice"));
+        }
+    }
+
+    pub(super) fn on_stop(&mut self, messages: &[MessageRecord]) {
+        for record in messages {
+            let facts = self.rows.entry(Row::of(record.message())).or_default();
+            if record.state.status == Status::Delivered
+                && facts.submitted.contains(&(record.id(), Fate::Late))
+            {
+                facts.is_delivered_late = true;
+                self.reached.insert("a delivery after a failure");
+            }
         }
     }
 
@@ -164,6 +199,7 @@ impl Ledger {
                     state.status.label()
                 ));
             }
+            self.check_skip(&row, record);
             stored.insert(row);
         }
         let is_young = |facts: &Facts| facts.created_at.is_some_and(|at| latest < at + RETENTION);
@@ -173,6 +209,25 @@ impl Ledger {
             .find(|(row, facts)| is_young(facts) && !stored.contains(row));
         if let Some((row, _)) = lost {
             self.fail(format!("{row} is gone before its time"));
+        }
+    }
+
+    /// A row may be skipped only for a reason that is true.
+    fn check_skip(&mut self, row: &Row, record: &MessageRecord) {
+        let (situation, is_true) = match record.state.final_failure().map(|why| why.reason) {
+            // The other copy may have been waiting, and never have left. The end of the run finds a
+            // row that no copy has sent.
+            Some(Reason::AlreadySent) => ("a row skipped as already sent", true),
+            Some(Reason::ContactDeleted | Reason::LeftGroup) => {
+                (CHANGED_GROUP, self.leavers.contains(&row.person))
+            }
+            Some(Reason::Excluded) => (CHANGED_GROUP, self.joiners.contains(&row.person)),
+            Some(Reason::OutcomeChanged) => (CHANGED_GROUP, false),
+            _ => return,
+        };
+        self.reached.insert(situation);
+        if !is_true && !self.erased.contains(&row.person) {
+            self.fail(format!("{row} is skipped without a reason"));
         }
     }
 

@@ -104,7 +104,8 @@ impl Network {
         let chance = outside.dice.random_range(0..20);
         let (fate, is_answered) = match chance {
             _ if !outside.has_faults => (Fate::Shown, true),
-            0..5 => (Fate::Dropped, true),
+            0..4 => (Fate::Dropped, true),
+            4 | 8 => (Fate::Late, true),
             5 => (Fate::Limited, true),
             6 => (Fate::Lost, false),
             _ => (Fate::Shown, chance != 7),
@@ -123,13 +124,15 @@ impl Network {
         let report = match fate {
             // Most phones are off, so that no receipt hides a wrong status.
             Fate::Shown => (chance > 16).then_some(TransportEvent::Received { wa_id, at }),
-            Fate::Dropped => Some(failed(Reason::Dropped, DROPPED)),
+            Fate::Dropped | Fate::Late => Some(failed(Reason::Dropped, DROPPED)),
             Fate::Limited => Some(failed(Reason::NotAllowed, LIMITED)),
             Fate::Lost => None,
         };
-        if let Some(event) = report {
+        let delivery = (fate == Fate::Late).then_some(TransportEvent::Received { wa_id, at });
+        let mut due = at;
+        for (event, delay) in report.into_iter().chain(delivery).zip([0..10, 5..25]) {
             let (account, instance) = (message.chunk().account, message.chunk().instance);
-            let due = at + SECOND * outside.dice.random_range(0..10);
+            due = due + SECOND * outside.dice.random_range(delay);
             outside.callbacks.push((
                 due,
                 Callback {

@@ -10,6 +10,7 @@ use tokio::time::timeout;
 use zajil_contract::route::DASHBOARD;
 use zajil_model::time::Timestamp;
 
+use super::campaigns::FOLLOW_UP;
 use super::choices::{Choices, text};
 use super::clock::{HOUR, SECOND};
 use super::disk::WriteFault;
@@ -22,7 +23,8 @@ use super::world::World;
 const WRITES: u32 = 6;
 
 /// Routes after which a batch may do what its state in a backup does not tell.
-const COMMANDS: [&str; 6] = [
+const COMMANDS: [&str; 7] = [
+    "replace_batch",
     "start_batch",
     "resume_batch",
     "update_batch",
@@ -94,6 +96,16 @@ impl World {
         if COMMANDS.contains(&name) && !answer.as_ref().is_some_and(denies_change) {
             self.commanded.insert(choices["batch"].clone());
         }
+        if name == "retry_batch" && !answer.as_ref().is_some_and(denies_change) {
+            self.note_attempt(&subject);
+        }
+        if name.contains("contact") || name == "erase_person" {
+            self.read_groups();
+        }
+        if is_confirmed && name == "create_batch" && choices["name"].starts_with(FOLLOW_UP) {
+            let id = self.created[name].clone();
+            self.ledger.lock().follow_ups.insert(id);
+        }
         if is_confirmed && name == "upload_recipients" {
             self.check_upload(&subject, &body);
         }
@@ -154,7 +166,15 @@ impl World {
 
     /// Tells the ledger what a request may do from now on. Returns what holds once it is confirmed.
     fn announce(&self, route: &str, subject: &str, choices: &Choices) -> Vec<Barrier> {
+        if route == "start_batch" {
+            return self.unwanted_rows(subject);
+        }
         let (mut ledger, subject) = (self.ledger.lock(), subject.to_owned());
+        if route.contains("contact") {
+            // A check that a fault has delayed may see this change.
+            let barriers = &mut ledger.barriers;
+            barriers.retain(|barrier| !matches!(barrier, Barrier::Unwanted(_)));
+        }
         let lifted = match route {
             "pause_batch" | "pause_instance" => return vec![Barrier::Pause(subject)],
             "cancel_batch" | "cancel_message" => return vec![Barrier::Cancel(subject)],
@@ -169,9 +189,7 @@ impl World {
                 return vec![Barrier::Block(choices["person"].clone())];
             }
             "create_batch" if choices["rules"].contains("resend") => {
-                ledger
-                    .resending
-                    .insert(format!("campaign-{}", choices["serial"]));
+                ledger.resending.insert(choices["campaign"].clone());
                 return Vec::new();
             }
             "resume_batch" | "resume_instance" => Barrier::Pause(subject),
@@ -198,13 +216,16 @@ impl World {
             self.fail(format!("{} answers 500", operation.route));
         } else if answer.message().contains("the disk is full") {
             self.reach("a refusal by a full disk");
-            if !barriers.is_empty() && operation.route != "import_suppressions" {
+            if !barriers.is_empty()
+                && !["import_suppressions", "start_batch"].contains(&operation.route)
+            {
                 self.fail(format!("a full disk refuses {}", operation.route));
             }
         }
     }
 
     fn check_upload(&self, batch: &str, list: &str) {
+        let excludes = !self.get(&format!("/batches/{batch}"))["exclude"].is_null();
         let mut stored = self.disk.messages();
         stored.retain(|record| {
             record
@@ -217,7 +238,11 @@ impl World {
             let is_stored = stored
                 .iter()
                 .any(|record| Row::of(record.message()).person == person);
-            if !is_stored && !self.ledger.lock().unwilling.contains(person) {
+            let ledger = self.ledger.lock();
+            let is_wanted = !(ledger.unwilling.contains(person)
+                || (excludes && ledger.joiners.contains(person)));
+            drop(ledger);
+            if !is_stored && is_wanted {
                 self.fail(format!("the upload to {batch} has left out {person}"));
             }
         }

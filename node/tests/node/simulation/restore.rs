@@ -213,6 +213,7 @@ impl World {
         let old = std::mem::replace(&mut self.disk, Arc::new(disk));
         let later_rows = self.forget_what_is_lost(has_folder);
         self.start(now);
+        self.read_groups();
         self.restored = Some(Restored {
             old_folder: has_folder.then(|| OldFolder {
                 disk: old,
@@ -258,10 +259,15 @@ impl World {
             };
             ledger.reached.insert(situation);
         }
+        for facts in ledger.rows.values_mut() {
+            facts.is_delivered_late &= has_folder;
+        }
         // Without the folder, the operator's own records have only opt-outs and erasures.
         ledger.barriers.retain(|barrier| match barrier {
             Barrier::Block(_) | Barrier::Stop(_) => true,
             Barrier::Erasure(row) => has_folder || kept.contains(row),
+            // The contacts are those of the backup again.
+            Barrier::Unwanted(_) => false,
             _ => has_folder,
         });
         ledger.barriers.insert(Barrier::Hold);
@@ -303,6 +309,7 @@ impl World {
             ledger.rows.insert(row, facts);
         }
         drop(ledger);
+        self.read_groups();
         self.check_statuses();
         let node = self.node();
         let preview = node

@@ -22,7 +22,7 @@ pub(super) struct Operation {
 pub(super) const LEFT_OUT: &[(&str, &str)] = &[
     (
         "They store nothing.",
-        "preview_batch preview_batch_audience preview_batch_retry preview_contact_import preview_suppression_import preview_restore list_waiting carry_over_outcomes",
+        "preview_draft preview_batch preview_batch_audience preview_batch_retry preview_contact_import preview_suppression_import preview_restore list_waiting carry_over_outcomes",
     ),
     (
         "They change only the process. The simulation drains the engine itself.",
@@ -39,18 +39,6 @@ pub(super) const LEFT_OUT: &[(&str, &str)] = &[
     (
         "It needs a doubtful reply, which nobody writes here, and stores like `dismiss_possible_opt_out`.",
         "lift_doubtful_opt_out",
-    ),
-    (
-        "They keep the forms and the file of a draft, which has no rows.",
-        "create_draft update_draft delete_draft upload_draft_list preview_draft",
-    ),
-    (
-        "They differ from `upload_recipients` and `test_batch` only in where they find the rows.",
-        "add_draft_rows test_draft",
-    ),
-    (
-        "It is made of `create_batch`, `add_batch_audience` and `cancel_batch`.",
-        "replace_batch",
     ),
     (
         "They need a linked phone.",
@@ -76,6 +64,7 @@ pub(super) const LEFT_OUT: &[(&str, &str)] = &[
 
 const SENT: &str = "/messages?client_ref=single-$serial id";
 const ROWS: &str = "/batches/$batch taken";
+const DRAFT: &str = "/drafts/$form revision";
 const OPT_OUTS: &str = "/suppressions phone_number scope source";
 const CONTACTS: &str = "/contacts id name";
 const GROUPS: &str = "/contact-groups id name";
@@ -91,7 +80,7 @@ pub(super) const OPERATIONS: &[Operation] = &[
     call("create_backup", 0).body(r#"{"file":"/backup"}"#),
     call("release_restore", 0).body(r#"{"resend":$resend}"#).view("operations:/readyz held").audit("restore.released"),
     call("confirm_restored_batch", 0).body(r#"{"batch_id":$batch}"#).view("/batches/$batch unconfirmed").audit("restore.confirmed"),
-call("create_batch", 1).body(r#"{"name":"campaign-$serial","content":"campaign-$serial","instances":[$senders]$rules}"#).view("/batches id").audit("batch.created"),
+    call("create_batch", 1).body(r#"{"name":"$name","content":"$campaign","instances":[$senders]$rules}"#).view("/batches id").audit("batch.created"),
     call("upload_recipients", 2).of("$open").query("?from_row=$next_row").body("$list").view(ROWS).audit("batch.rows_added"),
     call("add_batch_audience", 3).of("$open").body("$audience").view(ROWS).audit("batch.rows_added"),
     call("seal_batch", 1).of("$open").view("/batches/$batch sealed").audit("batch.sealed"),
@@ -101,6 +90,13 @@ call("create_batch", 1).body(r#"{"name":"campaign-$serial","content":"campaign-$
     call("cancel_batch", 4).of("$unfinished").view("/batches/$batch state=cancelled").audit("batch.cancelled"),
     call("update_batch", 2).of("$unfinished").body("$change").view("/batches/$batch start_at end_at rate").audit("batch.updated"),
     call("retry_batch", 6).of("$ended").body("$retry").view("/batches/$batch retries").audit("batch.retried"),
+    call("replace_batch", 1).of("$draft").body("$replacement").view("/batches/$batch replaced_by").audit("batch.updated"),
+    call("create_draft", 1).body(r#"{"forms":{"message":"name=$serial"}}"#).view("/drafts id").audit("draft.created"),
+    call("update_draft", 1).of("$form").body("$draft_change").view(DRAFT),
+    call("upload_draft_list", 1).of("$form").body("$list").view(DRAFT).audit("draft"),
+    call("test_draft", 1).of("$form").body(r#"{"batch":{"name":"Test","content":"Test","instances":[$instance]},"recipients":["$tester"]}"#).view("/messages?recipient=$tester id"),
+    call("add_draft_rows", 0).of("$form").query("?batch_id=$batch").view(ROWS).audit("batch.rows_added"),
+    call("delete_draft", 1).of("$form").view("/drafts id").audit("draft.deleted"),
     call("test_batch", 1).of("$batch").body(r#"{"recipients":["$tester"]}"#).view("/messages?recipient=$tester id"),
     call("send_message", 3).body(r#"{$single,"content":"Hello"}"#).view(SENT),
     call("send_template", 1).body(r#"{$single,"name":"order_update","parameters":{"1":"4711"}}"#).view(SENT),

@@ -149,6 +149,7 @@ impl World {
     /// Returns the true time.
     pub(super) fn kill(&mut self) -> Timestamp {
         self.check_statuses();
+        self.ledger.lock().on_stop(&self.disk.messages());
         let now = self.now();
         self.process = None;
         now
@@ -289,6 +290,9 @@ impl World {
             }
             11..17 => self.back_up_or_restore(),
             17..25 => self.send_campaign(),
+            35..39 => self.follow_up(),
+            39..42 => self.send_to_changing_group(),
+            42..44 => self.start_draft(),
             25..35 => {
                 if let Some(batch) = self.fill("$batch", &mut Choices::new()) {
                     self.follow_advice(&batch);
@@ -299,34 +303,6 @@ impl World {
                     OPERATIONS.choose_weighted(&mut self.dice, |operation| operation.weight);
                 self.call(operation.unwrap().route, &mut Choices::new());
             }
-        }
-    }
-
-    /// Takes the steps of `zajil batch send`, or only the first ones.
-    fn send_campaign(&mut self) {
-        let choices = &mut Choices::new();
-        if !self.succeeds("create_batch", choices) {
-            return;
-        }
-        choices.insert("batch", self.created["create_batch"].clone());
-        let steps = if choices["rules"].contains("start_at") {
-            2
-        } else {
-            self.dice.random_range(1..8)
-        };
-        for route in ["upload_recipients", "seal_batch", "start_batch"]
-            .into_iter()
-            .take(steps)
-        {
-            self.call(route, choices);
-        }
-        if self.backup.is_none() && self.dice.random() {
-            self.back_up_or_restore();
-        }
-        if self.dice.random_ratio(1, 3) {
-            // The batch finishes, and Meta still reports failures.
-            self.wait(5 * SECOND);
-            self.follow_advice(&choices["batch"]);
         }
     }
 }

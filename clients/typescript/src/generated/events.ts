@@ -7,6 +7,17 @@ export interface BatchEventDataPause {
     rule: string;
 }
 
+export interface ErrorCause {
+    /** Stable code, such as `too_long`. `other` if the cause has no code of its own yet. */
+    code: string;
+    /** Path of the field, if the cause has one. */
+    field?: string | null;
+    /** The cause as a sentence for people. */
+    message: string;
+    /** What the cause is about, such as `max` or `column`. */
+    values: Record<string, unknown>;
+}
+
 export interface BatchEventData {
     /** Id of the batch. */
     batch_id: number;
@@ -16,6 +27,7 @@ export interface BatchEventData {
     cursor?: string | null;
     /** The rule by which the batch has paused by itself, and the cause as a sentence. */
     pause?: BatchEventDataPause | null;
+    start_refusal?: ErrorCause | null;
     /** State of the batch. */
     state: "draft" | "running" | "paused" | "finished" | "cancelled";
     /** Rows that became messages. */
@@ -83,17 +95,6 @@ export interface EndpointTestEvent {
     timestamp: string;
     /** Type of the event. */
     type: "endpoint.test";
-}
-
-export interface ErrorCause {
-    /** Stable code, such as `too_long`. `other` if the cause has no code of its own yet. */
-    code: string;
-    /** Path of the field, if the cause has one. */
-    field?: string | null;
-    /** The cause as a sentence for people. */
-    message: string;
-    /** What the cause is about, such as `max` or `column`. */
-    values: Record<string, unknown>;
 }
 
 export interface ChangedTemplate {
@@ -168,7 +169,7 @@ export interface MessageFailure {
     /** Error code of the channel, if it gave one. */
     channel_code?: number | null;
     /** Stable code of the reason. */
-    code: "throttled" | "temporary" | "no_such_recipient" | "invalid_content" | "not_allowed" | "session" | "attempts_exhausted" | "poison" | "no_open_window" | "template_unavailable" | "restricted" | "invalid_token" | "missing_permission" | "payment_required" | "dropped" | "marketing_cap";
+    code: "throttled" | "temporary" | "no_such_recipient" | "invalid_content" | "not_allowed" | "session" | "attempts_exhausted" | "poison" | "no_open_window" | "template_unavailable" | "restricted" | "invalid_token" | "missing_permission" | "payment_required" | "dropped" | "marketing_cap" | "already_sent" | "contact_deleted" | "left_group" | "excluded" | "outcome_changed";
     /** The channel's own explanation. Only `GET /messages/{id}` has this and the following fields. */
     detail?: string | null;
     /** Reason as a sentence for people. */

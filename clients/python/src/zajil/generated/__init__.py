@@ -28,7 +28,10 @@ __all__ = [
     "ApiKeyError",
     "ApiAttributeError",
     "ApiException",
+    "AnswerColumn",
     "Audience",
+    "AudienceCheck",
+    "AudienceMode",
     "AudiencePreviewRequest",
     "AutoPause",
     "Ban",
@@ -39,6 +42,8 @@ __all__ = [
     "BatchPage",
     "BatchPageResponse",
     "BatchPause",
+    "BatchReplacement",
+    "BatchStart",
     "BatchState",
     "BatchTemplate",
     "BatchTest",
@@ -215,10 +220,13 @@ __all__ = [
     "ReceiverAnswerResponse",
     "RefusedRow",
     "ReplyWindow",
+    "RetryOption",
     "RetryPreview",
     "RetryPreviewResponse",
     "RowOutcome",
     "Sample",
+    "SampleButton",
+    "SampleFile",
     "SendBulk",
     "SendButtons",
     "SendContact",
@@ -313,7 +321,10 @@ from zajil.generated.exceptions import ApiAttributeError as ApiAttributeError
 from zajil.generated.exceptions import ApiException as ApiException
 
 # import models into sdk package
+from zajil.generated.models.answer_column import AnswerColumn as AnswerColumn
 from zajil.generated.models.audience import Audience as Audience
+from zajil.generated.models.audience_check import AudienceCheck as AudienceCheck
+from zajil.generated.models.audience_mode import AudienceMode as AudienceMode
 from zajil.generated.models.audience_preview_request import AudiencePreviewRequest as AudiencePreviewRequest
 from zajil.generated.models.auto_pause import AutoPause as AutoPause
 from zajil.generated.models.ban import Ban as Ban
@@ -324,6 +335,8 @@ from zajil.generated.models.batch_detail_response import BatchDetailResponse as 
 from zajil.generated.models.batch_page import BatchPage as BatchPage
 from zajil.generated.models.batch_page_response import BatchPageResponse as BatchPageResponse
 from zajil.generated.models.batch_pause import BatchPause as BatchPause
+from zajil.generated.models.batch_replacement import BatchReplacement as BatchReplacement
+from zajil.generated.models.batch_start import BatchStart as BatchStart
 from zajil.generated.models.batch_state import BatchState as BatchState
 from zajil.generated.models.batch_template import BatchTemplate as BatchTemplate
 from zajil.generated.models.batch_test import BatchTest as BatchTest
@@ -500,10 +513,13 @@ from zajil.generated.models.receiver_answer import ReceiverAnswer as ReceiverAns
 from zajil.generated.models.receiver_answer_response import ReceiverAnswerResponse as ReceiverAnswerResponse
 from zajil.generated.models.refused_row import RefusedRow as RefusedRow
 from zajil.generated.models.reply_window import ReplyWindow as ReplyWindow
+from zajil.generated.models.retry_option import RetryOption as RetryOption
 from zajil.generated.models.retry_preview import RetryPreview as RetryPreview
 from zajil.generated.models.retry_preview_response import RetryPreviewResponse as RetryPreviewResponse
 from zajil.generated.models.row_outcome import RowOutcome as RowOutcome
 from zajil.generated.models.sample import Sample as Sample
+from zajil.generated.models.sample_button import SampleButton as SampleButton
+from zajil.generated.models.sample_file import SampleFile as SampleFile
 from zajil.generated.models.send_bulk import SendBulk as SendBulk
 from zajil.generated.models.send_buttons import SendButtons as SendButtons
 from zajil.generated.models.send_contact import SendContact as SendContact

@@ -11,9 +11,11 @@ from typing_extensions import NotRequired, TypedDict
 from zajil.generated import *
 
 EarlierRowsDict = TypedDict('EarlierRowsDict', {
+    'again': NotRequired[Optional[bool]],
     'batch_id': int,
     'button': NotRequired[Optional[str]],
-    'outcome': Union[RowOutcome, Literal['all', 'delivered', 'read', 'not_read', 'replied', 'tapped', 'cancelled']],
+    'outcome': Union[RowOutcome, Literal['all', 'delivered', 'read', 'not_read', 'replied', 'tapped', 'last_tapped', 'cancelled', 'failed', 'expired']],
+    'with_attempts': NotRequired[Optional[bool]],
 })
 
 AutoPauseDict = TypedDict('AutoPauseDict', {
@@ -64,6 +66,7 @@ SendingHoursDict = TypedDict('SendingHoursDict', {
 
 NewBatchDict = TypedDict('NewBatchDict', {
     'account_rules': NotRequired[Optional[bool]],
+    'audience_mode': NotRequired[Optional[Union[AudienceMode, Literal['checked', 'growing', 'fixed']]]],
     'auto_pause': NotRequired[Optional[Union[AutoPause, AutoPauseDict]]],
     'channel_template': NotRequired[Optional[Union[BatchTemplate, BatchTemplateDict]]],
     'content': NotRequired[Optional[str]],
@@ -75,9 +78,11 @@ NewBatchDict = TypedDict('NewBatchDict', {
     'instance': NotRequired[Optional[str]],
     'instances': NotRequired[Optional[List[str]]],
     'list_language': NotRequired[Optional[str]],
+    'max_people': NotRequired[Optional[int]],
     'media': NotRequired[Optional[Union[MediaChoice, MediaChoiceDict]]],
     'name': str,
     'on_ambiguous': NotRequired[Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]]],
+    'only': NotRequired[Optional[List[str]]],
     'purpose': NotRequired[Optional[Union[Purpose, Literal['marketing', 'service']]]],
     'rate': NotRequired[Optional[Union[Rate, RateDict]]],
     'recipient_column': NotRequired[Optional[str]],

@@ -11,6 +11,17 @@ BatchEventDataPause = TypedDict("BatchEventDataPause", {
     "rule": str,
 })
 
+ErrorCause = TypedDict("ErrorCause", {
+    # Stable code, such as `too_long`. `other` if the cause has no code of its own yet.
+    "code": str,
+    # Path of the field, if the cause has one.
+    "field": NotRequired[str | None],
+    # The cause as a sentence for people.
+    "message": str,
+    # What the cause is about, such as `max` or `column`.
+    "values": dict[str, Any],
+})
+
 BatchEventData = TypedDict("BatchEventData", {
     # Id of the batch.
     "batch_id": int,
@@ -20,6 +31,7 @@ BatchEventData = TypedDict("BatchEventData", {
     "cursor": NotRequired[str | None],
     # The rule by which the batch has paused by itself, and the cause as a sentence.
     "pause": NotRequired[BatchEventDataPause | None],
+    "start_refusal": NotRequired[ErrorCause | None],
     # State of the batch.
     "state": Literal["draft", "running", "paused", "finished", "cancelled"],
     # Rows that became messages.
@@ -87,17 +99,6 @@ EndpointTestEvent = TypedDict("EndpointTestEvent", {
     "timestamp": str,
     # Type of the event.
     "type": Literal["endpoint.test"],
-})
-
-ErrorCause = TypedDict("ErrorCause", {
-    # Stable code, such as `too_long`. `other` if the cause has no code of its own yet.
-    "code": str,
-    # Path of the field, if the cause has one.
-    "field": NotRequired[str | None],
-    # The cause as a sentence for people.
-    "message": str,
-    # What the cause is about, such as `max` or `column`.
-    "values": dict[str, Any],
 })
 
 ChangedTemplate = TypedDict("ChangedTemplate", {
@@ -172,7 +173,7 @@ MessageFailure = TypedDict("MessageFailure", {
     # Error code of the channel, if it gave one.
     "channel_code": NotRequired[int | None],
     # Stable code of the reason.
-    "code": Literal["throttled", "temporary", "no_such_recipient", "invalid_content", "not_allowed", "session", "attempts_exhausted", "poison", "no_open_window", "template_unavailable", "restricted", "invalid_token", "missing_permission", "payment_required", "dropped", "marketing_cap"],
+    "code": Literal["throttled", "temporary", "no_such_recipient", "invalid_content", "not_allowed", "session", "attempts_exhausted", "poison", "no_open_window", "template_unavailable", "restricted", "invalid_token", "missing_permission", "payment_required", "dropped", "marketing_cap", "already_sent", "contact_deleted", "left_group", "excluded", "outcome_changed"],
     # The channel's own explanation. Only `GET /messages/{id}` has this and the following fields.
     "detail": NotRequired[str | None],
     # Reason as a sentence for people.

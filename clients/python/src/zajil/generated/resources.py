@@ -56,6 +56,7 @@ class BatchesResource(BatchesApi):
         self,
         *,
         account_rules: Optional[bool] = ...,
+        audience_mode: Optional[Union[AudienceMode, Literal['checked', 'growing', 'fixed']]] = ...,
         auto_pause: Optional[Union[AutoPause, AutoPauseDict]] = ...,
         channel_template: Optional[Union[BatchTemplate, BatchTemplateDict]] = ...,
         content: Optional[str] = ...,
@@ -67,9 +68,11 @@ class BatchesResource(BatchesApi):
         instance: Optional[str] = ...,
         instances: Optional[List[str]] = ...,
         list_language: Optional[str] = ...,
+        max_people: Optional[int] = ...,
         media: Optional[Union[MediaChoice, MediaChoiceDict]] = ...,
         name: str,
         on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        only: Optional[List[str]] = ...,
         purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
         rate: Optional[Union[Rate, RateDict]] = ...,
         recipient_column: Optional[str] = ...,
@@ -184,6 +187,44 @@ class BatchesResource(BatchesApi):
         return call_with_fields(super().preview_batch_retry, NewRetry, args, kwargs)
 
     @overload
+    def replace_batch(
+        self,
+        id: int,
+        *,
+        audience: Optional[Union[Audience, AudienceDict]] = ...,
+        channel_template: Optional[Union[BatchTemplate, BatchTemplateDict]] = ...,
+        content: Optional[str] = ...,
+        exclude: Optional[Union[Audience, AudienceDict]] = ...,
+        media: Optional[Union[MediaChoice, MediaChoiceDict]] = ...,
+        template_id: Optional[int] = ...,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> BatchDetailResponse:
+        'Gives a draft another text, audience or exclusion.'
+
+    @overload
+    def replace_batch(
+        self,
+        id: int,
+        body: BatchReplacement,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> BatchDetailResponse:
+        'Gives a draft another text, audience or exclusion.'
+
+    def replace_batch(self, *args: Any, **kwargs: Any) -> BatchDetailResponse:
+        'Gives a draft another text, audience or exclusion.'
+        return call_with_fields(super().replace_batch, BatchReplacement, args, kwargs)
+
+    @overload
     def retry_batch(
         self,
         id: int,
@@ -217,6 +258,39 @@ class BatchesResource(BatchesApi):
     def retry_batch(self, *args: Any, **kwargs: Any) -> BatchDetailResponse:
         'Makes a new draft of the rows that can be sent again.'
         return call_with_fields(super().retry_batch, NewRetry, args, kwargs)
+
+    @overload
+    def start_batch(
+        self,
+        id: int,
+        *,
+        max_people: Optional[int] = ...,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> BatchDetailResponse:
+        'Starts a batch.'
+
+    @overload
+    def start_batch(
+        self,
+        id: int,
+        body: BatchStart,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> BatchDetailResponse:
+        'Starts a batch.'
+
+    def start_batch(self, *args: Any, **kwargs: Any) -> BatchDetailResponse:
+        'Starts a batch.'
+        return call_with_fields(super().start_batch, BatchStart, args, kwargs)
 
     @overload
     def test_batch(
@@ -257,9 +331,11 @@ class BatchesResource(BatchesApi):
         self,
         id: int,
         *,
+        audience_mode: Optional[Union[AudienceMode, Literal['checked', 'growing', 'fixed']]] = ...,
         auto_pause: Optional[Union[AutoPause, AutoPauseDict]] = ...,
         deadline: Optional[datetime] = ...,
         end_at: Optional[datetime] = ...,
+        max_people: Optional[int] = ...,
         name: Optional[str] = ...,
         rate: Optional[Union[Rate, RateDict]] = ...,
         sending_hours: Optional[Union[SendingHours, SendingHoursDict]] = ...,
@@ -348,6 +424,7 @@ class AsyncBatchesResource:
         self,
         *,
         account_rules: Optional[bool] = ...,
+        audience_mode: Optional[Union[AudienceMode, Literal['checked', 'growing', 'fixed']]] = ...,
         auto_pause: Optional[Union[AutoPause, AutoPauseDict]] = ...,
         channel_template: Optional[Union[BatchTemplate, BatchTemplateDict]] = ...,
         content: Optional[str] = ...,
@@ -359,9 +436,11 @@ class AsyncBatchesResource:
         instance: Optional[str] = ...,
         instances: Optional[List[str]] = ...,
         list_language: Optional[str] = ...,
+        max_people: Optional[int] = ...,
         media: Optional[Union[MediaChoice, MediaChoiceDict]] = ...,
         name: str,
         on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
+        only: Optional[List[str]] = ...,
         purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
         rate: Optional[Union[Rate, RateDict]] = ...,
         recipient_column: Optional[str] = ...,
@@ -399,6 +478,7 @@ class AsyncBatchesResource:
     async def get_batch(
         self,
         id: int,
+        with_attempts: Optional[bool] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
@@ -406,7 +486,7 @@ class AsyncBatchesResource:
         _host_index: int = 0,
     ) -> BatchDetailResponse:
         'Shows a batch with its progress.'
-        return await self._threads.wrap(self._resource.get_batch)(id=id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return await self._threads.wrap(self._resource.get_batch)(id=id, with_attempts=with_attempts, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
     async def get_batch_refusals(
         self,
@@ -429,6 +509,7 @@ class AsyncBatchesResource:
         order: Optional[str] = None,
         columns: Optional[str] = None,
         time_zone: Optional[str] = None,
+        with_attempts: Optional[bool] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
@@ -436,7 +517,7 @@ class AsyncBatchesResource:
         _host_index: int = 0,
     ) -> str:
         'Downloads a report of a batch as CSV.'
-        return await self._threads.wrap(self._resource.get_batch_report)(id=id, format=format, status=status, order=order, columns=columns, time_zone=time_zone, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return await self._threads.wrap(self._resource.get_batch_report)(id=id, format=format, status=status, order=order, columns=columns, time_zone=time_zone, with_attempts=with_attempts, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
     async def list_batch_messages(
         self,
@@ -573,6 +654,44 @@ class AsyncBatchesResource:
         'Shows how many rows a retry would take.'
         return await self._threads.wrap(self._resource.preview_batch_retry)(*args, **kwargs)
 
+    @overload
+    async def replace_batch(
+        self,
+        id: int,
+        *,
+        audience: Optional[Union[Audience, AudienceDict]] = ...,
+        channel_template: Optional[Union[BatchTemplate, BatchTemplateDict]] = ...,
+        content: Optional[str] = ...,
+        exclude: Optional[Union[Audience, AudienceDict]] = ...,
+        media: Optional[Union[MediaChoice, MediaChoiceDict]] = ...,
+        template_id: Optional[int] = ...,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> BatchDetailResponse:
+        'Gives a draft another text, audience or exclusion.'
+
+    @overload
+    async def replace_batch(
+        self,
+        id: int,
+        body: BatchReplacement,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> BatchDetailResponse:
+        'Gives a draft another text, audience or exclusion.'
+
+    async def replace_batch(self, *args: Any, **kwargs: Any) -> BatchDetailResponse:
+        'Gives a draft another text, audience or exclusion.'
+        return await self._threads.wrap(self._resource.replace_batch)(*args, **kwargs)
+
     async def resume_batch(
         self,
         id: int,
@@ -634,9 +753,12 @@ class AsyncBatchesResource:
         'Seals a batch, so that it accepts no more rows.'
         return await self._threads.wrap(self._resource.seal_batch)(id=id, idempotency_key=idempotency_key, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+    @overload
     async def start_batch(
         self,
         id: int,
+        *,
+        max_people: Optional[int] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
@@ -645,7 +767,24 @@ class AsyncBatchesResource:
         _host_index: int = 0,
     ) -> BatchDetailResponse:
         'Starts a batch.'
-        return await self._threads.wrap(self._resource.start_batch)(id=id, idempotency_key=idempotency_key, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    @overload
+    async def start_batch(
+        self,
+        id: int,
+        body: BatchStart,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> BatchDetailResponse:
+        'Starts a batch.'
+
+    async def start_batch(self, *args: Any, **kwargs: Any) -> BatchDetailResponse:
+        'Starts a batch.'
+        return await self._threads.wrap(self._resource.start_batch)(*args, **kwargs)
 
     @overload
     async def test_batch(
@@ -686,9 +825,11 @@ class AsyncBatchesResource:
         self,
         id: int,
         *,
+        audience_mode: Optional[Union[AudienceMode, Literal['checked', 'growing', 'fixed']]] = ...,
         auto_pause: Optional[Union[AutoPause, AutoPauseDict]] = ...,
         deadline: Optional[datetime] = ...,
         end_at: Optional[datetime] = ...,
+        max_people: Optional[int] = ...,
         name: Optional[str] = ...,
         rate: Optional[Union[Rate, RateDict]] = ...,
         sending_hours: Optional[Union[SendingHours, SendingHoursDict]] = ...,
@@ -1145,6 +1286,7 @@ class AsyncContactsResource:
         body: Union[bytes, str, Tuple[str, bytes]],
         group_id: Optional[int] = None,
         recipient_column: Optional[str] = None,
+        only: Optional[List[str]] = None,
         worksheet: Optional[str] = None,
         country: Optional[str] = None,
         hidden_rows: Optional[Union[HiddenRows, Literal['skip', 'include']]] = None,
@@ -1156,7 +1298,7 @@ class AsyncContactsResource:
         _host_index: int = 0,
     ) -> ImportedResponse:
         'Adds all people of a list as contacts, and to a group.'
-        return await self._threads.wrap(self._resource.import_contacts)(body=body, group_id=group_id, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return await self._threads.wrap(self._resource.import_contacts)(body=body, group_id=group_id, recipient_column=recipient_column, only=only, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
     async def list_contact_groups(
         self,
@@ -1237,6 +1379,7 @@ class AsyncContactsResource:
         body: Union[bytes, str, Tuple[str, bytes]],
         group_id: Optional[int] = None,
         recipient_column: Optional[str] = None,
+        only: Optional[List[str]] = None,
         worksheet: Optional[str] = None,
         country: Optional[str] = None,
         hidden_rows: Optional[Union[HiddenRows, Literal['skip', 'include']]] = None,
@@ -1248,7 +1391,7 @@ class AsyncContactsResource:
         _host_index: int = 0,
     ) -> ImportedResponse:
         'Shows what an import of contacts would do.'
-        return await self._threads.wrap(self._resource.preview_contact_import)(body=body, group_id=group_id, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return await self._threads.wrap(self._resource.preview_contact_import)(body=body, group_id=group_id, recipient_column=recipient_column, only=only, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
     @overload
     async def remove_from_contact_group(
@@ -1379,6 +1522,7 @@ class AsyncGeneralResource:
         instance: Optional[str] = None,
         from_: Optional[date] = None,
         to: Optional[date] = None,
+        real_only: Optional[bool] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
@@ -1386,7 +1530,7 @@ class AsyncGeneralResource:
         _host_index: int = 0,
     ) -> StatsResponse:
         'Counts messages by status, for one instance or all.'
-        return await self._threads.wrap(self._resource.get_stats)(instance=instance, from_=from_, to=to, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return await self._threads.wrap(self._resource.get_stats)(instance=instance, from_=from_, to=to, real_only=real_only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
     async def ping(
         self,
@@ -3362,6 +3506,7 @@ class AsyncSuppressionsResource:
         scope: Optional[Union[OptOutScope, Literal['all', 'marketing']]] = None,
         reason: Optional[str] = None,
         recipient_column: Optional[str] = None,
+        only: Optional[List[str]] = None,
         worksheet: Optional[str] = None,
         country: Optional[str] = None,
         hidden_rows: Optional[Union[HiddenRows, Literal['skip', 'include']]] = None,
@@ -3372,7 +3517,7 @@ class AsyncSuppressionsResource:
         _host_index: int = 0,
     ) -> ImportedResponse:
         'Opts out all recipients of a list.'
-        return await self._threads.wrap(self._resource.import_suppressions)(body=body, scope=scope, reason=reason, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return await self._threads.wrap(self._resource.import_suppressions)(body=body, scope=scope, reason=reason, recipient_column=recipient_column, only=only, worksheet=worksheet, country=country, hidden_rows=hidden_rows, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
     @overload
     async def lift_doubtful_opt_out(

@@ -9,6 +9,8 @@ import type {
     BatchChange,
     BatchDetailResponse,
     BatchPageResponse,
+    BatchReplacement,
+    BatchStart,
     BatchTest,
     Failure,
     HiddenRows,
@@ -64,6 +66,10 @@ export interface GetBatchRequest {
      * The id of the batch
      */
     id: number;
+    /**
+     * Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it
+     */
+    with_attempts?: boolean;
 }
 
 export interface GetBatchRefusalsRequest {
@@ -102,6 +108,10 @@ export interface GetBatchReportRequest {
      * An IANA zone, for local times that spreadsheets understand
      */
     time_zone?: string;
+    /**
+     * Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it
+     */
+    with_attempts?: boolean;
 }
 
 export interface ListBatchMessagesRequest {
@@ -186,6 +196,21 @@ export interface PreviewBatchRetryRequest {
     idempotencyKey?: string;
 }
 
+export interface ReplaceBatchRequest {
+    /**
+     * The id of the batch
+     */
+    id: number;
+    /**
+     * 
+     */
+    body: BatchReplacement;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
+}
+
 export interface ResumeBatchRequest {
     /**
      * The id of the batch
@@ -228,6 +253,10 @@ export interface StartBatchRequest {
      * The id of the batch
      */
     id: number;
+    /**
+     * 
+     */
+    body: BatchStart;
     /**
      * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
      */
@@ -342,7 +371,7 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * Rows of batches bring their columns. Contacts have the columns `name` and `label`.  It also needs the permission `manage_contacts`. Later changes do not reach the batch. If the request is interrupted, repeat it: people who have a row count as duplicates.
+     * Rows of batches bring their columns. Contacts have the columns `name` and `label`.  It also needs the permission `manage_contacts`. The batch keeps the audience, and skips people who have left it before their turn. If the request is interrupted, repeat it: people who have a row count as duplicates.
      * Adds groups of contacts and rows of earlier batches as rows.
      */
     async addBatchAudienceRaw(requestParameters: AddBatchAudienceRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<UploadResultResponse>> {
@@ -353,7 +382,7 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * Rows of batches bring their columns. Contacts have the columns `name` and `label`.  It also needs the permission `manage_contacts`. Later changes do not reach the batch. If the request is interrupted, repeat it: people who have a row count as duplicates.
+     * Rows of batches bring their columns. Contacts have the columns `name` and `label`.  It also needs the permission `manage_contacts`. The batch keeps the audience, and skips people who have left it before their turn. If the request is interrupted, repeat it: people who have a row count as duplicates.
      * Adds groups of contacts and rows of earlier batches as rows.
      */
     async addBatchAudience(requestParameters: AddBatchAudienceRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<UploadResultResponse> {
@@ -486,6 +515,10 @@ export class BatchesApi extends runtime.BaseAPI {
 
         const queryParameters: any = {};
 
+        if (requestParameters['with_attempts'] != null) {
+            queryParameters['with_attempts'] = requestParameters['with_attempts'];
+        }
+
         const headerParameters: runtime.HTTPHeaders = {};
 
         if (this.configuration && this.configuration.apiKey) {
@@ -612,6 +645,10 @@ export class BatchesApi extends runtime.BaseAPI {
 
         if (requestParameters['time_zone'] != null) {
             queryParameters['time_zone'] = requestParameters['time_zone'];
+        }
+
+        if (requestParameters['with_attempts'] != null) {
+            queryParameters['with_attempts'] = requestParameters['with_attempts'];
         }
 
         const headerParameters: runtime.HTTPHeaders = {};
@@ -1031,6 +1068,71 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
+     * Creates request options for replaceBatch without sending the request
+     */
+    async replaceBatchRequestOpts(requestParameters: ReplaceBatchRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['id'] == null) {
+            throw new runtime.RequiredError(
+                'id',
+                'Required parameter "id" was null or undefined when calling replaceBatch().'
+            );
+        }
+
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling replaceBatch().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/batches/{id}/replace`;
+        urlPath = urlPath.replace('{id}', encodeURIComponent(String(requestParameters['id'])));
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * A new batch takes the place of the draft, with its start time and its rules, and the draft is cancelled. If the draft begins first, the response is 409, and the draft is sent as it was.
+     * Gives a draft another text, audience or exclusion.
+     */
+    async replaceBatchRaw(requestParameters: ReplaceBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<BatchDetailResponse>> {
+        const requestOptions = await this.replaceBatchRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * A new batch takes the place of the draft, with its start time and its rules, and the draft is cancelled. If the draft begins first, the response is 409, and the draft is sent as it was.
+     * Gives a draft another text, audience or exclusion.
+     */
+    async replaceBatch(requestParameters: ReplaceBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<BatchDetailResponse> {
+        const response = await this.replaceBatchRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
      * Creates request options for resumeBatch without sending the request
      */
     async resumeBatchRequestOpts(requestParameters: ResumeBatchRequest): Promise<runtime.RequestOpts> {
@@ -1214,9 +1316,18 @@ export class BatchesApi extends runtime.BaseAPI {
             );
         }
 
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling startBatch().'
+            );
+        }
+
         const queryParameters: any = {};
 
         const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
 
         if (requestParameters['idempotencyKey'] != null) {
             headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
@@ -1235,11 +1346,12 @@ export class BatchesApi extends runtime.BaseAPI {
             method: 'POST',
             headers: headerParameters,
             query: queryParameters,
+            body: requestParameters['body'],
         };
     }
 
     /**
-     * You can upload more recipients after the start.
+     * You can upload more recipients after the start. A batch with an audience or exclusions sends nothing until it has checked who still belongs to it.
      * Starts a batch.
      */
     async startBatchRaw(requestParameters: StartBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<BatchDetailResponse>> {
@@ -1250,7 +1362,7 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * You can upload more recipients after the start.
+     * You can upload more recipients after the start. A batch with an audience or exclusions sends nothing until it has checked who still belongs to it.
      * Starts a batch.
      */
     async startBatch(requestParameters: StartBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<BatchDetailResponse> {

@@ -94,6 +94,10 @@ export interface ImportContactsRequest {
      */
     recipient_column?: string;
     /**
+     * Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+     */
+    only?: Array<string>;
+    /**
      * Name of the worksheet, if several have phone numbers
      */
     worksheet?: string;
@@ -158,6 +162,10 @@ export interface PreviewContactImportRequest {
      * Column with the phone numbers. Default: the only one with a usual name
      */
     recipient_column?: string;
+    /**
+     * Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+     */
+    only?: Array<string>;
     /**
      * Name of the worksheet, if several have phone numbers
      */
@@ -610,6 +618,10 @@ export class ContactsApi extends runtime.BaseAPI {
             queryParameters['recipient_column'] = requestParameters['recipient_column'];
         }
 
+        if (requestParameters['only'] != null) {
+            queryParameters['only'] = requestParameters['only'];
+        }
+
         if (requestParameters['worksheet'] != null) {
             queryParameters['worksheet'] = requestParameters['worksheet'];
         }
@@ -846,6 +858,10 @@ export class ContactsApi extends runtime.BaseAPI {
 
         if (requestParameters['recipient_column'] != null) {
             queryParameters['recipient_column'] = requestParameters['recipient_column'];
+        }
+
+        if (requestParameters['only'] != null) {
+            queryParameters['only'] = requestParameters['only'];
         }
 
         if (requestParameters['worksheet'] != null) {

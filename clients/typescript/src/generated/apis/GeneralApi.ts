@@ -23,6 +23,10 @@ export interface GetStatsRequest {
      * Created before this UTC day
      */
     to?: string;
+    /**
+     * Leaves out the messages of simulated instances
+     */
+    real_only?: boolean;
 }
 
 /**
@@ -87,6 +91,10 @@ export class GeneralApi extends runtime.BaseAPI {
 
         if (requestParameters['to'] != null) {
             queryParameters['to'] = requestParameters['to'];
+        }
+
+        if (requestParameters['real_only'] != null) {
+            queryParameters['real_only'] = requestParameters['real_only'];
         }
 
         const headerParameters: runtime.HTTPHeaders = {};

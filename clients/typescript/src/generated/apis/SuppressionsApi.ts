@@ -82,6 +82,10 @@ export interface ImportSuppressionsRequest {
      */
     recipient_column?: string;
     /**
+     * Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+     */
+    only?: Array<string>;
+    /**
      * Name of the worksheet, if several have phone numbers
      */
     worksheet?: string;
@@ -401,6 +405,10 @@ export class SuppressionsApi extends runtime.BaseAPI {
 
         if (requestParameters['recipient_column'] != null) {
             queryParameters['recipient_column'] = requestParameters['recipient_column'];
+        }
+
+        if (requestParameters['only'] != null) {
+            queryParameters['only'] = requestParameters['only'];
         }
 
         if (requestParameters['worksheet'] != null) {

@@ -1,6 +1,21 @@
 /* tslint:disable */
 /* eslint-disable */
 /**
+ * A column that may say who wants messages.
+ * @export
+ * @interface AnswerColumn
+ */
+export interface AnswerColumn {
+    /**
+     * Name of the column.
+     */
+    column: string;
+    /**
+     * Its first different values, at most 12.
+     */
+    values: Array<string>;
+}
+/**
  * Everybody who is in at least one of these groups and batches.
  * @export
  * @interface Audience
@@ -19,6 +34,33 @@ export interface Audience {
      */
     group_ids?: Array<number> | null;
 }
+/**
+ * A check of who still belongs to the audience of a batch.
+ * @export
+ * @interface AudienceCheck
+ */
+export interface AudienceCheck {
+    /**
+     * Why the last attempt has failed. The check is repeated until it succeeds.
+     */
+    error?: string | null;
+    /**
+     * Rows of the batch, of its sources and of its exclusions that were read or changed so far.
+     */
+    rows_processed: number;
+}
+
+/**
+ * 
+ * @export
+ */
+export const AudienceMode = {
+    Checked: 'checked',
+    Growing: 'growing',
+    Fixed: 'fixed',
+} as const;
+export type AudienceMode = typeof AudienceMode[keyof typeof AudienceMode];
+
 /**
  * A batch, and the audience that it would take.
  * @export
@@ -95,6 +137,18 @@ export interface Ban {
  */
 export interface Batch {
     /**
+     * The groups and batches that it has taken as audiences.
+     */
+    audience?: Exclusion | null;
+    /**
+     * When the last complete check of its audience began. A pause clears it.
+     */
+    audience_checked_at?: string | null;
+    /**
+     * `checked`, `growing` or `fixed`: how it follows its audience and its exclusions.
+     */
+    audience_mode?: AudienceMode | null;
+    /**
      * Your own rules for pausing the batch.
      */
     auto_pause?: AutoPause | null;
@@ -148,6 +202,10 @@ export interface Batch {
      */
     list_language?: string | null;
     /**
+     * The batch does not start if it would send to more people than this.
+     */
+    max_people?: number | null;
+    /**
      * Name of the batch.
      */
     name: string;
@@ -161,6 +219,10 @@ export interface Batch {
      */
     on_ambiguous: OnAmbiguous;
     /**
+     * The rows that it takes, as conditions of the form `COLUMN=VALUE`.
+     */
+    only?: Array<string>;
+    /**
      * Highest rate of all its instances together.
      */
     rate?: Rate | null;
@@ -168,6 +230,10 @@ export interface Batch {
      * Column of the lists that contains the phone numbers, if the batch names one.
      */
     recipient_column?: string | null;
+    /**
+     * Id of the batch that has taken its place, with another text, audience or exclusion.
+     */
+    replaced_by?: number | null;
     /**
      * Id of the batch whose rows this one sends again.
      */
@@ -184,6 +250,11 @@ export interface Batch {
      * Time at which the batch starts automatically.
      */
     start_at?: string | null;
+    /**
+     * Why its last start was refused, or why it cannot be started: `too_many_people`,
+     * `batch_replaced` or `replacement_unfinished`.
+     */
+    start_refusal?: ErrorCause | null;
     /**
      * Time at which the batch was started.
      */
@@ -214,6 +285,10 @@ export interface Batch {
  */
 export interface BatchChange {
     /**
+     * `checked`, `growing` or `fixed`, as in `POST /batches`.
+     */
+    audience_mode?: AudienceMode | null;
+    /**
      * Replaces all your own rules for pausing the batch.
      */
     auto_pause?: AutoPause | null;
@@ -225,6 +300,10 @@ export interface BatchChange {
      * Time at which unsent rows expire, even during a pause.
      */
     end_at?: string | null;
+    /**
+     * A draft does not start if it would send to more people than this.
+     */
+    max_people?: number | null;
     /**
      * Name for your reference.
      */
@@ -242,12 +321,26 @@ export interface BatchChange {
      */
     start_at?: string | null;
 }
+
+
 /**
  * A batch with its progress.
  * @export
  * @interface BatchDetail
  */
 export interface BatchDetail {
+    /**
+     * The groups and batches that it has taken as audiences.
+     */
+    audience?: Exclusion | null;
+    /**
+     * When the last complete check of its audience began. A pause clears it.
+     */
+    audience_checked_at?: string | null;
+    /**
+     * `checked`, `growing` or `fixed`: how it follows its audience and its exclusions.
+     */
+    audience_mode?: AudienceMode | null;
     /**
      * Your own rules for pausing the batch.
      */
@@ -302,6 +395,10 @@ export interface BatchDetail {
      */
     list_language?: string | null;
     /**
+     * The batch does not start if it would send to more people than this.
+     */
+    max_people?: number | null;
+    /**
      * Name of the batch.
      */
     name: string;
@@ -315,6 +412,10 @@ export interface BatchDetail {
      */
     on_ambiguous: OnAmbiguous;
     /**
+     * The rows that it takes, as conditions of the form `COLUMN=VALUE`.
+     */
+    only?: Array<string>;
+    /**
      * Highest rate of all its instances together.
      */
     rate?: Rate | null;
@@ -322,6 +423,10 @@ export interface BatchDetail {
      * Column of the lists that contains the phone numbers, if the batch names one.
      */
     recipient_column?: string | null;
+    /**
+     * Id of the batch that has taken its place, with another text, audience or exclusion.
+     */
+    replaced_by?: number | null;
     /**
      * Id of the batch whose rows this one sends again.
      */
@@ -338,6 +443,11 @@ export interface BatchDetail {
      * Time at which the batch starts automatically.
      */
     start_at?: string | null;
+    /**
+     * Why its last start was refused, or why it cannot be started: `too_many_people`,
+     * `batch_replaced` or `replacement_unfinished`.
+     */
+    start_refusal?: ErrorCause | null;
     /**
      * Time at which the batch was started.
      */
@@ -358,6 +468,15 @@ export interface BatchDetail {
      * `unconfirmed` with its code.
      */
     unconfirmed_cause?: ErrorCause | null;
+    /**
+     * Ids of all its attempts, oldest first: its retries, the batches whose audience has taken its
+     * unsent rows, and the attempts of those.
+     */
+    attempts?: Array<number>;
+    /**
+     * Set while the batch checks who still belongs to its audience.
+     */
+    audience_check?: AudienceCheck | null;
     /**
      * Rows by the first button that their recipient tapped.
      */
@@ -396,9 +515,17 @@ export interface BatchDetail {
      */
     failures?: Array<FailedRows>;
     /**
+     * If the batch is an attempt: the id of the first batch of its campaign.
+     */
+    first_batch?: number | null;
+    /**
      * Rows that are `sent`, but that WhatsApp holds back to see how earlier recipients react.
      */
     held_back?: number;
+    /**
+     * The same rows by the last button that their recipient tapped.
+     */
+    last_button_taps?: Array<ButtonTaps>;
     /**
      * With status 202: the instances that have not confirmed the change yet.
      */
@@ -431,6 +558,10 @@ export interface BatchDetail {
      * Ids of the batches that send its rows again, oldest first.
      */
     retries?: Array<number>;
+    /**
+     * The retries that are possible now, and that would take at least one row.
+     */
+    retry_options?: Array<RetryOption>;
     /**
      * Rows processed so far. Use this value as `from_row` to resume an upload.
      */
@@ -624,6 +755,49 @@ export interface BatchPause {
 }
 
 
+/**
+ * What a draft gets in place of its own. Fields that are left out stay as they are.
+ * @export
+ * @interface BatchReplacement
+ */
+export interface BatchReplacement {
+    /**
+     * The people to send to, in place of all lists and audiences of the draft.
+     */
+    audience?: Audience | null;
+    /**
+     * A template that WhatsApp approved, with all its parameters, in place of `content`.
+     */
+    channel_template?: BatchTemplate | null;
+    /**
+     * Text for the rows that have no `content` of their own.
+     */
+    content?: string | null;
+    /**
+     * The people to exclude, in place of the present ones. `null` excludes nobody.
+     */
+    exclude?: Audience | null;
+    /**
+     * A file for the new text or template. A text that replaces a text keeps its file.
+     */
+    media?: MediaChoice | null;
+    /**
+     * Id of a template, in place of `content`.
+     */
+    template_id?: number | null;
+}
+/**
+ * What a start expects.
+ * @export
+ * @interface BatchStart
+ */
+export interface BatchStart {
+    /**
+     * The start gets 409 if the batch would send to more people than this. Default: the
+     * `max_people` of the batch.
+     */
+    max_people?: number | null;
+}
 
 /**
  * 
@@ -952,7 +1126,7 @@ export interface Change {
      */
     message_id?: number | null;
     /**
-     * Why the instance is disconnected or restricted.
+     * Why the instance is disconnected or restricted, or why the start of the batch was refused.
      */
     reason?: ChangeReason | null;
     /**
@@ -987,13 +1161,17 @@ export interface Change {
  * @export
  */
 export const ChangeReason = {
+    AlreadySent: 'already_sent',
     AttemptsExhausted: 'attempts_exhausted',
     Banned: 'banned',
     ClientOutdated: 'client_outdated',
+    ContactDeleted: 'contact_deleted',
     Disconnected: 'disconnected',
     Dropped: 'dropped',
+    Excluded: 'excluded',
     InvalidContent: 'invalid_content',
     InvalidToken: 'invalid_token',
+    LeftGroup: 'left_group',
     LoggedOut: 'logged_out',
     LoginRefused: 'login_refused',
     MarketingCap: 'marketing_cap',
@@ -1002,6 +1180,7 @@ export const ChangeReason = {
     NoSuchRecipient: 'no_such_recipient',
     NotAllowed: 'not_allowed',
     Offline: 'offline',
+    OutcomeChanged: 'outcome_changed',
     PaymentRequired: 'payment_required',
     Poison: 'poison',
     Quarantined: 'quarantined',
@@ -1012,6 +1191,7 @@ export const ChangeReason = {
     TemporarilyBanned: 'temporarily_banned',
     Temporary: 'temporary',
     Throttled: 'throttled',
+    TooManyPeople: 'too_many_people',
     Unpaired: 'unpaired',
 } as const;
 export type ChangeReason = typeof ChangeReason[keyof typeof ChangeReason];
@@ -2129,17 +2309,29 @@ export type Duplicates = typeof Duplicates[keyof typeof Duplicates];
  */
 export interface EarlierRows {
     /**
+     * Whether unsent rows are taken even if another attempt has sent them, or is going to.
+     * Their people then get both messages. Default: false.
+     */
+    again?: boolean | null;
+    /**
      * Id of the batch.
      */
     batch_id: number;
     /**
-     * With `tapped`: the label of the button. Default: any button.
+     * With `tapped`: the label of the button that was tapped first. With `last_tapped`: of the
+     * one that was tapped last. Default: any button.
      */
     button?: string | null;
     /**
-     * `all`, `delivered`, `read`, `not_read`, `replied`, `tapped` or `cancelled`.
+     * `all`, `delivered`, `read`, `not_read`, `replied`, `tapped`, `last_tapped`, `cancelled`,
+     * `failed` or `expired`. With one of the last three, the new batch is another attempt of
+     * the campaign.
      */
     outcome: RowOutcome;
+    /**
+     * Whether each row has the best outcome among all attempts of the batch. Default: false.
+     */
+    with_attempts?: boolean | null;
 }
 
 
@@ -2361,22 +2553,30 @@ export type EventType = typeof EventType[keyof typeof EventType];
  */
 export interface ExcludedRows {
     /**
+     * Whether unsent rows are taken even if another attempt has them.
+     */
+    again?: boolean;
+    /**
      * Id of the batch.
      */
     batch_id: number;
     /**
-     * With `tapped`: the label of the button.
+     * With `tapped` or `last_tapped`: the label of the button.
      */
     button?: string | null;
     /**
      * Which of its rows.
      */
     outcome: RowOutcome;
+    /**
+     * Whether each row has the best outcome among all attempts of the batch.
+     */
+    with_attempts?: boolean;
 }
 
 
 /**
- * The people whom a batch skips, or has not wholly copied.
+ * The people whom a batch takes, skips, or has not wholly copied.
  * @export
  * @interface Exclusion
  */
@@ -2490,6 +2690,11 @@ export const FailureReason = {
     PaymentRequired: 'payment_required',
     Dropped: 'dropped',
     MarketingCap: 'marketing_cap',
+    AlreadySent: 'already_sent',
+    ContactDeleted: 'contact_deleted',
+    LeftGroup: 'left_group',
+    Excluded: 'excluded',
+    OutcomeChanged: 'outcome_changed',
 } as const;
 export type FailureReason = typeof FailureReason[keyof typeof FailureReason];
 
@@ -2761,7 +2966,8 @@ export interface Imported {
      */
     ignored_columns?: Array<string>;
     /**
-     * Rows that a column of consent left out: contacts without consent, or opt-outs with it.
+     * Rows that `only` or a column of consent left out: contacts without consent, or opt-outs with
+     * it.
      */
     left_out?: number;
     /**
@@ -4285,6 +4491,11 @@ export interface NewBatch {
      */
     account_rules?: boolean | null;
     /**
+     * `checked` (default) skips people who have left the audience or are now excluded.
+     * `growing` also adds those who join its groups before the start. `fixed` does neither.
+     */
+    audience_mode?: AudienceMode | null;
+    /**
      * Your own rules for pausing the batch.
      */
     auto_pause?: AutoPause | null;
@@ -4332,6 +4543,10 @@ export interface NewBatch {
      */
     list_language?: string | null;
     /**
+     * The batch does not start if it would send to more people than this.
+     */
+    max_people?: number | null;
+    /**
      * A file for all messages. The text becomes its caption, and may be left out. With
      * `channel_template`, the file fills its header.
      */
@@ -4345,6 +4560,12 @@ export interface NewBatch {
      * and may duplicate. Default: the account's setting.
      */
     on_ambiguous?: OnAmbiguous | null;
+    /**
+     * Takes only the rows that have a value in a column, in all lists and audiences of the
+     * batch. Each item is `COLUMN=VALUE`. A row needs one of the values of each column.
+     * `COLUMN=*` takes every row, whatever the column says about consent.
+     */
+    only?: Array<string> | null;
     /**
      * What the messages are for: `marketing` (default) or `service`. For a `channel_template`,
      * its category decides.
@@ -4903,6 +5124,11 @@ export interface PersonDetail {
      */
     messages: Array<PersonMessage>;
     /**
+     * The new phone number or user id, if WhatsApp has announced that the person left this
+     * address.
+     */
+    moved_to?: string | null;
+    /**
      * Name of their contact, or else the one that they have chosen in WhatsApp. An API key gets the
      * first only with `manage_contacts`.
      */
@@ -5298,6 +5524,11 @@ export interface PossibleOptOutPageResponse {
  */
 export interface Preview {
     /**
+     * Columns about which you can decide with `only`: those that look like yes and no, those whose
+     * meaning Zajil has guessed, and those that `only` names already.
+     */
+    answer_columns?: Array<AnswerColumn>;
+    /**
      * Rows that the marketing cap would skip. They are among `counts.taken`, but not in `cost`.
      */
     capped?: number;
@@ -5347,7 +5578,7 @@ export interface Preview {
      */
     hidden?: number;
     /**
-     * Rows that a column of consent would leave out. They are among `counts.suppressed`.
+     * Rows that a column of consent or `only` would leave out. They are among `counts.suppressed`.
      */
     left_out?: number;
     /**
@@ -5635,6 +5866,26 @@ export interface ReplyWindow {
     open_until: string;
 }
 /**
+ * A retry that is possible now.
+ * @export
+ * @interface RetryOption
+ */
+export interface RetryOption {
+    /**
+     * Whether `rows` is only an estimate, because the campaign has more than 10,000 rows. The
+     * preview of the retry counts them exactly.
+     */
+    estimated: boolean;
+    /**
+     * What to name in `reasons`. `null` for the rows that a retry takes by default.
+     */
+    reason?: string | null;
+    /**
+     * Number of rows that the retry would take.
+     */
+    rows: number;
+}
+/**
  * What a retry would take.
  * @export
  * @interface RetryPreview
@@ -5696,7 +5947,10 @@ export const RowOutcome = {
     NotRead: 'not_read',
     Replied: 'replied',
     Tapped: 'tapped',
+    LastTapped: 'last_tapped',
     Cancelled: 'cancelled',
+    Failed: 'failed',
+    Expired: 'expired',
 } as const;
 export type RowOutcome = typeof RowOutcome[keyof typeof RowOutcome];
 
@@ -5706,6 +5960,14 @@ export type RowOutcome = typeof RowOutcome[keyof typeof RowOutcome];
  * @interface Sample
  */
 export interface Sample {
+    /**
+     * The buttons that open a link, also those of cards.
+     */
+    buttons?: Array<SampleButton>;
+    /**
+     * The file of the message or its header, and those of its cards.
+     */
+    files?: Array<SampleFile>;
     /**
      * Phone number in E.164 format, or user id.
      */
@@ -5718,6 +5980,40 @@ export interface Sample {
      * Text that the recipient would read.
      */
     text: string;
+}
+/**
+ * A button that opens a link.
+ * @export
+ * @interface SampleButton
+ */
+export interface SampleButton {
+    /**
+     * Its label.
+     */
+    label: string;
+    /**
+     * The whole link, with the value of the row.
+     */
+    link: string;
+}
+/**
+ * A file that a recipient would get.
+ * @export
+ * @interface SampleFile
+ */
+export interface SampleFile {
+    /**
+     * How WhatsApp shows it, such as `image`, `video` or `document`.
+     */
+    kind: string;
+    /**
+     * The link from which Meta would download it. `null` for a stored file.
+     */
+    link?: string | null;
+    /**
+     * Of a stored file: the name that the recipient sees, or else its type, such as `image/png`.
+     */
+    stored?: string | null;
 }
 /**
  * 1 to 100 text messages. Each can override `send_at`, `ttl`, `on_ambiguous` and `purpose`.
@@ -7404,7 +7700,8 @@ export interface UploadResult {
      */
     hidden?: number;
     /**
-     * Rows of this upload that a column of consent left out. They are among `suppressed`.
+     * Rows of this upload that a column of consent or `only` left out. They are among
+     * `suppressed`.
      */
     left_out?: number;
     /**
@@ -7598,6 +7895,7 @@ export const WaitCause = {
     UnconfirmedNumber: 'unconfirmed_number',
     Restricted: 'restricted',
     Stalled: 'stalled',
+    AudienceCheck: 'audience_check',
     DiskFull: 'disk_full',
     CallbacksStopped: 'callbacks_stopped',
     Database: 'database',

@@ -6,7 +6,7 @@ from pydantic import validate_call, Field, StrictFloat, StrictStr, StrictInt
 from typing import Any, Dict, List, Optional, Tuple, Union
 from typing_extensions import Annotated
 
-from pydantic import Field, StrictBytes, StrictStr
+from pydantic import Field, StrictBool, StrictBytes, StrictStr
 from typing import Any, Optional, Tuple, Union
 from typing_extensions import Annotated
 from zajil.generated.models.audience import Audience
@@ -14,6 +14,8 @@ from zajil.generated.models.audience_preview_request import AudiencePreviewReque
 from zajil.generated.models.batch_change import BatchChange
 from zajil.generated.models.batch_detail_response import BatchDetailResponse
 from zajil.generated.models.batch_page_response import BatchPageResponse
+from zajil.generated.models.batch_replacement import BatchReplacement
+from zajil.generated.models.batch_start import BatchStart
 from zajil.generated.models.batch_test import BatchTest
 from zajil.generated.models.hidden_rows import HiddenRows
 from zajil.generated.models.message_list_response import MessageListResponse
@@ -64,7 +66,7 @@ class BatchesApi:
     ) -> UploadResultResponse:
         """Adds groups of contacts and rows of earlier batches as rows.
 
-        Rows of batches bring their columns. Contacts have the columns `name` and `label`.  It also needs the permission `manage_contacts`. Later changes do not reach the batch. If the request is interrupted, repeat it: people who have a row count as duplicates.
+        Rows of batches bring their columns. Contacts have the columns `name` and `label`.  It also needs the permission `manage_contacts`. The batch keeps the audience, and skips people who have left it before their turn. If the request is interrupted, repeat it: people who have a row count as duplicates.
 
         :param id: The id of the batch (required)
         :type id: int
@@ -150,7 +152,7 @@ class BatchesApi:
     ) -> ApiResponse[UploadResultResponse]:
         """Adds groups of contacts and rows of earlier batches as rows.
 
-        Rows of batches bring their columns. Contacts have the columns `name` and `label`.  It also needs the permission `manage_contacts`. Later changes do not reach the batch. If the request is interrupted, repeat it: people who have a row count as duplicates.
+        Rows of batches bring their columns. Contacts have the columns `name` and `label`.  It also needs the permission `manage_contacts`. The batch keeps the audience, and skips people who have left it before their turn. If the request is interrupted, repeat it: people who have a row count as duplicates.
 
         :param id: The id of the batch (required)
         :type id: int
@@ -236,7 +238,7 @@ class BatchesApi:
     ) -> RESTResponseType:
         """Adds groups of contacts and rows of earlier batches as rows.
 
-        Rows of batches bring their columns. Contacts have the columns `name` and `label`.  It also needs the permission `manage_contacts`. Later changes do not reach the batch. If the request is interrupted, repeat it: people who have a row count as duplicates.
+        Rows of batches bring their columns. Contacts have the columns `name` and `label`.  It also needs the permission `manage_contacts`. The batch keeps the audience, and skips people who have left it before their turn. If the request is interrupted, repeat it: people who have a row count as duplicates.
 
         :param id: The id of the batch (required)
         :type id: int
@@ -1009,6 +1011,7 @@ class BatchesApi:
     def get_batch(
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
+        with_attempts: Annotated[Optional[StrictBool], Field(description="Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1027,6 +1030,8 @@ class BatchesApi:
 
         :param id: The id of the batch (required)
         :type id: int
+        :param with_attempts: Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it
+        :type with_attempts: bool
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -1051,6 +1056,7 @@ class BatchesApi:
 
         _param = self._get_batch_serialize(
             id=id,
+            with_attempts=with_attempts,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -1083,6 +1089,7 @@ class BatchesApi:
     def get_batch_with_http_info(
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
+        with_attempts: Annotated[Optional[StrictBool], Field(description="Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1101,6 +1108,8 @@ class BatchesApi:
 
         :param id: The id of the batch (required)
         :type id: int
+        :param with_attempts: Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it
+        :type with_attempts: bool
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -1125,6 +1134,7 @@ class BatchesApi:
 
         _param = self._get_batch_serialize(
             id=id,
+            with_attempts=with_attempts,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -1157,6 +1167,7 @@ class BatchesApi:
     def get_batch_without_preload_content(
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
+        with_attempts: Annotated[Optional[StrictBool], Field(description="Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1175,6 +1186,8 @@ class BatchesApi:
 
         :param id: The id of the batch (required)
         :type id: int
+        :param with_attempts: Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it
+        :type with_attempts: bool
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -1199,6 +1212,7 @@ class BatchesApi:
 
         _param = self._get_batch_serialize(
             id=id,
+            with_attempts=with_attempts,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -1226,6 +1240,7 @@ class BatchesApi:
     def _get_batch_serialize(
         self,
         id,
+        with_attempts,
         _request_auth,
         _content_type,
         _headers,
@@ -1250,6 +1265,10 @@ class BatchesApi:
         if id is not None:
             _path_params['id'] = id
         # process the query parameters
+        if with_attempts is not None:
+            
+            _query_params.append(('with_attempts', with_attempts))
+            
         # process the header parameters
         # process the form parameters
         # process the body parameter
@@ -1599,6 +1618,7 @@ class BatchesApi:
         order: Annotated[Optional[StrictStr], Field(description="`list` for the order of the list. Default: newest first")] = None,
         columns: Annotated[Optional[StrictStr], Field(description="`list` to add the columns of the list, and to use its order")] = None,
         time_zone: Annotated[Optional[StrictStr], Field(description="An IANA zone, for local times that spreadsheets understand")] = None,
+        with_attempts: Annotated[Optional[StrictBool], Field(description="Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1628,6 +1648,8 @@ class BatchesApi:
         :type columns: str
         :param time_zone: An IANA zone, for local times that spreadsheets understand
         :type time_zone: str
+        :param with_attempts: Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it
+        :type with_attempts: bool
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -1657,6 +1679,7 @@ class BatchesApi:
             order=order,
             columns=columns,
             time_zone=time_zone,
+            with_attempts=with_attempts,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -1694,6 +1717,7 @@ class BatchesApi:
         order: Annotated[Optional[StrictStr], Field(description="`list` for the order of the list. Default: newest first")] = None,
         columns: Annotated[Optional[StrictStr], Field(description="`list` to add the columns of the list, and to use its order")] = None,
         time_zone: Annotated[Optional[StrictStr], Field(description="An IANA zone, for local times that spreadsheets understand")] = None,
+        with_attempts: Annotated[Optional[StrictBool], Field(description="Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1723,6 +1747,8 @@ class BatchesApi:
         :type columns: str
         :param time_zone: An IANA zone, for local times that spreadsheets understand
         :type time_zone: str
+        :param with_attempts: Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it
+        :type with_attempts: bool
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -1752,6 +1778,7 @@ class BatchesApi:
             order=order,
             columns=columns,
             time_zone=time_zone,
+            with_attempts=with_attempts,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -1789,6 +1816,7 @@ class BatchesApi:
         order: Annotated[Optional[StrictStr], Field(description="`list` for the order of the list. Default: newest first")] = None,
         columns: Annotated[Optional[StrictStr], Field(description="`list` to add the columns of the list, and to use its order")] = None,
         time_zone: Annotated[Optional[StrictStr], Field(description="An IANA zone, for local times that spreadsheets understand")] = None,
+        with_attempts: Annotated[Optional[StrictBool], Field(description="Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1818,6 +1846,8 @@ class BatchesApi:
         :type columns: str
         :param time_zone: An IANA zone, for local times that spreadsheets understand
         :type time_zone: str
+        :param with_attempts: Whether to include its retries and follow-ups. Each row then counts once, with its best outcome. This reads all rows, so do not poll it
+        :type with_attempts: bool
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -1847,6 +1877,7 @@ class BatchesApi:
             order=order,
             columns=columns,
             time_zone=time_zone,
+            with_attempts=with_attempts,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -1879,6 +1910,7 @@ class BatchesApi:
         order,
         columns,
         time_zone,
+        with_attempts,
         _request_auth,
         _content_type,
         _headers,
@@ -1922,6 +1954,10 @@ class BatchesApi:
         if time_zone is not None:
             
             _query_params.append(('time_zone', time_zone))
+            
+        if with_attempts is not None:
+            
+            _query_params.append(('with_attempts', with_attempts))
             
         # process the header parameters
         # process the form parameters
@@ -3895,6 +3931,343 @@ class BatchesApi:
 
 
     @validate_call
+    def replace_batch(
+        self,
+        id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
+        body: BatchReplacement,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> BatchDetailResponse:
+        """Gives a draft another text, audience or exclusion.
+
+        A new batch takes the place of the draft, with its start time and its rules, and the draft is cancelled. If the draft begins first, the response is 409, and the draft is sent as it was.
+
+        :param id: The id of the batch (required)
+        :type id: int
+        :param body: (required)
+        :type body: BatchReplacement
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._replace_batch_serialize(
+            id=id,
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '201': "BatchDetailResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        ).data
+
+
+    @validate_call
+    def replace_batch_with_http_info(
+        self,
+        id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
+        body: BatchReplacement,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ApiResponse[BatchDetailResponse]:
+        """Gives a draft another text, audience or exclusion.
+
+        A new batch takes the place of the draft, with its start time and its rules, and the draft is cancelled. If the draft begins first, the response is 409, and the draft is sent as it was.
+
+        :param id: The id of the batch (required)
+        :type id: int
+        :param body: (required)
+        :type body: BatchReplacement
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._replace_batch_serialize(
+            id=id,
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '201': "BatchDetailResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        )
+
+
+    @validate_call
+    def replace_batch_without_preload_content(
+        self,
+        id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
+        body: BatchReplacement,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> RESTResponseType:
+        """Gives a draft another text, audience or exclusion.
+
+        A new batch takes the place of the draft, with its start time and its rules, and the draft is cancelled. If the draft begins first, the response is 409, and the draft is sent as it was.
+
+        :param id: The id of the batch (required)
+        :type id: int
+        :param body: (required)
+        :type body: BatchReplacement
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._replace_batch_serialize(
+            id=id,
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '201': "BatchDetailResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        return response_data.response
+
+
+    def _replace_batch_serialize(
+        self,
+        id,
+        body,
+        idempotency_key,
+        _request_auth,
+        _content_type,
+        _headers,
+        _host_index,
+    ) -> RequestSerialized:
+
+        _host = None
+
+        _collection_formats: Dict[str, str] = {
+        }
+
+        _path_params: Dict[str, str] = {}
+        _query_params: List[Tuple[str, str]] = []
+        _header_params: Dict[str, Optional[str]] = _headers or {}
+        _form_params: List[Tuple[str, str]] = []
+        _files: Dict[
+            str, Union[str, bytes, List[str], List[bytes], List[Tuple[str, bytes]]]
+        ] = {}
+        _body_params: Optional[bytes] = None
+
+        # process the path parameters
+        if id is not None:
+            _path_params['id'] = id
+        # process the query parameters
+        # process the header parameters
+        if idempotency_key is not None:
+            _header_params['Idempotency-Key'] = idempotency_key
+        # process the form parameters
+        # process the body parameter
+        if body is not None:
+            _body_params = body
+
+
+        # set the HTTP header `Accept`
+        if 'Accept' not in _header_params:
+            _header_params['Accept'] = self.api_client.select_header_accept(
+                [
+                    'application/json'
+                ]
+            )
+
+        # set the HTTP header `Content-Type`
+        if _content_type:
+            _header_params['Content-Type'] = _content_type
+        else:
+            _default_content_type = (
+                self.api_client.select_header_content_type(
+                    [
+                        'application/json'
+                    ]
+                )
+            )
+            if _default_content_type is not None:
+                _header_params['Content-Type'] = _default_content_type
+
+        # authentication setting
+        _auth_settings: List[str] = [
+            'api_key'
+        ]
+
+        return self.api_client.param_serialize(
+            method='POST',
+            resource_path='/batches/{id}/replace',
+            path_params=_path_params,
+            query_params=_query_params,
+            header_params=_header_params,
+            body=_body_params,
+            post_params=_form_params,
+            files=_files,
+            auth_settings=_auth_settings,
+            collection_formats=_collection_formats,
+            _host=_host,
+            _request_auth=_request_auth
+        )
+
+
+
+
+    @validate_call
     def resume_batch(
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
@@ -4838,6 +5211,7 @@ class BatchesApi:
     def start_batch(
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
+        body: BatchStart,
         idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
         _request_timeout: Union[
             None,
@@ -4854,10 +5228,12 @@ class BatchesApi:
     ) -> BatchDetailResponse:
         """Starts a batch.
 
-        You can upload more recipients after the start.
+        You can upload more recipients after the start. A batch with an audience or exclusions sends nothing until it has checked who still belongs to it.
 
         :param id: The id of the batch (required)
         :type id: int
+        :param body: (required)
+        :type body: BatchStart
         :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
         :type idempotency_key: str
         :param _request_timeout: timeout setting for this request. If one
@@ -4884,6 +5260,7 @@ class BatchesApi:
 
         _param = self._start_batch_serialize(
             id=id,
+            body=body,
             idempotency_key=idempotency_key,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -4898,7 +5275,10 @@ class BatchesApi:
             '401': "Failure",
             '403': "Failure",
             '404': "Failure",
+            '408': "Failure",
             '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
             '422': "Failure",
             '429': "Failure",
             '503': "Failure",
@@ -4918,6 +5298,7 @@ class BatchesApi:
     def start_batch_with_http_info(
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
+        body: BatchStart,
         idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
         _request_timeout: Union[
             None,
@@ -4934,10 +5315,12 @@ class BatchesApi:
     ) -> ApiResponse[BatchDetailResponse]:
         """Starts a batch.
 
-        You can upload more recipients after the start.
+        You can upload more recipients after the start. A batch with an audience or exclusions sends nothing until it has checked who still belongs to it.
 
         :param id: The id of the batch (required)
         :type id: int
+        :param body: (required)
+        :type body: BatchStart
         :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
         :type idempotency_key: str
         :param _request_timeout: timeout setting for this request. If one
@@ -4964,6 +5347,7 @@ class BatchesApi:
 
         _param = self._start_batch_serialize(
             id=id,
+            body=body,
             idempotency_key=idempotency_key,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -4978,7 +5362,10 @@ class BatchesApi:
             '401': "Failure",
             '403': "Failure",
             '404': "Failure",
+            '408': "Failure",
             '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
             '422': "Failure",
             '429': "Failure",
             '503': "Failure",
@@ -4998,6 +5385,7 @@ class BatchesApi:
     def start_batch_without_preload_content(
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
+        body: BatchStart,
         idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
         _request_timeout: Union[
             None,
@@ -5014,10 +5402,12 @@ class BatchesApi:
     ) -> RESTResponseType:
         """Starts a batch.
 
-        You can upload more recipients after the start.
+        You can upload more recipients after the start. A batch with an audience or exclusions sends nothing until it has checked who still belongs to it.
 
         :param id: The id of the batch (required)
         :type id: int
+        :param body: (required)
+        :type body: BatchStart
         :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
         :type idempotency_key: str
         :param _request_timeout: timeout setting for this request. If one
@@ -5044,6 +5434,7 @@ class BatchesApi:
 
         _param = self._start_batch_serialize(
             id=id,
+            body=body,
             idempotency_key=idempotency_key,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -5058,7 +5449,10 @@ class BatchesApi:
             '401': "Failure",
             '403': "Failure",
             '404': "Failure",
+            '408': "Failure",
             '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
             '422': "Failure",
             '429': "Failure",
             '503': "Failure",
@@ -5073,6 +5467,7 @@ class BatchesApi:
     def _start_batch_serialize(
         self,
         id,
+        body,
         idempotency_key,
         _request_auth,
         _content_type,
@@ -5103,6 +5498,8 @@ class BatchesApi:
             _header_params['Idempotency-Key'] = idempotency_key
         # process the form parameters
         # process the body parameter
+        if body is not None:
+            _body_params = body
 
 
         # set the HTTP header `Accept`
@@ -5113,6 +5510,19 @@ class BatchesApi:
                 ]
             )
 
+        # set the HTTP header `Content-Type`
+        if _content_type:
+            _header_params['Content-Type'] = _content_type
+        else:
+            _default_content_type = (
+                self.api_client.select_header_content_type(
+                    [
+                        'application/json'
+                    ]
+                )
+            )
+            if _default_content_type is not None:
+                _header_params['Content-Type'] = _default_content_type
 
         # authentication setting
         _auth_settings: List[str] = [

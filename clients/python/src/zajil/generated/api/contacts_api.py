@@ -7,7 +7,7 @@ from typing import Any, Dict, List, Optional, Tuple, Union
 from typing_extensions import Annotated
 
 from pydantic import Field, StrictBool, StrictBytes, StrictInt, StrictStr
-from typing import Optional, Tuple, Union
+from typing import List, Optional, Tuple, Union
 from typing_extensions import Annotated
 from zajil.generated.models.contact_change import ContactChange
 from zajil.generated.models.contact_group_list_response import ContactGroupListResponse
@@ -2146,6 +2146,7 @@ class ContactsApi:
         body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
         group_id: Annotated[Optional[StrictInt], Field(description="Group of the rows that name none")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
@@ -2173,6 +2174,8 @@ class ContactsApi:
         :type group_id: int
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
+        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :type only: List[str]
         :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of a phone number without a country code. Default: the account's country
@@ -2207,6 +2210,7 @@ class ContactsApi:
             body=body,
             group_id=group_id,
             recipient_column=recipient_column,
+            only=only,
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
@@ -2248,6 +2252,7 @@ class ContactsApi:
         body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
         group_id: Annotated[Optional[StrictInt], Field(description="Group of the rows that name none")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
@@ -2275,6 +2280,8 @@ class ContactsApi:
         :type group_id: int
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
+        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :type only: List[str]
         :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of a phone number without a country code. Default: the account's country
@@ -2309,6 +2316,7 @@ class ContactsApi:
             body=body,
             group_id=group_id,
             recipient_column=recipient_column,
+            only=only,
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
@@ -2350,6 +2358,7 @@ class ContactsApi:
         body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
         group_id: Annotated[Optional[StrictInt], Field(description="Group of the rows that name none")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
@@ -2377,6 +2386,8 @@ class ContactsApi:
         :type group_id: int
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
+        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :type only: List[str]
         :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of a phone number without a country code. Default: the account's country
@@ -2411,6 +2422,7 @@ class ContactsApi:
             body=body,
             group_id=group_id,
             recipient_column=recipient_column,
+            only=only,
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
@@ -2447,6 +2459,7 @@ class ContactsApi:
         body,
         group_id,
         recipient_column,
+        only,
         worksheet,
         country,
         hidden_rows,
@@ -2460,6 +2473,7 @@ class ContactsApi:
         _host = None
 
         _collection_formats: Dict[str, str] = {
+            'only': 'multi',
         }
 
         _path_params: Dict[str, str] = {}
@@ -2480,6 +2494,10 @@ class ContactsApi:
         if recipient_column is not None:
             
             _query_params.append(('recipient_column', recipient_column))
+            
+        if only is not None:
+            
+            _query_params.append(('only', only))
             
         if worksheet is not None:
             
@@ -3503,6 +3521,7 @@ class ContactsApi:
         body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
         group_id: Annotated[Optional[StrictInt], Field(description="Group of the rows that name none")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
@@ -3529,6 +3548,8 @@ class ContactsApi:
         :type group_id: int
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
+        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :type only: List[str]
         :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of a phone number without a country code. Default: the account's country
@@ -3563,6 +3584,7 @@ class ContactsApi:
             body=body,
             group_id=group_id,
             recipient_column=recipient_column,
+            only=only,
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
@@ -3604,6 +3626,7 @@ class ContactsApi:
         body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
         group_id: Annotated[Optional[StrictInt], Field(description="Group of the rows that name none")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
@@ -3630,6 +3653,8 @@ class ContactsApi:
         :type group_id: int
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
+        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :type only: List[str]
         :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of a phone number without a country code. Default: the account's country
@@ -3664,6 +3689,7 @@ class ContactsApi:
             body=body,
             group_id=group_id,
             recipient_column=recipient_column,
+            only=only,
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
@@ -3705,6 +3731,7 @@ class ContactsApi:
         body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
         group_id: Annotated[Optional[StrictInt], Field(description="Group of the rows that name none")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
@@ -3731,6 +3758,8 @@ class ContactsApi:
         :type group_id: int
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
+        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :type only: List[str]
         :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of a phone number without a country code. Default: the account's country
@@ -3765,6 +3794,7 @@ class ContactsApi:
             body=body,
             group_id=group_id,
             recipient_column=recipient_column,
+            only=only,
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
@@ -3801,6 +3831,7 @@ class ContactsApi:
         body,
         group_id,
         recipient_column,
+        only,
         worksheet,
         country,
         hidden_rows,
@@ -3814,6 +3845,7 @@ class ContactsApi:
         _host = None
 
         _collection_formats: Dict[str, str] = {
+            'only': 'multi',
         }
 
         _path_params: Dict[str, str] = {}
@@ -3834,6 +3866,10 @@ class ContactsApi:
         if recipient_column is not None:
             
             _query_params.append(('recipient_column', recipient_column))
+            
+        if only is not None:
+            
+            _query_params.append(('only', only))
             
         if worksheet is not None:
             

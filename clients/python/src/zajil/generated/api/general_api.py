@@ -7,7 +7,7 @@ from typing import Any, Dict, List, Optional, Tuple, Union
 from typing_extensions import Annotated
 
 from datetime import date
-from pydantic import Field, StrictStr
+from pydantic import Field, StrictBool, StrictStr
 from typing import Optional
 from typing_extensions import Annotated
 from zajil.generated.models.me_response import MeResponse
@@ -305,6 +305,7 @@ class GeneralApi:
         instance: Annotated[Optional[StrictStr], Field(description="Id or name of an instance. Default: all instances")] = None,
         from_: Annotated[Optional[date], Field(description="Created on this UTC day or later")] = None,
         to: Annotated[Optional[date], Field(description="Created before this UTC day")] = None,
+        real_only: Annotated[Optional[StrictBool], Field(description="Leaves out the messages of simulated instances")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -327,6 +328,8 @@ class GeneralApi:
         :type from_: date
         :param to: Created before this UTC day
         :type to: date
+        :param real_only: Leaves out the messages of simulated instances
+        :type real_only: bool
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -353,6 +356,7 @@ class GeneralApi:
             instance=instance,
             from_=from_,
             to=to,
+            real_only=real_only,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -387,6 +391,7 @@ class GeneralApi:
         instance: Annotated[Optional[StrictStr], Field(description="Id or name of an instance. Default: all instances")] = None,
         from_: Annotated[Optional[date], Field(description="Created on this UTC day or later")] = None,
         to: Annotated[Optional[date], Field(description="Created before this UTC day")] = None,
+        real_only: Annotated[Optional[StrictBool], Field(description="Leaves out the messages of simulated instances")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -409,6 +414,8 @@ class GeneralApi:
         :type from_: date
         :param to: Created before this UTC day
         :type to: date
+        :param real_only: Leaves out the messages of simulated instances
+        :type real_only: bool
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -435,6 +442,7 @@ class GeneralApi:
             instance=instance,
             from_=from_,
             to=to,
+            real_only=real_only,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -469,6 +477,7 @@ class GeneralApi:
         instance: Annotated[Optional[StrictStr], Field(description="Id or name of an instance. Default: all instances")] = None,
         from_: Annotated[Optional[date], Field(description="Created on this UTC day or later")] = None,
         to: Annotated[Optional[date], Field(description="Created before this UTC day")] = None,
+        real_only: Annotated[Optional[StrictBool], Field(description="Leaves out the messages of simulated instances")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -491,6 +500,8 @@ class GeneralApi:
         :type from_: date
         :param to: Created before this UTC day
         :type to: date
+        :param real_only: Leaves out the messages of simulated instances
+        :type real_only: bool
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -517,6 +528,7 @@ class GeneralApi:
             instance=instance,
             from_=from_,
             to=to,
+            real_only=real_only,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -546,6 +558,7 @@ class GeneralApi:
         instance,
         from_,
         to,
+        real_only,
         _request_auth,
         _content_type,
         _headers,
@@ -597,6 +610,10 @@ class GeneralApi:
                 )
             else:
                 _query_params.append(('to', to))
+            
+        if real_only is not None:
+            
+            _query_params.append(('real_only', real_only))
             
         # process the header parameters
         # process the form parameters

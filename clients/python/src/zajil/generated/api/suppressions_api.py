@@ -7,7 +7,7 @@ from typing import Any, Dict, List, Optional, Tuple, Union
 from typing_extensions import Annotated
 
 from pydantic import Field, StrictBytes, StrictStr
-from typing import Optional, Tuple, Union
+from typing import List, Optional, Tuple, Union
 from typing_extensions import Annotated
 from zajil.generated.models.confirmed_opt_out import ConfirmedOptOut
 from zajil.generated.models.dismissed_opt_out import DismissedOptOut
@@ -1325,6 +1325,7 @@ class SuppressionsApi:
         scope: Annotated[Optional[OptOutScope], Field(description="What the recipients opt out of. Default: all")] = None,
         reason: Annotated[Optional[StrictStr], Field(description="Reason for the opt-outs, for your records")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: include")] = None,
@@ -1353,6 +1354,8 @@ class SuppressionsApi:
         :type reason: str
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
+        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :type only: List[str]
         :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of a phone number without a country code. Default: the account's country
@@ -1386,6 +1389,7 @@ class SuppressionsApi:
             scope=scope,
             reason=reason,
             recipient_column=recipient_column,
+            only=only,
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
@@ -1428,6 +1432,7 @@ class SuppressionsApi:
         scope: Annotated[Optional[OptOutScope], Field(description="What the recipients opt out of. Default: all")] = None,
         reason: Annotated[Optional[StrictStr], Field(description="Reason for the opt-outs, for your records")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: include")] = None,
@@ -1456,6 +1461,8 @@ class SuppressionsApi:
         :type reason: str
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
+        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :type only: List[str]
         :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of a phone number without a country code. Default: the account's country
@@ -1489,6 +1496,7 @@ class SuppressionsApi:
             scope=scope,
             reason=reason,
             recipient_column=recipient_column,
+            only=only,
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
@@ -1531,6 +1539,7 @@ class SuppressionsApi:
         scope: Annotated[Optional[OptOutScope], Field(description="What the recipients opt out of. Default: all")] = None,
         reason: Annotated[Optional[StrictStr], Field(description="Reason for the opt-outs, for your records")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: include")] = None,
@@ -1559,6 +1568,8 @@ class SuppressionsApi:
         :type reason: str
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
+        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :type only: List[str]
         :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of a phone number without a country code. Default: the account's country
@@ -1592,6 +1603,7 @@ class SuppressionsApi:
             scope=scope,
             reason=reason,
             recipient_column=recipient_column,
+            only=only,
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
@@ -1629,6 +1641,7 @@ class SuppressionsApi:
         scope,
         reason,
         recipient_column,
+        only,
         worksheet,
         country,
         hidden_rows,
@@ -1641,6 +1654,7 @@ class SuppressionsApi:
         _host = None
 
         _collection_formats: Dict[str, str] = {
+            'only': 'multi',
         }
 
         _path_params: Dict[str, str] = {}
@@ -1665,6 +1679,10 @@ class SuppressionsApi:
         if recipient_column is not None:
             
             _query_params.append(('recipient_column', recipient_column))
+            
+        if only is not None:
+            
+            _query_params.append(('only', only))
             
         if worksheet is not None:
             

@@ -12,6 +12,7 @@ from datetime import datetime
 from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
+from zajil.generated.models.audience_mode import AudienceMode
 from zajil.generated.models.auto_pause import AutoPause
 from zajil.generated.models.batch_state import BatchState
 from zajil.generated.models.duplicates import Duplicates
@@ -29,6 +30,9 @@ class Batch(BaseModel):
     """
     A batch in a list.
     """ # noqa: E501
+    audience: Optional[Exclusion] = Field(default=None, description="The groups and batches that it has taken as audiences.")
+    audience_checked_at: Optional[datetime] = Field(default=None, description="When the last complete check of its audience began. A pause clears it.")
+    audience_mode: Optional[AudienceMode] = Field(default=None, description="`checked`, `growing` or `fixed`: how it follows its audience and its exclusions.")
     auto_pause: Optional[AutoPause] = Field(default=None, description="Your own rules for pausing the batch.")
     country: Optional[StrictStr] = Field(default=None, description="Country of phone numbers without a country code.")
     created_at: datetime = Field(description="Time at which the batch was created.")
@@ -42,22 +46,26 @@ class Batch(BaseModel):
     incomplete_audience: Optional[Exclusion] = Field(default=None, description="The audience that is not wholly copied. To add it again, leave out a list that is empty.")
     instances: List[InstanceName] = Field(description="Instances that send the messages.")
     list_language: Optional[StrictStr] = Field(default=None, description="Language of amounts and dates in workbooks whose formats name none.")
+    max_people: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="The batch does not start if it would send to more people than this.")
     name: StrictStr = Field(description="Name of the batch.")
     not_before: Optional[datetime] = Field(default=None, description="Earliest start of a retry, if WhatsApp asks for a wait.")
     on_ambiguous: OnAmbiguous = Field(description="What happens when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
+    only: Optional[List[StrictStr]] = Field(default=None, description="The rows that it takes, as conditions of the form `COLUMN=VALUE`.")
     rate: Optional[Rate] = Field(default=None, description="Highest rate of all its instances together.")
     recipient_column: Optional[StrictStr] = Field(default=None, description="Column of the lists that contains the phone numbers, if the batch names one.")
+    replaced_by: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the batch that has taken its place, with another text, audience or exclusion.")
     retry_of: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the batch whose rows this one sends again.")
     sealed: StrictBool = Field(description="Whether the batch accepts no more rows.")
     sending_hours: Optional[SendingHours] = Field(default=None, description="Local times at which rows are sent.")
     start_at: Optional[datetime] = Field(default=None, description="Time at which the batch starts automatically.")
+    start_refusal: Optional[ErrorCause] = Field(default=None, description="Why its last start was refused, or why it cannot be started: `too_many_people`, `batch_replaced` or `replacement_unfinished`.")
     started_at: Optional[datetime] = Field(default=None, description="Time at which the batch was started.")
     state: BatchState = Field(description="`draft`, `running`, `paused`, `finished` or `cancelled`.")
     ttl: Annotated[int, Field(strict=True, ge=0)] = Field(description="Time to live of each message in seconds.")
     unconfirmed: Optional[StrictStr] = Field(default=None, description="After a restore: why the batch can neither send nor be retried, and what to do.")
     unconfirmed_cause: Optional[ErrorCause] = Field(default=None, description="`unconfirmed` with its code.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "name", "not_before", "on_ambiguous", "rate", "recipient_column", "retry_of", "sealed", "sending_hours", "start_at", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause"]
+    __properties: ClassVar[List[str]] = ["audience", "audience_checked_at", "audience_mode", "auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "max_people", "name", "not_before", "on_ambiguous", "only", "rate", "recipient_column", "replaced_by", "retry_of", "sealed", "sending_hours", "start_at", "start_refusal", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -101,6 +109,9 @@ class Batch(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of audience
+        if self.audience:
+            _dict['audience'] = self.audience.to_dict()
         # override the default output from pydantic by calling `to_dict()` of auto_pause
         if self.auto_pause:
             _dict['auto_pause'] = self.auto_pause.to_dict()
@@ -122,6 +133,9 @@ class Batch(BaseModel):
         # override the default output from pydantic by calling `to_dict()` of sending_hours
         if self.sending_hours:
             _dict['sending_hours'] = self.sending_hours.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of start_refusal
+        if self.start_refusal:
+            _dict['start_refusal'] = self.start_refusal.to_dict()
         # override the default output from pydantic by calling `to_dict()` of unconfirmed_cause
         if self.unconfirmed_cause:
             _dict['unconfirmed_cause'] = self.unconfirmed_cause.to_dict()
@@ -129,6 +143,21 @@ class Batch(BaseModel):
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
+
+        # set to None if audience (nullable) is None
+        # and model_fields_set contains the field
+        if self.audience is None and "audience" in self.model_fields_set:
+            _dict['audience'] = None
+
+        # set to None if audience_checked_at (nullable) is None
+        # and model_fields_set contains the field
+        if self.audience_checked_at is None and "audience_checked_at" in self.model_fields_set:
+            _dict['audience_checked_at'] = None
+
+        # set to None if audience_mode (nullable) is None
+        # and model_fields_set contains the field
+        if self.audience_mode is None and "audience_mode" in self.model_fields_set:
+            _dict['audience_mode'] = None
 
         # set to None if auto_pause (nullable) is None
         # and model_fields_set contains the field
@@ -170,6 +199,11 @@ class Batch(BaseModel):
         if self.list_language is None and "list_language" in self.model_fields_set:
             _dict['list_language'] = None
 
+        # set to None if max_people (nullable) is None
+        # and model_fields_set contains the field
+        if self.max_people is None and "max_people" in self.model_fields_set:
+            _dict['max_people'] = None
+
         # set to None if not_before (nullable) is None
         # and model_fields_set contains the field
         if self.not_before is None and "not_before" in self.model_fields_set:
@@ -185,6 +219,11 @@ class Batch(BaseModel):
         if self.recipient_column is None and "recipient_column" in self.model_fields_set:
             _dict['recipient_column'] = None
 
+        # set to None if replaced_by (nullable) is None
+        # and model_fields_set contains the field
+        if self.replaced_by is None and "replaced_by" in self.model_fields_set:
+            _dict['replaced_by'] = None
+
         # set to None if retry_of (nullable) is None
         # and model_fields_set contains the field
         if self.retry_of is None and "retry_of" in self.model_fields_set:
@@ -199,6 +238,11 @@ class Batch(BaseModel):
         # and model_fields_set contains the field
         if self.start_at is None and "start_at" in self.model_fields_set:
             _dict['start_at'] = None
+
+        # set to None if start_refusal (nullable) is None
+        # and model_fields_set contains the field
+        if self.start_refusal is None and "start_refusal" in self.model_fields_set:
+            _dict['start_refusal'] = None
 
         # set to None if started_at (nullable) is None
         # and model_fields_set contains the field
@@ -227,6 +271,9 @@ class Batch(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "audience": Exclusion.from_dict(obj["audience"]) if obj.get("audience") is not None else None,
+            "audience_checked_at": obj.get("audience_checked_at"),
+            "audience_mode": obj.get("audience_mode"),
             "auto_pause": AutoPause.from_dict(obj["auto_pause"]) if obj.get("auto_pause") is not None else None,
             "country": obj.get("country"),
             "created_at": obj.get("created_at"),
@@ -240,15 +287,19 @@ class Batch(BaseModel):
             "incomplete_audience": Exclusion.from_dict(obj["incomplete_audience"]) if obj.get("incomplete_audience") is not None else None,
             "instances": [InstanceName.from_dict(_item) for _item in obj["instances"]] if obj.get("instances") is not None else None,
             "list_language": obj.get("list_language"),
+            "max_people": obj.get("max_people"),
             "name": obj.get("name"),
             "not_before": obj.get("not_before"),
             "on_ambiguous": obj.get("on_ambiguous"),
+            "only": obj.get("only"),
             "rate": Rate.from_dict(obj["rate"]) if obj.get("rate") is not None else None,
             "recipient_column": obj.get("recipient_column"),
+            "replaced_by": obj.get("replaced_by"),
             "retry_of": obj.get("retry_of"),
             "sealed": obj.get("sealed"),
             "sending_hours": SendingHours.from_dict(obj["sending_hours"]) if obj.get("sending_hours") is not None else None,
             "start_at": obj.get("start_at"),
+            "start_refusal": ErrorCause.from_dict(obj["start_refusal"]) if obj.get("start_refusal") is not None else None,
             "started_at": obj.get("started_at"),
             "state": obj.get("state"),
             "ttl": obj.get("ttl"),

@@ -11,6 +11,8 @@ import json
 from datetime import datetime
 from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
+from typing_extensions import Annotated
+from zajil.generated.models.audience_mode import AudienceMode
 from zajil.generated.models.auto_pause import AutoPause
 from zajil.generated.models.rate import Rate
 from zajil.generated.models.sending_hours import SendingHours
@@ -22,15 +24,17 @@ class BatchChange(BaseModel):
     """
     Fields of a batch to change. `null` removes a time or a rule.
     """ # noqa: E501
+    audience_mode: Optional[AudienceMode] = Field(default=None, description="`checked`, `growing` or `fixed`, as in `POST /batches`.")
     auto_pause: Optional[AutoPause] = Field(default=None, description="Replaces all your own rules for pausing the batch.")
     deadline: Optional[datetime] = Field(default=None, description="Target completion time.")
     end_at: Optional[datetime] = Field(default=None, description="Time at which unsent rows expire, even during a pause.")
+    max_people: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="A draft does not start if it would send to more people than this.")
     name: Optional[StrictStr] = Field(default=None, description="Name for your reference.")
     rate: Optional[Rate] = Field(default=None, description="Highest rate of all its instances together.")
     sending_hours: Optional[SendingHours] = Field(default=None, description="Local times at which rows are sent. Their zones cannot change once there are rows.")
     start_at: Optional[datetime] = Field(default=None, description="Time at which a draft starts automatically, at most 30 days after its creation.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["auto_pause", "deadline", "end_at", "name", "rate", "sending_hours", "start_at"]
+    __properties: ClassVar[List[str]] = ["audience_mode", "auto_pause", "deadline", "end_at", "max_people", "name", "rate", "sending_hours", "start_at"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -88,6 +92,11 @@ class BatchChange(BaseModel):
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
 
+        # set to None if audience_mode (nullable) is None
+        # and model_fields_set contains the field
+        if self.audience_mode is None and "audience_mode" in self.model_fields_set:
+            _dict['audience_mode'] = None
+
         # set to None if auto_pause (nullable) is None
         # and model_fields_set contains the field
         if self.auto_pause is None and "auto_pause" in self.model_fields_set:
@@ -102,6 +111,11 @@ class BatchChange(BaseModel):
         # and model_fields_set contains the field
         if self.end_at is None and "end_at" in self.model_fields_set:
             _dict['end_at'] = None
+
+        # set to None if max_people (nullable) is None
+        # and model_fields_set contains the field
+        if self.max_people is None and "max_people" in self.model_fields_set:
+            _dict['max_people'] = None
 
         # set to None if name (nullable) is None
         # and model_fields_set contains the field
@@ -135,9 +149,11 @@ class BatchChange(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "audience_mode": obj.get("audience_mode"),
             "auto_pause": AutoPause.from_dict(obj["auto_pause"]) if obj.get("auto_pause") is not None else None,
             "deadline": obj.get("deadline"),
             "end_at": obj.get("end_at"),
+            "max_people": obj.get("max_people"),
             "name": obj.get("name"),
             "rate": Rate.from_dict(obj["rate"]) if obj.get("rate") is not None else None,
             "sending_hours": SendingHours.from_dict(obj["sending_hours"]) if obj.get("sending_hours") is not None else None,

@@ -12,6 +12,8 @@ from datetime import datetime
 from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictFloat, StrictInt, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional, Union
 from typing_extensions import Annotated
+from zajil.generated.models.audience_check import AudienceCheck
+from zajil.generated.models.audience_mode import AudienceMode
 from zajil.generated.models.auto_pause import AutoPause
 from zajil.generated.models.batch_pause import BatchPause
 from zajil.generated.models.batch_state import BatchState
@@ -26,6 +28,7 @@ from zajil.generated.models.instance_name import InstanceName
 from zajil.generated.models.instance_stats import InstanceStats
 from zajil.generated.models.on_ambiguous import OnAmbiguous
 from zajil.generated.models.rate import Rate
+from zajil.generated.models.retry_option import RetryOption
 from zajil.generated.models.sending_hours import SendingHours
 from zajil.generated.models.time_zone_rows import TimeZoneRows
 from typing import Optional, Set
@@ -36,6 +39,9 @@ class BatchDetail(BaseModel):
     """
     A batch with its progress.
     """ # noqa: E501
+    audience: Optional[Exclusion] = Field(default=None, description="The groups and batches that it has taken as audiences.")
+    audience_checked_at: Optional[datetime] = Field(default=None, description="When the last complete check of its audience began. A pause clears it.")
+    audience_mode: Optional[AudienceMode] = Field(default=None, description="`checked`, `growing` or `fixed`: how it follows its audience and its exclusions.")
     auto_pause: Optional[AutoPause] = Field(default=None, description="Your own rules for pausing the batch.")
     country: Optional[StrictStr] = Field(default=None, description="Country of phone numbers without a country code.")
     created_at: datetime = Field(description="Time at which the batch was created.")
@@ -49,20 +55,26 @@ class BatchDetail(BaseModel):
     incomplete_audience: Optional[Exclusion] = Field(default=None, description="The audience that is not wholly copied. To add it again, leave out a list that is empty.")
     instances: List[InstanceName] = Field(description="Instances that send the messages.")
     list_language: Optional[StrictStr] = Field(default=None, description="Language of amounts and dates in workbooks whose formats name none.")
+    max_people: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="The batch does not start if it would send to more people than this.")
     name: StrictStr = Field(description="Name of the batch.")
     not_before: Optional[datetime] = Field(default=None, description="Earliest start of a retry, if WhatsApp asks for a wait.")
     on_ambiguous: OnAmbiguous = Field(description="What happens when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
+    only: Optional[List[StrictStr]] = Field(default=None, description="The rows that it takes, as conditions of the form `COLUMN=VALUE`.")
     rate: Optional[Rate] = Field(default=None, description="Highest rate of all its instances together.")
     recipient_column: Optional[StrictStr] = Field(default=None, description="Column of the lists that contains the phone numbers, if the batch names one.")
+    replaced_by: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the batch that has taken its place, with another text, audience or exclusion.")
     retry_of: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the batch whose rows this one sends again.")
     sealed: StrictBool = Field(description="Whether the batch accepts no more rows.")
     sending_hours: Optional[SendingHours] = Field(default=None, description="Local times at which rows are sent.")
     start_at: Optional[datetime] = Field(default=None, description="Time at which the batch starts automatically.")
+    start_refusal: Optional[ErrorCause] = Field(default=None, description="Why its last start was refused, or why it cannot be started: `too_many_people`, `batch_replaced` or `replacement_unfinished`.")
     started_at: Optional[datetime] = Field(default=None, description="Time at which the batch was started.")
     state: BatchState = Field(description="`draft`, `running`, `paused`, `finished` or `cancelled`.")
     ttl: Annotated[int, Field(strict=True, ge=0)] = Field(description="Time to live of each message in seconds.")
     unconfirmed: Optional[StrictStr] = Field(default=None, description="After a restore: why the batch can neither send nor be retried, and what to do.")
     unconfirmed_cause: Optional[ErrorCause] = Field(default=None, description="`unconfirmed` with its code.")
+    attempts: Optional[List[Annotated[int, Field(strict=True, ge=0)]]] = Field(default=None, description="Ids of all its attempts, oldest first: its retries, the batches whose audience has taken its unsent rows, and the attempts of those.")
+    audience_check: Optional[AudienceCheck] = Field(default=None, description="Set while the batch checks who still belongs to its audience.")
     button_taps: Optional[List[ButtonTaps]] = Field(default=None, description="Rows by the first button that their recipient tapped.")
     by_status: Dict[str, Annotated[int, Field(strict=True, ge=0)]] = Field(description="Number of messages with each status.")
     cost: Optional[Cost] = Field(default=None, description="What Meta charges for the rows that are delivered so far.")
@@ -72,7 +84,9 @@ class BatchDetail(BaseModel):
     excluded: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows whose recipient the batch excludes.")
     expires_at: Optional[datetime] = Field(default=None, description="When unsent rows expire, by `ttl` or `end_at`. If `eta` is later, some will not be sent.")
     failures: Optional[List[FailedRows]] = Field(default=None, description="Failed rows by reason and error code, the most frequent first.")
+    first_batch: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="If the batch is an attempt: the id of the first batch of its campaign.")
     held_back: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that are `sent`, but that WhatsApp holds back to see how earlier recipients react.")
+    last_button_taps: Optional[List[ButtonTaps]] = Field(default=None, description="The same rows by the last button that their recipient tapped.")
     missing: Optional[List[StrictStr]] = Field(default=None, description="With status 202: the instances that have not confirmed the change yet.")
     opt_outs: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows whose recipient then opted out.")
     pause: Optional[BatchPause] = Field(default=None, description="Why the batch is paused.")
@@ -81,13 +95,14 @@ class BatchDetail(BaseModel):
     refused: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that were refused because of errors.")
     replies: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows whose recipient wrote back or tapped a button.")
     retries: Optional[List[Annotated[int, Field(strict=True, ge=0)]]] = Field(default=None, description="Ids of the batches that send its rows again, oldest first.")
+    retry_options: Optional[List[RetryOption]] = Field(default=None, description="The retries that are possible now, and that would take at least one row.")
     rows_received: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows processed so far. Use this value as `from_row` to resume an upload.")
     suppressed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose recipient opted out.")
     taken: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that became messages.")
     time_zones: Optional[List[TimeZoneRows]] = Field(default=None, description="Unsettled rows by time zone, if the batch has sending hours.")
     waiting: Optional[List[BatchWait]] = Field(default=None, description="What the unsettled rows of each instance wait for.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "name", "not_before", "on_ambiguous", "rate", "recipient_column", "retry_of", "sealed", "sending_hours", "start_at", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause", "button_taps", "by_status", "cost", "deleted_instances", "duplicate_rows", "eta", "excluded", "expires_at", "failures", "held_back", "missing", "opt_outs", "pause", "per_instance", "rate_now", "refused", "replies", "retries", "rows_received", "suppressed", "taken", "time_zones", "waiting"]
+    __properties: ClassVar[List[str]] = ["audience", "audience_checked_at", "audience_mode", "auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "max_people", "name", "not_before", "on_ambiguous", "only", "rate", "recipient_column", "replaced_by", "retry_of", "sealed", "sending_hours", "start_at", "start_refusal", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause", "attempts", "audience_check", "button_taps", "by_status", "cost", "deleted_instances", "duplicate_rows", "eta", "excluded", "expires_at", "failures", "first_batch", "held_back", "last_button_taps", "missing", "opt_outs", "pause", "per_instance", "rate_now", "refused", "replies", "retries", "retry_options", "rows_received", "suppressed", "taken", "time_zones", "waiting"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -131,6 +146,9 @@ class BatchDetail(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of audience
+        if self.audience:
+            _dict['audience'] = self.audience.to_dict()
         # override the default output from pydantic by calling `to_dict()` of auto_pause
         if self.auto_pause:
             _dict['auto_pause'] = self.auto_pause.to_dict()
@@ -152,9 +170,15 @@ class BatchDetail(BaseModel):
         # override the default output from pydantic by calling `to_dict()` of sending_hours
         if self.sending_hours:
             _dict['sending_hours'] = self.sending_hours.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of start_refusal
+        if self.start_refusal:
+            _dict['start_refusal'] = self.start_refusal.to_dict()
         # override the default output from pydantic by calling `to_dict()` of unconfirmed_cause
         if self.unconfirmed_cause:
             _dict['unconfirmed_cause'] = self.unconfirmed_cause.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of audience_check
+        if self.audience_check:
+            _dict['audience_check'] = self.audience_check.to_dict()
         # override the default output from pydantic by calling `to_dict()` of each item in button_taps (list)
         _items = []
         if self.button_taps:
@@ -170,6 +194,12 @@ class BatchDetail(BaseModel):
             for _item_failures in self.failures:
                 _items.append(_item_failures.to_dict() if _item_failures is not None else None)
             _dict['failures'] = _items
+        # override the default output from pydantic by calling `to_dict()` of each item in last_button_taps (list)
+        _items = []
+        if self.last_button_taps:
+            for _item_last_button_taps in self.last_button_taps:
+                _items.append(_item_last_button_taps.to_dict() if _item_last_button_taps is not None else None)
+            _dict['last_button_taps'] = _items
         # override the default output from pydantic by calling `to_dict()` of pause
         if self.pause:
             _dict['pause'] = self.pause.to_dict()
@@ -179,6 +209,12 @@ class BatchDetail(BaseModel):
             for _item_per_instance in self.per_instance:
                 _items.append(_item_per_instance.to_dict() if _item_per_instance is not None else None)
             _dict['per_instance'] = _items
+        # override the default output from pydantic by calling `to_dict()` of each item in retry_options (list)
+        _items = []
+        if self.retry_options:
+            for _item_retry_options in self.retry_options:
+                _items.append(_item_retry_options.to_dict() if _item_retry_options is not None else None)
+            _dict['retry_options'] = _items
         # override the default output from pydantic by calling `to_dict()` of each item in time_zones (list)
         _items = []
         if self.time_zones:
@@ -195,6 +231,21 @@ class BatchDetail(BaseModel):
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
+
+        # set to None if audience (nullable) is None
+        # and model_fields_set contains the field
+        if self.audience is None and "audience" in self.model_fields_set:
+            _dict['audience'] = None
+
+        # set to None if audience_checked_at (nullable) is None
+        # and model_fields_set contains the field
+        if self.audience_checked_at is None and "audience_checked_at" in self.model_fields_set:
+            _dict['audience_checked_at'] = None
+
+        # set to None if audience_mode (nullable) is None
+        # and model_fields_set contains the field
+        if self.audience_mode is None and "audience_mode" in self.model_fields_set:
+            _dict['audience_mode'] = None
 
         # set to None if auto_pause (nullable) is None
         # and model_fields_set contains the field
@@ -236,6 +287,11 @@ class BatchDetail(BaseModel):
         if self.list_language is None and "list_language" in self.model_fields_set:
             _dict['list_language'] = None
 
+        # set to None if max_people (nullable) is None
+        # and model_fields_set contains the field
+        if self.max_people is None and "max_people" in self.model_fields_set:
+            _dict['max_people'] = None
+
         # set to None if not_before (nullable) is None
         # and model_fields_set contains the field
         if self.not_before is None and "not_before" in self.model_fields_set:
@@ -250,6 +306,11 @@ class BatchDetail(BaseModel):
         # and model_fields_set contains the field
         if self.recipient_column is None and "recipient_column" in self.model_fields_set:
             _dict['recipient_column'] = None
+
+        # set to None if replaced_by (nullable) is None
+        # and model_fields_set contains the field
+        if self.replaced_by is None and "replaced_by" in self.model_fields_set:
+            _dict['replaced_by'] = None
 
         # set to None if retry_of (nullable) is None
         # and model_fields_set contains the field
@@ -266,6 +327,11 @@ class BatchDetail(BaseModel):
         if self.start_at is None and "start_at" in self.model_fields_set:
             _dict['start_at'] = None
 
+        # set to None if start_refusal (nullable) is None
+        # and model_fields_set contains the field
+        if self.start_refusal is None and "start_refusal" in self.model_fields_set:
+            _dict['start_refusal'] = None
+
         # set to None if started_at (nullable) is None
         # and model_fields_set contains the field
         if self.started_at is None and "started_at" in self.model_fields_set:
@@ -281,6 +347,11 @@ class BatchDetail(BaseModel):
         if self.unconfirmed_cause is None and "unconfirmed_cause" in self.model_fields_set:
             _dict['unconfirmed_cause'] = None
 
+        # set to None if audience_check (nullable) is None
+        # and model_fields_set contains the field
+        if self.audience_check is None and "audience_check" in self.model_fields_set:
+            _dict['audience_check'] = None
+
         # set to None if cost (nullable) is None
         # and model_fields_set contains the field
         if self.cost is None and "cost" in self.model_fields_set:
@@ -295,6 +366,11 @@ class BatchDetail(BaseModel):
         # and model_fields_set contains the field
         if self.expires_at is None and "expires_at" in self.model_fields_set:
             _dict['expires_at'] = None
+
+        # set to None if first_batch (nullable) is None
+        # and model_fields_set contains the field
+        if self.first_batch is None and "first_batch" in self.model_fields_set:
+            _dict['first_batch'] = None
 
         # set to None if pause (nullable) is None
         # and model_fields_set contains the field
@@ -313,6 +389,9 @@ class BatchDetail(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "audience": Exclusion.from_dict(obj["audience"]) if obj.get("audience") is not None else None,
+            "audience_checked_at": obj.get("audience_checked_at"),
+            "audience_mode": obj.get("audience_mode"),
             "auto_pause": AutoPause.from_dict(obj["auto_pause"]) if obj.get("auto_pause") is not None else None,
             "country": obj.get("country"),
             "created_at": obj.get("created_at"),
@@ -326,20 +405,26 @@ class BatchDetail(BaseModel):
             "incomplete_audience": Exclusion.from_dict(obj["incomplete_audience"]) if obj.get("incomplete_audience") is not None else None,
             "instances": [InstanceName.from_dict(_item) for _item in obj["instances"]] if obj.get("instances") is not None else None,
             "list_language": obj.get("list_language"),
+            "max_people": obj.get("max_people"),
             "name": obj.get("name"),
             "not_before": obj.get("not_before"),
             "on_ambiguous": obj.get("on_ambiguous"),
+            "only": obj.get("only"),
             "rate": Rate.from_dict(obj["rate"]) if obj.get("rate") is not None else None,
             "recipient_column": obj.get("recipient_column"),
+            "replaced_by": obj.get("replaced_by"),
             "retry_of": obj.get("retry_of"),
             "sealed": obj.get("sealed"),
             "sending_hours": SendingHours.from_dict(obj["sending_hours"]) if obj.get("sending_hours") is not None else None,
             "start_at": obj.get("start_at"),
+            "start_refusal": ErrorCause.from_dict(obj["start_refusal"]) if obj.get("start_refusal") is not None else None,
             "started_at": obj.get("started_at"),
             "state": obj.get("state"),
             "ttl": obj.get("ttl"),
             "unconfirmed": obj.get("unconfirmed"),
             "unconfirmed_cause": ErrorCause.from_dict(obj["unconfirmed_cause"]) if obj.get("unconfirmed_cause") is not None else None,
+            "attempts": obj.get("attempts"),
+            "audience_check": AudienceCheck.from_dict(obj["audience_check"]) if obj.get("audience_check") is not None else None,
             "button_taps": [ButtonTaps.from_dict(_item) for _item in obj["button_taps"]] if obj.get("button_taps") is not None else None,
             "by_status": obj.get("by_status"),
             "cost": Cost.from_dict(obj["cost"]) if obj.get("cost") is not None else None,
@@ -349,7 +434,9 @@ class BatchDetail(BaseModel):
             "excluded": obj.get("excluded"),
             "expires_at": obj.get("expires_at"),
             "failures": [FailedRows.from_dict(_item) for _item in obj["failures"]] if obj.get("failures") is not None else None,
+            "first_batch": obj.get("first_batch"),
             "held_back": obj.get("held_back"),
+            "last_button_taps": [ButtonTaps.from_dict(_item) for _item in obj["last_button_taps"]] if obj.get("last_button_taps") is not None else None,
             "missing": obj.get("missing"),
             "opt_outs": obj.get("opt_outs"),
             "pause": BatchPause.from_dict(obj["pause"]) if obj.get("pause") is not None else None,
@@ -358,6 +445,7 @@ class BatchDetail(BaseModel):
             "refused": obj.get("refused"),
             "replies": obj.get("replies"),
             "retries": obj.get("retries"),
+            "retry_options": [RetryOption.from_dict(_item) for _item in obj["retry_options"]] if obj.get("retry_options") is not None else None,
             "rows_received": obj.get("rows_received"),
             "suppressed": obj.get("suppressed"),
             "taken": obj.get("taken"),

@@ -31,7 +31,7 @@ class Change(BaseModel):
     channel_template: Optional[ChangedTemplate] = Field(default=None, description="The template that has changed.")
     instance_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the instance that the change is about.")
     message_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the message. `GET /messages/inbound/{id}` shows an inbound one.")
-    reason: Optional[ChangeReason] = Field(default=None, description="Why the instance is disconnected or restricted.")
+    reason: Optional[ChangeReason] = Field(default=None, description="Why the instance is disconnected or restricted, or why the start of the batch was refused.")
     recipient: Optional[StrictStr] = Field(default=None, description="Phone number or user id of the recipient who opted out, unless they were erased since.")
     scope: Optional[ChangeScope] = Field(default=None, description="What the recipient opted out of: `all` messages or `marketing` only. For a restricted instance, the messages that it cannot send, as in `holds` of the instance.")
     status: Optional[ChangeStatus] = Field(default=None, description="New status of the message or batch. An instance is `connected`, `disconnected` or `restricted`. A batch may appear again with the same status, when it has made progress.")

@@ -10,13 +10,17 @@ from typing_extensions import Self
 
 class ChangeReason(str, Enum):
     """ChangeReason"""
+    ALREADY_SENT = 'already_sent'
     ATTEMPTS_EXHAUSTED = 'attempts_exhausted'
     BANNED = 'banned'
     CLIENT_OUTDATED = 'client_outdated'
+    CONTACT_DELETED = 'contact_deleted'
     DISCONNECTED = 'disconnected'
     DROPPED = 'dropped'
+    EXCLUDED = 'excluded'
     INVALID_CONTENT = 'invalid_content'
     INVALID_TOKEN = 'invalid_token'
+    LEFT_GROUP = 'left_group'
     LOGGED_OUT = 'logged_out'
     LOGIN_REFUSED = 'login_refused'
     MARKETING_CAP = 'marketing_cap'
@@ -25,6 +29,7 @@ class ChangeReason(str, Enum):
     NO_SUCH_RECIPIENT = 'no_such_recipient'
     NOT_ALLOWED = 'not_allowed'
     OFFLINE = 'offline'
+    OUTCOME_CHANGED = 'outcome_changed'
     PAYMENT_REQUIRED = 'payment_required'
     POISON = 'poison'
     QUARANTINED = 'quarantined'
@@ -35,6 +40,7 @@ class ChangeReason(str, Enum):
     TEMPORARILY_BANNED = 'temporarily_banned'
     TEMPORARY = 'temporary'
     THROTTLED = 'throttled'
+    TOO_MANY_PEOPLE = 'too_many_people'
     UNPAIRED = 'unpaired'
 
     @classmethod

@@ -8,7 +8,7 @@ import pprint
 import re  # noqa: F401
 import json
 
-from pydantic import BaseModel, ConfigDict, Field, StrictInt, StrictStr
+from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictInt, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from zajil.generated.models.row_outcome import RowOutcome
 from typing import Optional, Set
@@ -19,11 +19,13 @@ class EarlierRows(BaseModel):
     """
     Rows of an earlier batch.
     """ # noqa: E501
+    again: Optional[StrictBool] = Field(default=None, description="Whether unsent rows are taken even if another attempt has sent them, or is going to. Their people then get both messages. Default: false.")
     batch_id: StrictInt = Field(description="Id of the batch.")
-    button: Optional[StrictStr] = Field(default=None, description="With `tapped`: the label of the button. Default: any button.")
-    outcome: RowOutcome = Field(description="`all`, `delivered`, `read`, `not_read`, `replied`, `tapped` or `cancelled`.")
+    button: Optional[StrictStr] = Field(default=None, description="With `tapped`: the label of the button that was tapped first. With `last_tapped`: of the one that was tapped last. Default: any button.")
+    outcome: RowOutcome = Field(description="`all`, `delivered`, `read`, `not_read`, `replied`, `tapped`, `last_tapped`, `cancelled`, `failed` or `expired`. With one of the last three, the new batch is another attempt of the campaign.")
+    with_attempts: Optional[StrictBool] = Field(default=None, description="Whether each row has the best outcome among all attempts of the batch. Default: false.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["batch_id", "button", "outcome"]
+    __properties: ClassVar[List[str]] = ["again", "batch_id", "button", "outcome", "with_attempts"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -72,10 +74,20 @@ class EarlierRows(BaseModel):
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
 
+        # set to None if again (nullable) is None
+        # and model_fields_set contains the field
+        if self.again is None and "again" in self.model_fields_set:
+            _dict['again'] = None
+
         # set to None if button (nullable) is None
         # and model_fields_set contains the field
         if self.button is None and "button" in self.model_fields_set:
             _dict['button'] = None
+
+        # set to None if with_attempts (nullable) is None
+        # and model_fields_set contains the field
+        if self.with_attempts is None and "with_attempts" in self.model_fields_set:
+            _dict['with_attempts'] = None
 
         return _dict
 
@@ -89,9 +101,11 @@ class EarlierRows(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "again": obj.get("again"),
             "batch_id": obj.get("batch_id"),
             "button": obj.get("button"),
-            "outcome": obj.get("outcome")
+            "outcome": obj.get("outcome"),
+            "with_attempts": obj.get("with_attempts")
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

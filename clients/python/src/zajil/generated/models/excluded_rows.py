@@ -8,7 +8,7 @@ import pprint
 import re  # noqa: F401
 import json
 
-from pydantic import BaseModel, ConfigDict, Field, StrictStr
+from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.row_outcome import RowOutcome
@@ -20,11 +20,13 @@ class ExcludedRows(BaseModel):
     """
     Rows of an earlier batch in such an audience.
     """ # noqa: E501
+    again: Optional[StrictBool] = Field(default=None, description="Whether unsent rows are taken even if another attempt has them.")
     batch_id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the batch.")
-    button: Optional[StrictStr] = Field(default=None, description="With `tapped`: the label of the button.")
+    button: Optional[StrictStr] = Field(default=None, description="With `tapped` or `last_tapped`: the label of the button.")
     outcome: RowOutcome = Field(description="Which of its rows.")
+    with_attempts: Optional[StrictBool] = Field(default=None, description="Whether each row has the best outcome among all attempts of the batch.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["batch_id", "button", "outcome"]
+    __properties: ClassVar[List[str]] = ["again", "batch_id", "button", "outcome", "with_attempts"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -90,9 +92,11 @@ class ExcludedRows(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "again": obj.get("again"),
             "batch_id": obj.get("batch_id"),
             "button": obj.get("button"),
-            "outcome": obj.get("outcome")
+            "outcome": obj.get("outcome"),
+            "with_attempts": obj.get("with_attempts")
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

@@ -17,7 +17,7 @@ from pydantic_core import to_jsonable_python
 
 class Exclusion(BaseModel):
     """
-    The people whom a batch skips, or has not wholly copied.
+    The people whom a batch takes, skips, or has not wholly copied.
     """ # noqa: E501
     batches: List[ExcludedRows] = Field(description="Rows of earlier batches.")
     group_ids: List[StrictInt] = Field(description="Ids of groups of contacts.")

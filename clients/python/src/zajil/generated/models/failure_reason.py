@@ -26,6 +26,11 @@ class FailureReason(str, Enum):
     PAYMENT_REQUIRED = 'payment_required'
     DROPPED = 'dropped'
     MARKETING_CAP = 'marketing_cap'
+    ALREADY_SENT = 'already_sent'
+    CONTACT_DELETED = 'contact_deleted'
+    LEFT_GROUP = 'left_group'
+    EXCLUDED = 'excluded'
+    OUTCOME_CHANGED = 'outcome_changed'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

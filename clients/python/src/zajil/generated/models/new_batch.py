@@ -13,6 +13,7 @@ from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.audience import Audience
+from zajil.generated.models.audience_mode import AudienceMode
 from zajil.generated.models.auto_pause import AutoPause
 from zajil.generated.models.batch_template import BatchTemplate
 from zajil.generated.models.duplicates import Duplicates
@@ -30,6 +31,7 @@ class NewBatch(BaseModel):
     A batch: messages for all rows of the lists that are uploaded to it.
     """ # noqa: E501
     account_rules: Optional[StrictBool] = Field(default=None, description="Whether rules that are left out come from the account. Default: true.")
+    audience_mode: Optional[AudienceMode] = Field(default=None, description="`checked` (default) skips people who have left the audience or are now excluded. `growing` also adds those who join its groups before the start. `fixed` does neither.")
     auto_pause: Optional[AutoPause] = Field(default=None, description="Your own rules for pausing the batch.")
     channel_template: Optional[BatchTemplate] = Field(default=None, description="A template that WhatsApp approved, in place of `content`. Every instance must have it.")
     content: Optional[StrictStr] = Field(default=None, description="Default text for rows that have no `content` of their own.")
@@ -41,9 +43,11 @@ class NewBatch(BaseModel):
     instance: Optional[StrictStr] = Field(default=None, description="Id or name of the instance that sends the messages. For several, use `instances`.")
     instances: Optional[Annotated[List[StrictStr], Field(max_length=100)]] = Field(default=None, description="Ids or names of 1 to 100 instances that share the recipients.")
     list_language: Optional[StrictStr] = Field(default=None, description="Language of amounts and dates in workbooks whose formats name none. Default: the account's, or else English.", json_schema_extra={"examples": ["pt-BR"]})
+    max_people: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="The batch does not start if it would send to more people than this.")
     media: Optional[MediaChoice] = Field(default=None, description="A file for all messages. The text becomes its caption, and may be left out. With `channel_template`, the file fills its header.")
     name: StrictStr = Field(description="Name for your reference.")
     on_ambiguous: Optional[OnAmbiguous] = Field(default=None, description="What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate. Default: the account's setting.")
+    only: Optional[List[StrictStr]] = Field(default=None, description="Takes only the rows that have a value in a column, in all lists and audiences of the batch. Each item is `COLUMN=VALUE`. A row needs one of the values of each column. `COLUMN=*` takes every row, whatever the column says about consent.")
     purpose: Optional[Purpose] = Field(default=None, description="What the messages are for: `marketing` (default) or `service`. For a `channel_template`, its category decides.")
     rate: Optional[Rate] = Field(default=None, description="Highest rate of all its instances together.")
     recipient_column: Optional[StrictStr] = Field(default=None, description="Column of the uploaded lists that contains the phone numbers. Default: `recipient`, `phone`, or the only column with a usual name.", json_schema_extra={"examples": ["Mobile"]})
@@ -53,7 +57,7 @@ class NewBatch(BaseModel):
     template_variables: Optional[Dict[str, StrictStr]] = Field(default=None, description="Default values for the template variables. A row can override them.")
     ttl: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Time to live of each message in seconds, counted from the start of the batch. 60 to 604,800 (default).")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["account_rules", "auto_pause", "channel_template", "content", "country", "deadline", "duplicates", "end_at", "exclude", "instance", "instances", "list_language", "media", "name", "on_ambiguous", "purpose", "rate", "recipient_column", "sending_hours", "start_at", "template_id", "template_variables", "ttl"]
+    __properties: ClassVar[List[str]] = ["account_rules", "audience_mode", "auto_pause", "channel_template", "content", "country", "deadline", "duplicates", "end_at", "exclude", "instance", "instances", "list_language", "max_people", "media", "name", "on_ambiguous", "only", "purpose", "rate", "recipient_column", "sending_hours", "start_at", "template_id", "template_variables", "ttl"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -125,6 +129,11 @@ class NewBatch(BaseModel):
         if self.account_rules is None and "account_rules" in self.model_fields_set:
             _dict['account_rules'] = None
 
+        # set to None if audience_mode (nullable) is None
+        # and model_fields_set contains the field
+        if self.audience_mode is None and "audience_mode" in self.model_fields_set:
+            _dict['audience_mode'] = None
+
         # set to None if auto_pause (nullable) is None
         # and model_fields_set contains the field
         if self.auto_pause is None and "auto_pause" in self.model_fields_set:
@@ -180,6 +189,11 @@ class NewBatch(BaseModel):
         if self.list_language is None and "list_language" in self.model_fields_set:
             _dict['list_language'] = None
 
+        # set to None if max_people (nullable) is None
+        # and model_fields_set contains the field
+        if self.max_people is None and "max_people" in self.model_fields_set:
+            _dict['max_people'] = None
+
         # set to None if media (nullable) is None
         # and model_fields_set contains the field
         if self.media is None and "media" in self.model_fields_set:
@@ -189,6 +203,11 @@ class NewBatch(BaseModel):
         # and model_fields_set contains the field
         if self.on_ambiguous is None and "on_ambiguous" in self.model_fields_set:
             _dict['on_ambiguous'] = None
+
+        # set to None if only (nullable) is None
+        # and model_fields_set contains the field
+        if self.only is None and "only" in self.model_fields_set:
+            _dict['only'] = None
 
         # set to None if purpose (nullable) is None
         # and model_fields_set contains the field
@@ -243,6 +262,7 @@ class NewBatch(BaseModel):
 
         _obj = cls.model_validate({
             "account_rules": obj.get("account_rules"),
+            "audience_mode": obj.get("audience_mode"),
             "auto_pause": AutoPause.from_dict(obj["auto_pause"]) if obj.get("auto_pause") is not None else None,
             "channel_template": BatchTemplate.from_dict(obj["channel_template"]) if obj.get("channel_template") is not None else None,
             "content": obj.get("content"),
@@ -254,9 +274,11 @@ class NewBatch(BaseModel):
             "instance": obj.get("instance"),
             "instances": obj.get("instances"),
             "list_language": obj.get("list_language"),
+            "max_people": obj.get("max_people"),
             "media": MediaChoice.from_dict(obj["media"]) if obj.get("media") is not None else None,
             "name": obj.get("name"),
             "on_ambiguous": obj.get("on_ambiguous"),
+            "only": obj.get("only"),
             "purpose": obj.get("purpose"),
             "rate": Rate.from_dict(obj["rate"]) if obj.get("rate") is not None else None,
             "recipient_column": obj.get("recipient_column"),

@@ -26,6 +26,7 @@ class PersonDetail(BaseModel):
     addresses: List[StrictStr] = Field(description="The address that you asked for, then the phone numbers and user ids that WhatsApp has reported together with it.")
     capped: Optional[StrictBool] = Field(default=None, description="Whether the marketing cap of the account would skip a message now.")
     messages: List[PersonMessage] = Field(description="Messages to and from the person, newest first.")
+    moved_to: Optional[StrictStr] = Field(default=None, description="The new phone number or user id, if WhatsApp has announced that the person left this address.")
     name: Optional[StrictStr] = Field(default=None, description="Name of their contact, or else the one that they have chosen in WhatsApp. An API key gets the first only with `manage_contacts`.")
     next_cursor: Optional[StrictStr] = Field(default=None, description="Pass this as `cursor` to get older messages.")
     opt_outs: List[Suppression] = Field(description="Opt-outs that are in force. The person's and yours are separate entries.")
@@ -33,7 +34,7 @@ class PersonDetail(BaseModel):
     windows: List[ReplyWindow] = Field(description="Instances that may send the person free-form messages now, because the person wrote lately.")
     written_to: Optional[List[InstanceName]] = Field(default=None, description="Instances that got one of the person's last 50 messages, the latest first.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["addresses", "capped", "messages", "name", "next_cursor", "opt_outs", "possible_opt_out", "windows", "written_to"]
+    __properties: ClassVar[List[str]] = ["addresses", "capped", "messages", "moved_to", "name", "next_cursor", "opt_outs", "possible_opt_out", "windows", "written_to"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -109,6 +110,11 @@ class PersonDetail(BaseModel):
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
 
+        # set to None if moved_to (nullable) is None
+        # and model_fields_set contains the field
+        if self.moved_to is None and "moved_to" in self.model_fields_set:
+            _dict['moved_to'] = None
+
         # set to None if name (nullable) is None
         # and model_fields_set contains the field
         if self.name is None and "name" in self.model_fields_set:
@@ -139,6 +145,7 @@ class PersonDetail(BaseModel):
             "addresses": obj.get("addresses"),
             "capped": obj.get("capped"),
             "messages": [PersonMessage.from_dict(_item) for _item in obj["messages"]] if obj.get("messages") is not None else None,
+            "moved_to": obj.get("moved_to"),
             "name": obj.get("name"),
             "next_cursor": obj.get("next_cursor"),
             "opt_outs": [Suppression.from_dict(_item) for _item in obj["opt_outs"]] if obj.get("opt_outs") is not None else None,

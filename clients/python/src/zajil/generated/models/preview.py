@@ -12,6 +12,7 @@ from datetime import datetime
 from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
+from zajil.generated.models.answer_column import AnswerColumn
 from zajil.generated.models.cost import Cost
 from zajil.generated.models.equal_refusals import EqualRefusals
 from zajil.generated.models.list_format import ListFormat
@@ -28,6 +29,7 @@ class Preview(BaseModel):
     """
     What a batch would send to a list.
     """ # noqa: E501
+    answer_columns: Optional[List[AnswerColumn]] = Field(default=None, description="Columns about which you can decide with `only`: those that look like yes and no, those whose meaning Zajil has guessed, and those that `only` names already.")
     capped: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that the marketing cap would skip. They are among `counts.taken`, but not in `cost`.")
     columns: List[StrictStr] = Field(description="Names of the columns, in their order.")
     consent_columns: Optional[List[StrictStr]] = Field(default=None, description="Columns that were read as consent.")
@@ -40,7 +42,7 @@ class Preview(BaseModel):
     expiring: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Estimated number of rows that would expire before their turn. `null` if `eta` is.")
     format: ListFormat = Field(description="Format of the list: `csv`, `ndjson`, `json`, `xlsx`, `xls`, `ods` or `audience`.")
     hidden: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Hidden or filtered rows that would be left out. They are not among `rows`.")
-    left_out: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that a column of consent would leave out. They are among `counts.suppressed`.")
+    left_out: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that a column of consent or `only` would leave out. They are among `counts.suppressed`.")
     recipient_column: StrictStr = Field(description="Name of the column with the phone numbers.")
     recipient_column_reason: StrictStr = Field(description="Reason why this column was chosen.")
     refusals: Optional[List[EqualRefusals]] = Field(default=None, description="All rows that would be refused, counted by their cause. The most frequent comes first.")
@@ -51,7 +53,7 @@ class Preview(BaseModel):
     time_zones: Optional[List[TimeZoneRows]] = Field(default=None, description="Messages by time zone, if the batch has sending hours.")
     worksheet: Optional[StrictStr] = Field(default=None, description="Name of the worksheet that was read.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["capped", "columns", "consent_columns", "cost", "counts", "delimiter", "encoding", "eta", "expires_at", "expiring", "format", "hidden", "left_out", "recipient_column", "recipient_column_reason", "refusals", "refused", "rows", "samples", "stop_buttons", "time_zones", "worksheet"]
+    __properties: ClassVar[List[str]] = ["answer_columns", "capped", "columns", "consent_columns", "cost", "counts", "delimiter", "encoding", "eta", "expires_at", "expiring", "format", "hidden", "left_out", "recipient_column", "recipient_column_reason", "refusals", "refused", "rows", "samples", "stop_buttons", "time_zones", "worksheet"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -95,6 +97,12 @@ class Preview(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of each item in answer_columns (list)
+        _items = []
+        if self.answer_columns:
+            for _item_answer_columns in self.answer_columns:
+                _items.append(_item_answer_columns.to_dict() if _item_answer_columns is not None else None)
+            _dict['answer_columns'] = _items
         # override the default output from pydantic by calling `to_dict()` of cost
         if self.cost:
             _dict['cost'] = self.cost.to_dict()
@@ -188,6 +196,7 @@ class Preview(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "answer_columns": [AnswerColumn.from_dict(_item) for _item in obj["answer_columns"]] if obj.get("answer_columns") is not None else None,
             "capped": obj.get("capped"),
             "columns": obj.get("columns"),
             "consent_columns": obj.get("consent_columns"),

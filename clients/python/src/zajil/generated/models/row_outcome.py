@@ -16,7 +16,10 @@ class RowOutcome(str, Enum):
     NOT_READ = 'not_read'
     REPLIED = 'replied'
     TAPPED = 'tapped'
+    LAST_TAPPED = 'last_tapped'
     CANCELLED = 'cancelled'
+    FAILED = 'failed'
+    EXPIRED = 'expired'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

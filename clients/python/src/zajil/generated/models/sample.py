@@ -9,8 +9,10 @@ import re  # noqa: F401
 import json
 
 from pydantic import BaseModel, ConfigDict, Field, StrictStr
-from typing import Any, ClassVar, Dict, List
+from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
+from zajil.generated.models.sample_button import SampleButton
+from zajil.generated.models.sample_file import SampleFile
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
@@ -19,11 +21,13 @@ class Sample(BaseModel):
     """
     A message that a batch would send.
     """ # noqa: E501
+    buttons: Optional[List[SampleButton]] = Field(default=None, description="The buttons that open a link, also those of cards.")
+    files: Optional[List[SampleFile]] = Field(default=None, description="The file of the message or its header, and those of its cards.")
     recipient: StrictStr = Field(description="Phone number in E.164 format, or user id.")
     row: Annotated[int, Field(strict=True, ge=0)] = Field(description="Number of its row, from 0.")
     text: StrictStr = Field(description="Text that the recipient would read.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["recipient", "row", "text"]
+    __properties: ClassVar[List[str]] = ["buttons", "files", "recipient", "row", "text"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -67,6 +71,18 @@ class Sample(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of each item in buttons (list)
+        _items = []
+        if self.buttons:
+            for _item_buttons in self.buttons:
+                _items.append(_item_buttons.to_dict() if _item_buttons is not None else None)
+            _dict['buttons'] = _items
+        # override the default output from pydantic by calling `to_dict()` of each item in files (list)
+        _items = []
+        if self.files:
+            for _item_files in self.files:
+                _items.append(_item_files.to_dict() if _item_files is not None else None)
+            _dict['files'] = _items
         # puts key-value pairs in additional_properties in the top level
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
@@ -84,6 +100,8 @@ class Sample(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "buttons": [SampleButton.from_dict(_item) for _item in obj["buttons"]] if obj.get("buttons") is not None else None,
+            "files": [SampleFile.from_dict(_item) for _item in obj["files"]] if obj.get("files") is not None else None,
             "recipient": obj.get("recipient"),
             "row": obj.get("row"),
             "text": obj.get("text")

@@ -29,6 +29,7 @@ class WaitCause(str, Enum):
     UNCONFIRMED_NUMBER = 'unconfirmed_number'
     RESTRICTED = 'restricted'
     STALLED = 'stalled'
+    AUDIENCE_CHECK = 'audience_check'
     DISK_FULL = 'disk_full'
     CALLBACKS_STOPPED = 'callbacks_stopped'
     DATABASE = 'database'

@@ -19,6 +19,8 @@ use zajil_model::time::{Clock, Mono};
 
 use crate::error::ApiError;
 
+pub(crate) mod reads;
+
 /// Number of failed attempts that an address may make at once. Many workers may have the same wrong
 /// key after a deployment.
 const AUTH_FAILURE_BURST: NonZeroU32 = NonZeroU32::new(100).expect("not 0");

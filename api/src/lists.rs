@@ -14,7 +14,6 @@ pub(crate) mod consent;
 pub(crate) mod import;
 mod media_type;
 mod only;
-pub(crate) mod reads;
 mod recipient;
 pub(crate) mod rows;
 pub(crate) mod source;

@@ -15,8 +15,8 @@ use zajil_model::time::Timestamp;
 
 use crate::config::ApiConfig;
 use crate::error::ApiError;
+use crate::limits::reads::ListReads;
 use crate::limits::{AuthFailureLimiter, BodyBudget, RefusalDelayer, RequestLimit};
-use crate::lists::reads::ListReads;
 use crate::metrics::HttpMetrics;
 use crate::metrics::keys::KeyMetrics;
 

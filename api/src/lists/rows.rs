@@ -352,6 +352,15 @@ mod tests {
 
     use super::*;
 
+    #[test]
+    fn lack_of_memory_is_no_fault_of_the_list() {
+        let busy = zajil_model::problem::too_many_large_bodies();
+
+        let refused = refused_list(&ListError::NoMemory(busy.clone()));
+
+        assert!(matches!(refused, ApiError::Refused(problem) if problem == busy));
+    }
+
     fn rows(list: &str) -> Vec<Result<NewRow, RowErrors>> {
         let mut rows = Vec::new();
         read_list(list.as_bytes(), &ListOptions::default(), |row| {

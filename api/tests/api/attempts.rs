@@ -157,7 +157,7 @@ async fn results_with_attempts_count_each_row_once() {
     let lines = Vec::from_iter(report.lines().skip(1));
     assert_eq!(lines.len(), 1, "{report}");
     assert!(lines[0].starts_with(&copy.to_string()), "{report}");
-    assert!(lines[0].ends_with(",Cairo"), "{report}");
+    assert!(lines[0].ends_with(",Cairo,"), "{report}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -204,11 +204,12 @@ async fn other_sources_and_lists_keep_their_people() {
 #[tokio::test(start_paused = true)]
 async fn exclusion_covers_a_linked_address() {
     let server = with_club(1).await;
-    let sender = json!({ "phone": 966_501_110_101_u64, "user": "SA.77" });
-    receive(&server, sender, "Hi").await;
+    for phone in [966_501_110_101_u64, 966_501_110_177] {
+        receive(&server, json!({ "phone": phone, "user": "SA.77" }), "Hi").await;
+    }
     let mut new = batch("Hi");
     new["exclude"] = json!({ "group_id": BUYERS });
-    let id = filled(&server, new, "phone\nSA.77\n").await;
+    let id = filled(&server, new, "phone\n+966501110177\n").await;
 
     change_group(&server, BUYERS, "add", 1).await;
     post(&server, id, "start", json!({})).await;
@@ -239,9 +240,10 @@ async fn start_above_its_limit_is_refused_and_changes_no_row() {
     for person in [4, 5] {
         join_group(&server, &number(person), "New", CLUB).await;
     }
-    // The text needs a name, so this contact gets no row and is not counted.
-    let nameless = json!({ "phone_number": number(6), "group_id": CLUB });
-    server.post("/contacts", nameless).await;
+    // This contact has opted out, and so gets no row and is not counted.
+    join_group(&server, &number(6), "New", CLUB).await;
+    let opt_out = json!({ "phone_number": number(6) });
+    server.post("/suppressions", opt_out).await;
     let start = async |max: Value| post(&server, id, "start", json!({ "max_people": max })).await;
 
     assert_eq!(start(json!("few")).await.invalid_fields(), ["max_people"]);

@@ -11,7 +11,7 @@ fn words(line: &str) -> Vec<&str> {
 
 fn write_list(folder: &Path) {
     let list = "phone\n+966501234561\n+966501234562\n";
-    std::fs::write(folder.join("list.csv"), list).unwrap();
+    std::fs::write(folder.join("list.csv"), list).expect("the folder is writable");
 }
 
 #[test]

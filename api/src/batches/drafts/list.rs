@@ -22,8 +22,8 @@ use crate::batches::upload::{UploadQuery, store_rows};
 use crate::body::{self, BodyReader, BufferedBody, MAX_UPLOAD, UPLOAD_RATE};
 use crate::call::Call;
 use crate::error::{Answer, ApiError};
+use crate::limits::reads::ReadPermit;
 use crate::lists::list_options;
-use crate::lists::reads::ReadPermit;
 use crate::lists::rows::ListOrigin;
 
 /// With this type, the content decides the format, as in a preview.

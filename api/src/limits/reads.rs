@@ -7,8 +7,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use zajil_lists::{ListError, ListOptions, Row, Summary, read_list_within};
 use zajil_model::problem;
 
+use super::{BodyBudget, BodyPermit};
 use crate::error::Answer;
-use crate::limits::{BodyBudget, BodyPermit};
 
 /// Maximum number of lists that are read at the same time. Each uses a processor for seconds.
 const MAX_READS: usize = 2;
@@ -70,8 +70,6 @@ impl ReadPermit {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::error::ApiError;
-    use crate::lists::rows::refused_list;
 
     #[tokio::test]
     async fn workbook_waits_for_the_memory_of_another() {
@@ -90,11 +88,11 @@ mod tests {
             .cover(&mut other, WORKBOOK_BYTES - (1 << 20))
             .unwrap();
 
-        let refused = refused_list(&read().unwrap_err());
+        let refused = read().unwrap_err();
         drop(other);
 
         let busy = problem::too_many_large_bodies();
-        assert!(matches!(refused, ApiError::Refused(problem) if problem == busy));
+        assert_eq!(refused, ListError::NoMemory(busy));
         assert!(read().is_ok());
     }
 }

@@ -2,7 +2,7 @@
 //! web form.
 
 use super::consent::{says_stop, yes_or_no};
-use super::consent_words::{ACTIVE, AGREEMENT, DECLINED, NO, UNDECIDED, YES};
+use super::consent_words::{ACTIVE, AGREEMENT, DECLINED, NEGATIONS, NO, TOPICS, UNDECIDED, YES};
 use super::{items, key};
 
 /// Number of different values that are kept. Answers and statuses have fewer, even with some
@@ -11,6 +11,9 @@ const MAX_VALUES: usize = 12;
 
 /// The label of a checkbox can be a long sentence, but a longer cell is no answer.
 const MAX_VALUE_BYTES: usize = 1_000;
+
+/// Number of words from which a cell can be the label of a checkbox, such as "Keep me posted".
+const LABEL_WORDS: usize = 3;
 
 /// The first different values of a column. Adding a cell takes only a few comparisons, and the
 /// values are judged once, at the end of the list.
@@ -49,10 +52,16 @@ impl ColumnValues {
         }
         // One answer among many values is chance, as `ON` is among the provinces of Canada. Signs
         // need a majority, because `F` is also a gender, and `1` a quantity.
-        let is_mostly_answers =
-            count(has_answer) * 3 >= values.len() || count(is_sign) * 2 > values.len();
+        let has_blanks = self.values.iter().any(String::is_empty);
+        let is_mostly_signs = count(is_sign) * 2 > values.len()
+            && (values.len() > 1 || has_blanks || values == ["0"])
+            && count(is_other_number) == 0;
+        let is_mostly_answers = count(has_answer) * 3 >= values.len() || is_mostly_signs;
+        // A form writes the label of a ticked checkbox into its cell, and nothing otherwise.
+        let is_checkbox = has_blanks && matches!(values[..], [label] if is_label(label, name));
         // Two values below a question are its answers, in whatever language.
-        !values.is_empty() && (is_mostly_answers || (is_question(name) && values.len() <= 2))
+        let is_asked = is_question(name) || TOPICS.occurs_in(&key(name));
+        !values.is_empty() && (is_mostly_answers || is_checkbox || (is_asked && values.len() <= 2))
     }
 }
 
@@ -62,8 +71,21 @@ pub fn is_question(name: &str) -> bool {
 
 /// Also finds the answer in `No, thanks`, in `I do not agree`, and among tags.
 fn has_answer(value: &str) -> bool {
-    let first_word = value.split([' ', '-']).next();
-    items(value).chain(first_word).any(is_answer_word) || AGREEMENT.occurs_in(&key(value))
+    // `No 5 King Road` is an address.
+    let has_digits = value.contains(|it: char| it.is_ascii_digit());
+    let first_word = value.split([' ', '-']).next().filter(|_| !has_digits);
+    items(value).chain(first_word).any(is_answer_word)
+        || AGREEMENT.occurs_in(&key(value))
+        || value.split(' ').any(|word| NEGATIONS.has(&key(word)))
+}
+
+fn is_label(value: &str, column: &str) -> bool {
+    key(value) == key(column) || value.split(' ').count() >= LABEL_WORDS
+}
+
+/// A column with such a value counts something.
+fn is_other_number(value: &str) -> bool {
+    value.parse::<u64>().is_ok_and(|number| number > 1)
 }
 
 fn is_answer_word(text: &str) -> bool {
@@ -76,7 +98,7 @@ fn is_sign(value: &str) -> bool {
     let word = key(value);
     yes_or_no(value, &word).is_some()
         || matches!(word.as_str(), "x" | "o" | "j")
-        || value.starts_with(['✗', '✘', '❌'])
+        || value.starts_with(['✗', '✘', '❌', '👍', '👎'])
 }
 
 #[cfg(test)]
@@ -106,10 +128,15 @@ mod tests {
             "是/否",
             "subscribed/pending",
             "Interested/No/Later",
+            "Keep me posted/",
+            "Send me news/Do not send me news",
+            "Sure/Nope/Not now",
+            "👍/👎",
             "Yes/No/a/b/c/d/e/f/g/h/i/j/k/l/m",
         ] {
             assert!(looks_like_answers("Field 7", cells), "{cells}");
         }
+        assert!(looks_like_answers("Kampanya", "İstiyorum/İstemiyorum"));
         assert!(looks_like_answers(
             "Ydych chi eisiau cynigion?",
             "Ydw/Nac ydw"
@@ -122,6 +149,10 @@ mod tests {
             "/",
             "Riyadh/Jeddah",
             "F/M",
+            "F",
+            "1",
+            "0/1/2",
+            "No 5 King Road/No 7 Palm Street",
             "S/M/L",
             "1/2/3",
             "ON/QC/BC/AB",

@@ -23,11 +23,15 @@ impl Condition {
     /// The last `=` separates the two parts, because the question of a form may contain one.
     ///
     /// # Errors
-    /// The text names no column.
+    /// The text names no column, or has another operator than `=`.
     pub fn parse(text: &str) -> Result<Self, Problem> {
         let parts = text.rsplit_once('=');
         let parts = parts.filter(|(column, _)| !column.trim().is_empty());
         let (column, value) = parts.ok_or(problem::not_a_condition())?;
+        // Punctuation in a name is ignored, so `Status!=stopped` would take just those rows.
+        if column.trim_end().ends_with(['!', '<', '>', '=']) {
+            return Err(problem::condition_with_operator());
+        }
         Ok(Self {
             column: column.trim().to_owned(),
             value: value.trim().to_owned(),
@@ -95,6 +99,20 @@ mod tests {
         }
         for text in ["Offers", " =Yes"] {
             assert_eq!(Condition::parse(text), Err(problem::not_a_condition()));
+        }
+    }
+
+    #[test]
+    fn other_operators_are_refused() {
+        for text in [
+            "Status!=stopped",
+            "Status != stopped",
+            "Age>=18",
+            "Age<=9",
+            "A==b",
+        ] {
+            let refused = Err(problem::condition_with_operator());
+            assert_eq!(Condition::parse(text), refused, "{text}");
         }
     }
 

@@ -37,7 +37,7 @@ impl Medium {
         } else if WHATSAPP.occurs_in(name) || name.starts_with("wa") {
             Some(Self::WhatsApp)
         } else {
-            name.contains("mail").then_some(Self::Email)
+            (name.contains("mail") || name.contains("correo")).then_some(Self::Email)
         }
     }
 }
@@ -187,8 +187,32 @@ fn has_stop_mark(cell: &str) -> bool {
             && !item.bytes().any(|it| it.is_ascii_digit() || it == b'@')
     };
     let is_mark = |word: &str| OPT_OUT.has(word) || STOP_MARKS.has(word);
-    items(cell).filter(is_words).map(key).any(|word| {
+    // Google Contacts separates its labels with three colons.
+    let tags = items(cell).flat_map(|item| item.split(":::"));
+    tags.filter(is_words).map(key).any(|word| {
         let bare = AROUND_STOP_MARKS.trim(&word);
         is_mark(&word) || (bare.len() < word.len() && is_mark(bare))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stops_are_read_in_the_words_of_other_tools() {
+        for (name, cell, is_stop) in [
+            ("Fecha de baja", "2026-03-01", true),
+            ("Abgemeldet am", "01.03.2026", true),
+            ("Data de descadastro", "01/03/2026", true),
+            ("Statut", "Désabonnée", true),
+            ("Labels", "Unsubscribed ::: * myContacts", true),
+            ("Fecha de baja", "", false),
+            ("Correo", "desuscrito", false),
+        ] {
+            let column = ConsentColumn::named(name).unwrap_or(ConsentColumn::unknown(name));
+            let stops = matches!(column.read(cell), Some(Consent::Stopped | Consent::Denied));
+            assert_eq!(stops, is_stop, "{name}: {cell}");
+        }
+    }
 }

@@ -28,12 +28,13 @@ pub(super) static OPT_OUT: LazyLock<Words> = LazyLock::new(|| {
          do not contact, don't contact, do not message, do not \
          text, do not SMS, do not WhatsApp, do not send, do not disturb, DNC, DND, blacklist, \
          blacklisted, blocklist, blocklisted, suppressed, no contactar, no molestar, dado de \
-         baja, desuscrito, lista negra, não contatar, não contactar, não perturbe, não \
-         enviar, descadastrado, désabonné, désinscrit, ne pas contacter, abgemeldet, \
+         baja, dada de baja, desuscrito, desuscrita, lista negra, não contatar, não contactar, não perturbe, não \
+         enviar, descadastrado, descadastrada, descadastro, désabonné, désabonnée, désinscrit, \
+         désinscrite, ne pas contacter, abgemeldet, \
          Werbesperre, nicht kontaktieren, disiscritto, non contattare, afgemeld, abonelikten \
          çıktı, kara liste, berhenti berlangganan, jangan hubungi, отписался, отписан, \
          отписка, не беспокоить, إلغاء الاشتراك, ألغى الاشتراك, عدم الإزعاج, عدم التواصل, عدم \
-         الاتصال",
+         الاتصال, ملغي الاشتراك",
     )
 });
 
@@ -65,7 +66,7 @@ pub(super) static MEDIA: LazyLock<Words> =
 
 /// As in `Unsubscribed at`.
 pub(super) static TIMES: LazyLock<Words> =
-    LazyLock::new(|| Words::new("at, on, date, time, timestamp"));
+    LazyLock::new(|| Words::new("at, on, date, time, timestamp, fecha, data, am"));
 
 /// Names of columns that can have any state, also that of an order.
 pub(super) static STATUS: LazyLock<Words> = LazyLock::new(|| {
@@ -90,7 +91,8 @@ pub(super) static BLOCKED: LazyLock<Words> = LazyLock::new(|| {
     Words::new(
         "blocked, banned, stopped, block WhatsApp, WhatsApp block, block SMS, block messages, \
          block marketing, block broadcast, stop WhatsApp, stop SMS, stop messages, stop marketing, \
-         stop promotions, baja, bloqueado, bloquear, bloqué, gesperrt, bloccato, geblokkeerd, \
+         stop promotions, baja, bloqueado, bloqueada, bloquear, bloqué, bloquée, gesperrt, \
+         bloccato, geblokkeerd, \
          engellendi, diblokir, заблокирован, محظور, حظر, موقوف, إيقاف الرسائل",
     )
 });
@@ -99,7 +101,7 @@ pub(super) static BLOCKED: LazyLock<Words> = LazyLock::new(|| {
 pub(super) static STOP_MARKS: LazyLock<Words> = LazyLock::new(|| {
     Words::new(
         "stop, stopped, no WhatsApp, no SMS, no messages, no promotions, no offers, descadastrar, \
-         غير مشترك, إيقاف الرسائل",
+         blocked, غير مشترك, إيقاف الرسائل",
     )
 });
 
@@ -113,6 +115,17 @@ pub(super) static UNDECIDED: LazyLock<Words> = LazyLock::new(|| {
         "pending, unconfirmed, inactive, disabled, cleaned, archived, checked, unchecked, maybe, \
          pendiente, pendente, inactivo, inativo, inactif, en attente, inaktiv, ausstehend, \
          غير نشط, قيد الانتظار",
+    )
+});
+
+/// Words that make a refusal of a longer answer, such as "Do not allow".
+pub(super) static NEGATIONS: LazyLock<Words> =
+    LazyLock::new(|| Words::new("not, don't, nope, nicht"));
+
+/// Parts of names that ask for consent without a question mark.
+pub(super) static TOPICS: LazyLock<Words> = LazyLock::new(|| {
+    Words::new(
+        "offers, newsletter, ofertas, offres, Angebote, offerte, kampanya, zgoda, العروض, هل ترغب",
     )
 });
 

@@ -30,10 +30,22 @@ pub fn button_end(url: &str, value: &str) -> Result<String, Problem> {
     match given.strip_prefix(&own) {
         // The rest belongs to a link that works, so its `#`, `&` and `+` keep their meaning.
         Some(rest) if !rest.is_empty() => Ok(rest.replace(':', "%3A")),
-        None if !is_url(value) && !value.starts_with("www.") => Ok(encoded_end(value)),
+        None if !is_link(value) => Ok(encoded_end(value)),
         None if takes_link(address) => Ok(encoded_value(value)),
         _ => Err(problem::button_link_foreign(address)),
     }
+}
+
+/// Also recognizes a link without its scheme, such as `bit.ly/x`.
+fn is_link(value: &str) -> bool {
+    let host = value.split_once('/').map(|(host, _)| host);
+    let ending = host.and_then(|host| host.rsplit_once('.'));
+    let has_host = ending.is_some_and(|(name, ending)| {
+        !name.contains([' ', '?', '='])
+            && ending.len() > 1
+            && ending.bytes().all(|it| it.is_ascii_lowercase())
+    });
+    has_host || is_url(value) || value.starts_with("www.")
 }
 
 /// Returns whether an address ends with a parameter such as `?redirect=`.
@@ -56,6 +68,7 @@ mod tests {
     fn link_of_the_button_is_shortened_to_its_rest() {
         for (value, end) in [
             ("4711", "4711"),
+            ("v1.2/4711", "v1.2/4711"),
             ("bill.pdf #2", "bill.pdf%20%232"),
             ("https://shop.example/o/4711", "4711"),
             ("HTTP://WWW.Shop.Example/o/4711", "4711"),
@@ -65,6 +78,7 @@ mod tests {
         ] {
             assert_eq!(button_end(ORDER, value).as_deref(), Ok(end), "{value}");
         }
+        assert!(button_end(ORDER, "bit.ly/x").is_err());
     }
 
     #[test]

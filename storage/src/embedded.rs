@@ -70,7 +70,7 @@ pub struct EmbeddedConfig {
     pub clock: Arc<dyn Clock>,
     pub on_fatal: OnStoreFailed,
     /// Size of a log segment in bytes. Cannot change after the store was created. Tests use small
-    /// ones.
+    /// ones. With the default, a store that is created on a small disk gets half the size.
     pub segment_bytes: u64,
     /// Whether a new segment is filled with zeros. Otherwise, the file system is only asked to
     /// reserve its space. The files have the same content either way, so this can change at any

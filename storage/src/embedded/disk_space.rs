@@ -140,7 +140,7 @@ pub(super) struct SpaceMonitor {
     dir: PathBuf,
     watermarks: Watermarks,
     /// Size of the file system.
-    size: u64,
+    pub(super) size: u64,
     reading: RwLock<Reading>,
     /// Space that the running flush counts on.
     claimed: AtomicU64,

@@ -51,6 +51,29 @@ use writer::GroupWriter;
 /// has hundreds of segments.
 pub const SEGMENT_BYTES: u64 = 64 << 20;
 
+/// Size of a segment on a small disk. It still holds the largest record.
+const SMALL_SEGMENT_BYTES: u64 = 32 << 20;
+
+/// Size below which a disk is small. A full disk uses up three segments, and the log then needs two
+/// more before it accepts messages. With the usual size, that would be most of a disk of 400 MB.
+const SMALL_DISK_BYTES: u64 = 1 << 30;
+
+/// Returns the size of the segments of the log in `dir`, or for a new log the size that suits a
+/// disk of `disk_bytes`.
+pub(super) fn usual_segment_bytes(dir: &std::path::Path, disk_bytes: u64) -> Result<u64, LogError> {
+    let is_small = match LogFiles::read(dir)?.segments.first() {
+        // If the file cannot be read, opening the log reports that.
+        Some(first) => std::fs::metadata(dir.join(segment_name(*first)))
+            .is_ok_and(|file| file.len() == SMALL_SEGMENT_BYTES),
+        None => disk_bytes < SMALL_DISK_BYTES,
+    };
+    Ok(if is_small {
+        SMALL_SEGMENT_BYTES
+    } else {
+        SEGMENT_BYTES
+    })
+}
+
 /// Maximum payload of a record in bytes: a quarter of a segment. If a record does not fit into the
 /// rest of a segment, that rest stays unused. With this limit, the unused rest is small.
 pub const MAX_RECORD_BYTES: usize = 16 << 20;

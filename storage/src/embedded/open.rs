@@ -10,7 +10,9 @@ use zajil_model::id::{Epoch, Tick};
 use super::EmbeddedConfig;
 use super::disk_space::{MonitoredDisk, SpaceMonitor};
 use super::fjall_kv::FjallKv;
-use super::log::{AppendClass, FileLog, LogConfig, LogError, Lsn, NewRecord};
+use super::log::{
+    AppendClass, FileLog, LogConfig, LogError, Lsn, NewRecord, SEGMENT_BYTES, usual_segment_bytes,
+};
 use super::shared::{LogChunkSource, StoreInner};
 use crate::codec::{self, Record, encode_single};
 use crate::projection::{Positioned, Projection};
@@ -129,13 +131,17 @@ fn replay(
     let (applied, position) = projection.position();
     let on_fatal = Arc::clone(&config.on_fatal);
     let group_metrics = metrics::GroupMetrics::new();
+    let segment_bytes = match config.segment_bytes {
+        SEGMENT_BYTES => usual_segment_bytes(&config.dir.join(LOG), space_monitor.size)?,
+        chosen => chosen,
+    };
     let log = LogConfig {
-        segment_bytes: config.segment_bytes,
+        segment_bytes,
         direct: config.direct,
         min_lsn: Lsn(config.min_lsn),
         io: Arc::new(MonitoredDisk {
             monitor: Arc::clone(space_monitor),
-            segment_bytes: config.segment_bytes,
+            segment_bytes,
             zero_fill: config.zero_fill,
         }),
         failpoints: config.failpoints.clone(),

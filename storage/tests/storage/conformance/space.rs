@@ -199,6 +199,23 @@ fn log_reserves_its_space_with_and_without_zero_fill() {
 }
 
 #[test]
+fn small_disk_gets_small_segments_for_good() {
+    let dir = tempfile::tempdir().unwrap();
+    for disk in [400 * MIB, 1 << 40] {
+        let fatal = Arc::new(|reason: &str| panic!("the store failed: {reason}"));
+        let _store = EmbeddedStore::open(EmbeddedConfig {
+            zero_fill: false,
+            space: FakeSpace::of_size(disk),
+            ..EmbeddedConfig::new(dir.path(), Arc::new(Still), fatal)
+        })
+        .unwrap();
+
+        let first = fs::metadata(dir.path().join("log/000000000001.seg"));
+        assert_eq!(first.unwrap().len(), 32 * MIB);
+    }
+}
+
+#[test]
 fn low_disk_space_refuses_files_but_no_other_rows() {
     runtime().block_on(async {
         let (space, flushes) = (FakeSpace::new(), Arc::default());

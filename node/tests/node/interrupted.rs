@@ -32,7 +32,7 @@ fn only_a_command_without_changes_exits_with_five() {
     assert_eq!(error["error_code"], "outcome_unknown");
     assert!(error["message"].to_string().contains("create batch: done"));
     let next = error["continue_with"].as_str().unwrap();
-    let next = next.replace("zajil ", "").replace("FILE", "list.csv");
+    let next = next.replace("zajil ", "");
     assert_eq!(result(folder, &words(&next))["taken"], 2);
     let messages = result(folder, &words("message list"));
     assert_eq!(messages.as_array().map(Vec::len), Some(2));

@@ -27,7 +27,8 @@ pub struct AudienceOptions {
     /// cancelled, failed or expired. Can be repeated.
     #[arg(long, value_name = "ID:OUTCOME", value_parser = earlier_rows)]
     from_batch: Vec<NamedRows>,
-    /// Leave out the people of this group, also from a file. Can be repeated.
+    /// Leave out the people of this group, also from a file. Can be repeated. In `batch set`, the
+    /// exclusions that you name replace all earlier ones.
     #[arg(long, value_name = "NAME|ID", allow_negative_numbers = true)]
     exclude_group: Vec<String>,
     /// Leave out the people of these rows, which are named as in --from-batch. Can be repeated.
@@ -88,13 +89,21 @@ impl AudienceOptions {
     }
 
     /// Returns what a command must repeat to resume the upload.
-    pub(super) const fn usage(&self) -> &'static str {
-        match (self.from_batch.is_empty(), self.group.is_empty()) {
-            (true, true) => "FILE",
-            (true, false) => "--group GROUP",
-            (false, true) => "--from-batch ID:OUTCOME",
-            (false, false) => "--from-batch ID:OUTCOME --group GROUP",
-        }
+    pub(super) fn options(&self) -> impl Iterator<Item = String> {
+        let groups = self.group.iter().map(|name| format!("--group={name}"));
+        let batches = self.from_batch.iter().map(|rows| {
+            let button = rows.button.as_ref().map(|label| format!("={label}"));
+            let (outcome, button) = (rows.outcome.replace('_', "-"), button.unwrap_or_default());
+            format!("--from-batch={}:{outcome}{button}", rows.batch)
+        });
+        let flags = [
+            ("--with-attempts", self.with_attempts),
+            ("--again", self.again),
+        ];
+        let flags = flags.into_iter().filter(|(_, is_set)| *is_set);
+        groups
+            .chain(batches)
+            .chain(flags.map(|(flag, _)| flag.to_owned()))
     }
 
     fn rows(&self, batches: &[NamedRows], again: bool) -> Vec<Fields<EarlierRows>> {

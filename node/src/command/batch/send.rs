@@ -325,14 +325,32 @@ async fn create(client: &NodeClient, args: &SendArgs, body: Fields<NewBatch>) ->
     );
     // Without these options, the rows would have other numbers, or be sent at once.
     let options = [
-        Some(args.audience.usage().to_owned()),
-        (args.hidden_rows == HiddenRows::Include).then(|| "--hidden-rows include".to_owned()),
+        args.file.as_ref().map(|file| file.display().to_string()),
+        args.worksheet
+            .as_ref()
+            .map(|name| format!("--worksheet={name}")),
+        (args.hidden_rows == HiddenRows::Include).then(|| "--hidden-rows=include".to_owned()),
         args.draft.then(|| "--draft".to_owned()),
-        args.times.start().map(|at| format!("--start-at {at}")),
+        args.times.start().map(|at| format!("--start-at={at}")),
     ];
-    let options = options.into_iter().flatten().collect::<Vec<_>>().join(" ");
+    let options = args.audience.options().chain(options.into_iter().flatten());
+    let options = Vec::from_iter(options.map(for_shell)).join(" ");
     let resume = format!("zajil batch send {options} --resume {id}");
-    eprintln!("created batch {id}; to resume an interrupted upload: {resume}");
+    eprintln!(
+        "created batch {id}; to resume an interrupted upload: {}",
+        output::escaped_lines(&resume)
+    );
     client.changes.continue_with(resume);
     Ok(id)
+}
+
+/// Quotes a word unless a shell leaves it as it is.
+fn for_shell(word: String) -> String {
+    if word
+        .chars()
+        .all(|it| it.is_alphanumeric() || "-_=:./+".contains(it))
+    {
+        return word;
+    }
+    format!("'{}'", word.replace('\'', r"'\''"))
 }

@@ -79,6 +79,12 @@ async fn get_person(call: &Call<GetPerson>) -> Answer<PersonDetail> {
     let named = latest
         .iter()
         .find(|record| record.message.sender.name.is_some());
+    let is_capped = async |is_simulated| {
+        let caps = call.marketing_caps().for_numbers(is_simulated);
+        let reached = caps.are_reached(account, &search.addresses[..1], call.now());
+        reached.await.map(|reached| reached.contains(&true))
+    };
+    let capped = is_capped(true).await?;
     Ok(PersonDetail {
         name: name_of(call, &search.addresses, named).await?,
         moved_to: Box::pin(new_address(call, &address)).await?,
@@ -86,12 +92,8 @@ async fn get_person(call: &Call<GetPerson>) -> Answer<PersonDetail> {
         addresses: search.addresses.iter().map(Address::to_string).collect(),
         opt_outs: opt_outs.await?.into_iter().map(show_opt_out).collect(),
         possible_opt_out: possible::of_person(call, &address).await?,
-        capped: call
-            .marketing_caps()
-            .for_numbers(instances.iter().all(|instance| instance.is_simulated()))
-            .are_reached(account, &search.addresses[..1], call.now())
-            .await?
-            .contains(&true),
+        capped,
+        capped_by_simulation: capped && !is_capped(false).await?,
         windows: search.windows(&instances, &latest).await?,
         messages,
         next_cursor,

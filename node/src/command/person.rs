@@ -184,7 +184,9 @@ fn describe(person: PersonDetail) -> String {
             .chain(possible)
             .collect(),
     );
-    let capped = if person.capped {
+    let capped = if person.capped_by_simulation {
+        "marketing  skipped only on simulated numbers: their messages have filled the cap\n"
+    } else if person.capped {
         "marketing  skipped: the cap of the account is reached\n"
     } else {
         ""

@@ -26,7 +26,11 @@ fn preview_counts_and_report_explains_skipped_rows() {
     let id = result(&format!("{send} two.csv"))["id"].to_string();
 
     assert_eq!(preview["capped"], 1);
-    assert_eq!(result("person show +966501234562")["capped"], true);
+    let person = result("person show +966501234562");
+    assert_eq!(
+        [&person["capped"], &person["capped_by_simulation"]],
+        [true; 2]
+    );
     let report = zajil(folder.path(), &["batch", "report", &id]);
     let skipped: Vec<_> = report
         .lines()

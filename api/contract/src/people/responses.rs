@@ -35,9 +35,12 @@ pub struct PersonDetail {
     /// A reply that probably asks to stop, and waits for your decision.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub possible_opt_out: Option<PossibleOptOut>,
-    /// Whether the marketing cap of the account would skip a message now.
+    /// Whether the marketing cap of the account would skip a message now, on any of its numbers.
     #[serde(default)]
     pub capped: bool,
+    /// Whether only simulated numbers would skip it, because only they count simulated messages.
+    #[serde(default)]
+    pub capped_by_simulation: bool,
     /// Instances that may send the person free-form messages now, because the person wrote lately.
     pub windows: Vec<ReplyWindow>,
     /// Messages to and from the person, newest first.

@@ -5116,9 +5116,13 @@ export interface PersonDetail {
      */
     addresses: Array<string>;
     /**
-     * Whether the marketing cap of the account would skip a message now.
+     * Whether the marketing cap of the account would skip a message now, on any of its numbers.
      */
     capped?: boolean;
+    /**
+     * Whether only simulated numbers would skip it, because only they count simulated messages.
+     */
+    capped_by_simulation?: boolean;
     /**
      * Messages to and from the person, newest first.
      */

@@ -24,7 +24,8 @@ class PersonDetail(BaseModel):
     A person, under all their addresses.
     """ # noqa: E501
     addresses: List[StrictStr] = Field(description="The address that you asked for, then the phone numbers and user ids that WhatsApp has reported together with it.")
-    capped: Optional[StrictBool] = Field(default=None, description="Whether the marketing cap of the account would skip a message now.")
+    capped: Optional[StrictBool] = Field(default=None, description="Whether the marketing cap of the account would skip a message now, on any of its numbers.")
+    capped_by_simulation: Optional[StrictBool] = Field(default=None, description="Whether only simulated numbers would skip it, because only they count simulated messages.")
     messages: List[PersonMessage] = Field(description="Messages to and from the person, newest first.")
     moved_to: Optional[StrictStr] = Field(default=None, description="The new phone number or user id, if WhatsApp has announced that the person left this address.")
     name: Optional[StrictStr] = Field(default=None, description="Name of their contact, or else the one that they have chosen in WhatsApp. An API key gets the first only with `manage_contacts`.")
@@ -34,7 +35,7 @@ class PersonDetail(BaseModel):
     windows: List[ReplyWindow] = Field(description="Instances that may send the person free-form messages now, because the person wrote lately.")
     written_to: Optional[List[InstanceName]] = Field(default=None, description="Instances that got one of the person's last 50 messages, the latest first.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["addresses", "capped", "messages", "moved_to", "name", "next_cursor", "opt_outs", "possible_opt_out", "windows", "written_to"]
+    __properties: ClassVar[List[str]] = ["addresses", "capped", "capped_by_simulation", "messages", "moved_to", "name", "next_cursor", "opt_outs", "possible_opt_out", "windows", "written_to"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -144,6 +145,7 @@ class PersonDetail(BaseModel):
         _obj = cls.model_validate({
             "addresses": obj.get("addresses"),
             "capped": obj.get("capped"),
+            "capped_by_simulation": obj.get("capped_by_simulation"),
             "messages": [PersonMessage.from_dict(_item) for _item in obj["messages"]] if obj.get("messages") is not None else None,
             "moved_to": obj.get("moved_to"),
             "name": obj.get("name"),

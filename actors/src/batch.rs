@@ -91,6 +91,7 @@ pub use remote_upload::Upload;
 pub use replace::{KeptRows, Replacement, Revision};
 pub use reports::BatchEvents;
 pub(crate) use reports::BatchReporter;
+pub use restore::batches_with_groups;
 pub use retry::{RetryOption, RetryPlan, RetryRequest};
 pub use row_conversion::{NewRow, RowErrors};
 pub use row_notes::RowNotes;

@@ -8,8 +8,9 @@
 
 use std::collections::BTreeSet;
 
+use zajil_model::batch::BatchState;
 use zajil_model::batch::attempts::{Attempt, Relatives};
-use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome};
+use zajil_model::batch::audience::{Audience, EarlierRows, Inherited, RowOutcome};
 use zajil_model::batch::retry::RETRY_WITHIN;
 use zajil_model::id::BatchId;
 use zajil_storage::{StoreError, Table};
@@ -68,6 +69,40 @@ impl Batches {
         Ok(())
     }
 
+    /// Links a new batch that excludes those whom an earlier one has reached. That is another way to
+    /// send the rest of a campaign, so the same rule applies as for a copy of all its rows.
+    pub(super) async fn link_by_exclusion(&self, record: &BatchRecord) -> Result<(), BatchError> {
+        let is_reached =
+            |rows: &&EarlierRows| matches!(rows.outcome, RowOutcome::Delivered | RowOutcome::Read);
+        let reached = record.exclude.batches.iter().filter(is_reached);
+        let all_rows = reached.map(|rows| EarlierRows::of(rows.batch, RowOutcome::All));
+        let audience = Audience {
+            groups: Vec::new(),
+            batches: all_rows.collect(),
+        };
+        self.link_follow_up(record, &audience).await
+    }
+
+    /// Returns what a follow-up takes over from the batches whose unsent rows it copies.
+    pub(super) async fn inheritance(
+        &self,
+        record: &BatchRecord,
+        audience: &Audience,
+    ) -> Result<Inherited, BatchError> {
+        let mut inherited = Inherited::default();
+        for rows in &audience.batches {
+            let source = self.current_record(record.account, rows.batch).await?;
+            if inherits_definition(record, rows, &source) {
+                inherited.add(&Inherited {
+                    replaces: vec![rows.clone()],
+                    audience: source.checked_audience(),
+                    exclude: source.checked_exclusions(),
+                });
+            }
+        }
+        Ok(inherited)
+    }
+
     /// Lists an attempt with its source, and if it `inherits` them, with the ancestors of the source.
     /// An attempt gets rows only after this, so an interrupted request repeats it.
     pub(super) async fn link(
@@ -120,13 +155,27 @@ impl Batches {
 
 /// Whether a batch that takes these rows is an attempt of their batch.
 ///
-/// A batch that takes all rows for the same message is one, too, as long as a retry is possible: it
-/// does the work of that retry. A rehearsal on the simulated number reaches nobody, so it is none.
+/// A batch that takes all rows is one, too, if it has the same message or corrects a cancelled
+/// batch: it does the work of a retry, as long as that is possible. A rehearsal on the simulated
+/// number reaches nobody, so it is none.
 pub(super) fn is_attempt(record: &BatchRecord, rows: &EarlierRows, source: &BatchRecord) -> bool {
     let is_copy = rows.outcome == RowOutcome::All
         && record.life.created_at <= source.life.created_at + RETRY_WITHIN
-        && says_the_same(&source.text, &record.text);
+        && (says_the_same(&source.text, &record.text)
+            || source.life.state == BatchState::Cancelled);
     (is_copy || rows.outcome.is_unsent()) && (source.is_simulated() || !record.is_simulated())
+}
+
+/// Whether the copies of these rows are checked as their originals would have been.
+pub(super) fn inherits_definition(
+    record: &BatchRecord,
+    rows: &EarlierRows,
+    source: &BatchRecord,
+) -> bool {
+    rows.outcome.is_unsent()
+        && !rows.again
+        && source.is_checked()
+        && is_attempt(record, rows, source)
 }
 
 fn says_the_same(one: &BatchText, other: &BatchText) -> bool {

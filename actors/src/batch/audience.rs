@@ -9,7 +9,7 @@ use zajil_model::id::{AccountId, BatchId};
 use zajil_model::time::Timestamp;
 use zajil_storage::MessageRecord;
 
-use super::attempts::is_attempt;
+use super::attempts::{inherits_definition, is_attempt};
 use super::{
     BLOCK_BYTES, BLOCK_ROWS, BatchError, BatchRecord, Batches, Campaign, CellReader, KeptRows,
     ListOrder, NewRow, RowSource, UploadRow, store,
@@ -65,6 +65,8 @@ struct BatchSource<'a> {
     skips_held_rows: bool,
     /// Whether the rows that nobody has are taken as copies, of which only one is sent.
     is_attempt: bool,
+    /// The audience of the batch, if the copies are checked against it.
+    inherited: Option<Audience>,
     accepted: u64,
 }
 
@@ -164,6 +166,9 @@ impl<'a> AudienceReader<'a> {
                 campaign,
                 skips_held_rows: taker.is_some() && wanted.outcome.is_unsent() && !wanted.again,
                 is_attempt: taker.is_some_and(|taker| is_attempt(taker, wanted, &record)),
+                inherited: taker
+                    .filter(|taker| inherits_definition(taker, wanted, &record))
+                    .map(|_| record.checked_audience()),
                 accepted: progress.unwrap_or_default().accepted,
             }))));
         }
@@ -223,7 +228,11 @@ impl BatchSource<'_> {
                 content: None,
                 client_ref: message.client_ref.as_deref().map(str::to_owned),
             };
-            let mut row = copied(row, record.stored_since(), Some(SourceKind::Batch));
+            let from = match &self.inherited {
+                Some(audience) => message.copied_from.filter(|kind| audience.can_lose(*kind)),
+                None => Some(SourceKind::Batch),
+            };
+            let mut row = copied(row, record.stored_since(), from);
             row.source.copy_of = (self.is_attempt && is_free).then(|| record.original());
             block.push(row);
         }

@@ -14,10 +14,10 @@ use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
 use zajil_model::backoff::Backoff;
 use zajil_model::batch::BatchState;
-use zajil_model::batch::audience::{AudienceMode, SourceKind};
+use zajil_model::batch::audience::{Audience, AudienceMode, SourceKind};
 use zajil_model::batch::check::{Checked, CountedStart, TooManyPeople};
 use zajil_model::id::{AccountId, BatchId, Epoch};
-use zajil_model::problem::Problem;
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 
 use super::actor::{BatchActor, BatchMsg};
@@ -41,6 +41,9 @@ const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Interval at which such a request looks whether the check has ended. That reads only memory.
 const LOOK_INTERVAL: Duration = Duration::from_millis(10);
+
+/// Interval at which a check looks whether a restore was released. That also reads only memory.
+const RELEASE_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct CheckProgress {
@@ -71,8 +74,30 @@ impl BatchRecord {
         let can_lose = |kind| self.audience.can_lose(kind);
         self.rules.audience_mode != AudienceMode::Fixed
             && (!self.exclude.is_empty()
+                || !self.inherited.is_empty()
                 || can_lose(SourceKind::Group)
                 || can_lose(SourceKind::Batch))
+    }
+
+    /// Returns the sources to which the people of the batch must still belong.
+    pub(super) fn checked_audience(&self) -> Audience {
+        let mut audience = self.own_audience();
+        audience.add(&self.inherited.audience);
+        audience
+    }
+
+    pub(super) fn checked_exclusions(&self) -> Audience {
+        let mut exclude = self.exclude.clone();
+        exclude.add(&self.inherited.exclude);
+        exclude
+    }
+
+    /// Leaves out the sources whose definitions the batch has inherited.
+    fn own_audience(&self) -> Audience {
+        let mut audience = self.audience.clone();
+        let replaced = &self.inherited.replaces;
+        audience.batches.retain(|rows| !replaced.contains(rows));
+        audience
     }
 
     /// A retry has the definition of its first batch, but sends only to people of that batch.
@@ -154,6 +179,13 @@ impl BatchActor {
 
 impl Check {
     async fn attempt(&self) -> Option<Checked> {
+        // Until the release, the operator may still repeat the imports that a backup lacks.
+        if self.batches.0.ports.instances.is_sending_held() {
+            self.shared.check.lock().error = Some(problem::check_awaits_release().to_string());
+            let is_released = || !self.batches.0.ports.instances.is_sending_held();
+            wait_until(RELEASE_INTERVAL, is_released).await;
+            *self.shared.check.lock() = CheckProgress::default();
+        }
         let _permit = self.batches.0.checks.acquire().await;
         self.shared.check.lock().rows_processed = 0;
         let note = |error: BatchError| {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use rustc_hash::FxHashSet;
-use zajil_model::batch::audience::Audience;
+use zajil_model::batch::audience::{Audience, Inherited};
 use zajil_model::batch::{Batch, DEFAULT_ROW_TTL_SECONDS, MAX_INSTANCES, START_TOLERANCE};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::message::limits::{MIN_TTL_SECONDS, check_due, check_template, check_ttl};
@@ -106,6 +106,7 @@ impl NewBatch {
             recipient_column: self.recipient_column,
             life: Batch::draft(now),
             has_zones: self.rules.needs_zones(),
+            inherited: Inherited::default(),
             is_spread: true,
             rules: self.rules,
             pause_cause: None,
@@ -144,6 +145,6 @@ impl Batches {
             return Err(problem::id_taken().into());
         }
         notify::upload_file(&self.0.ports, record);
-        Ok(())
+        Box::pin(self.link_by_exclusion(record)).await
     }
 }

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use zajil_model::batch::CommandEffect;
-use zajil_model::batch::audience::{Audience, MAX_SOURCES_OF_BATCH};
+use zajil_model::batch::audience::{Audience, Inherited, MAX_SOURCES_OF_BATCH};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem;
 
@@ -26,9 +26,9 @@ impl Batches {
         record: &BatchRecord,
         audience: &Audience,
     ) -> Result<BatchView, BatchError> {
-        let view = self
-            .mark_copy(MarkCopy::new(record, audience, false))
-            .await?;
+        let mut request = MarkCopy::new(record, audience, false);
+        request.inherited = Box::pin(self.inheritance(record, audience)).await?;
+        let view = self.mark_copy(request).await?;
         Box::pin(self.link_follow_up(record, audience)).await?;
         Ok(view)
     }
@@ -51,6 +51,7 @@ impl Batches {
     ) -> Result<BatchView, BatchError> {
         let mut request = MarkCopy::new(record, audience, true);
         request.former_audience = Some(record.audience.clone());
+        request.inherited.clone_from(&record.inherited);
         self.mark_copy(request).await
     }
 
@@ -85,6 +86,9 @@ owner_request!(
         /// Set if the copy is undone: the sources that the batch had before.
         #[serde(default)]
         former_audience: Option<Audience>,
+        /// What the batch takes over with the audience, or what it had before a copy that is undone.
+        #[serde(default)]
+        inherited: Inherited,
         /// The number of commands that the batch had when the caller read it, as in
         /// [`RunBatchCommand::after`](super::command::RunBatchCommand::after).
         after: u64,
@@ -116,6 +120,7 @@ impl MarkCopy {
             audience: audience.clone(),
             is_done,
             former_audience: None,
+            inherited: Inherited::default(),
             after: record.life.commands,
         }
     }
@@ -141,11 +146,14 @@ impl MarkCopy {
                 record.life.revision += 1;
             }
         }
-        match &self.former_audience {
-            Some(former) => record.audience.clone_from(former),
-            None => record.audience.add(&self.audience),
+        if let Some(former) = &self.former_audience {
+            record.audience.clone_from(former);
+            record.inherited.clone_from(&self.inherited);
+        } else {
+            record.audience.add(&self.audience);
+            record.inherited.add(&self.inherited);
         }
-        if record.audience.sources() > MAX_SOURCES_OF_BATCH {
+        if record.audience.sources() + record.inherited.audience.sources() > MAX_SOURCES_OF_BATCH {
             return Err(problem::too_many_sources(MAX_SOURCES_OF_BATCH).into());
         }
         Ok(CommandEffect::Changed)

@@ -167,6 +167,9 @@ pub trait BatchInstances: Send + Sync + fmt::Debug {
         None
     }
 
+    /// Whether the node sends nothing, because its restore is not released.
+    fn is_sending_held(&self) -> bool;
+
     /// Gives rows the status `failed` with these reasons, unless they are settled or being sent.
     /// Returns when that is durable. Repeated calls change nothing.
     async fn skip_rows(

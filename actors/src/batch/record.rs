@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use zajil_model::advice::Advice;
 pub use zajil_model::batch::Duplicates;
-use zajil_model::batch::audience::Audience;
+use zajil_model::batch::audience::{Audience, Inherited};
 use zajil_model::batch::auto_pause::PauseCause;
 use zajil_model::batch::retry::RetryOf;
 use zajil_model::batch::{Batch, BatchRules, BatchState};
@@ -169,6 +169,9 @@ pub struct BatchRecord {
     /// Whether rows are queued by the zones of their recipients. It cannot change once there are rows.
     #[serde(default)]
     pub has_zones: bool,
+    /// Stored from format 5 on.
+    #[serde(default, skip_serializing_if = "Inherited::is_empty")]
+    pub inherited: Inherited,
     /// Whether its refused rows, and its entry in the list of unfinished batches, are spread over
     /// partitions. False for batches of version 0.3 or earlier.
     #[serde(default)]

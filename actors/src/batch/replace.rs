@@ -13,7 +13,7 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use zajil_model::batch::audience::Audience;
+use zajil_model::batch::audience::{Audience, Inherited};
 use zajil_model::batch::{Batch, BatchCommand, BatchState, CommandEffect};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem::{self, Problem};
@@ -89,6 +89,7 @@ impl Batches {
             text: revision.text,
             audience: revision.audience,
             exclude: revision.exclude,
+            inherited: Inherited::default(),
             start_at: None,
             // The file of the batch is kept for a time that counts from the first creation.
             life: Batch::draft(old.life.created_at),

@@ -47,6 +47,18 @@ pub(crate) fn merge(row: Versions<'_>) -> Option<Vec<u8>> {
     }
 }
 
+/// Returns the unfinished batches whose checks read groups of contacts.
+pub async fn batches_with_groups(rows: &dyn RowStore) -> Result<Vec<BatchId>, StoreError> {
+    let reads_groups = |record: &BatchRecord| {
+        let sources = [record.checked_audience(), record.checked_exclusions()];
+        record.is_checked()
+            && !record.life.state.is_ended()
+            && sources.iter().any(|sources| !sources.groups.is_empty())
+    };
+    let records = records_where(rows, reads_groups).await?;
+    Ok(records.iter().map(|record| record.id).collect())
+}
+
 /// Marks the batches of a backup as unconfirmed. No actor may run yet.
 pub(crate) async fn mark_unconfirmed(
     rows: &dyn RowStore,

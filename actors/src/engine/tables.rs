@@ -161,6 +161,8 @@ const SETTINGS: &[Declaration] = &[
     directory::channel_templates::REJECTIONS.declaration,
     directory::channel_templates::TEMPLATES.declaration,
     directory::channel_warnings::WARNINGS.declaration,
+    // Later batches name their groups by id, so a repeated import must find the same ids.
+    directory::contacts::groups::GROUPS.declaration,
     directory::instances::ACCOUNTS.declaration,
     directory::instances::INSTANCES.declaration,
     directory::instances::NAMES.declaration,
@@ -188,7 +190,6 @@ const CONTACTS: &[Declaration] = &[
     directory::contacts::earlier::ALL_INDEXED.declaration,
     directory::contacts::earlier::PROGRESS.declaration,
     directory::contacts::generations::STARTS.declaration,
-    directory::contacts::groups::GROUPS.declaration,
     directory::contacts::index::MEMBERS.declaration,
     directory::contacts::index::SIZES.declaration,
     directory::contacts::partitions::FIRST.declaration,

@@ -17,6 +17,10 @@ use crate::media::upload_ahead::UploadAhead;
 
 #[async_trait]
 impl BatchInstances for Instances {
+    fn is_sending_held(&self) -> bool {
+        self.node.is_sending_held()
+    }
+
     fn part_grew(&self, instance: InstanceId, batch: BatchId) {
         if self.node.shard_router.ownership().owns(instance.shard()) {
             return self.notify_in_background(instance, batch);

@@ -130,6 +130,42 @@ async fn all_rows_are_sent_again_with_a_warning() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn rest_that_was_sent_in_another_way_is_not_advised() {
+    let server = TestServer::new().await;
+    let [copied, excluded] = [
+        cancelled(&server, GUESTS).await,
+        cancelled(&server, GUESTS).await,
+    ];
+    let corrected = create(&server, batch("Corrected")).await;
+    take(&server, corrected, rows_of(copied, "all")).await;
+    let mut others = batch("Hi");
+    others["exclude"] = rows_of(excluded, "delivered");
+    let same_list = filled(&server, others, GUESTS).await;
+
+    for (first, rest) in [(copied, corrected), (excluded, same_list)] {
+        assert_eq!(send(&server, rest).await, 7);
+        assert_eq!(show(&server, first).await["retry_options"], json!([]));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn kept_duplicate_that_a_follow_up_skips_stays_unsent() {
+    let server = TestServer::new().await;
+    let mut keeping = batch("For {{name}}");
+    keeping["duplicates"] = json!("keep");
+    let children = "phone,name\n+966501234561,Ali\n+966501234561,Sara\n";
+    let first = filled(&server, keeping, children).await;
+    command(&server, first, "cancel").await;
+    let follow_up = create(&server, batch("For {{name}}")).await;
+    take(&server, follow_up, rows_of(first, "cancelled")).await;
+    assert_eq!(send(&server, follow_up).await, 1);
+
+    let rest = retry(&server, first, json!({ "reasons": ["cancelled"] })).await;
+
+    assert_eq!(send(&server, rest.unwrap()).await, 1);
+}
+
+#[tokio::test(start_paused = true)]
 async fn results_with_attempts_count_each_row_once() {
     let server = TestServer::new().await;
     let (first, retry) = retried(&server).await;

@@ -233,6 +233,30 @@ async fn retry_skips_those_who_have_left_and_adds_nobody() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn follow_up_skips_those_who_have_left_its_campaign() {
+    let server = with_club(4).await;
+    let first = to_club(&server, json!({})).await;
+    post(&server, first, "cancel", json!({})).await;
+    let draft = create(&server, batch("Helo")).await;
+    take(&server, draft, rows_of(first, "cancelled")).await;
+    let changed = post(&server, draft, "replace", json!({ "content": "Hello" })).await;
+    let rest = BatchId::new(changed.data()["id"].as_u64().unwrap()).unwrap();
+
+    server.delete(&contact_path(&server, 2).await).await;
+    change_group(&server, BUYERS, "add", 3).await;
+    change_group(&server, CLUB, "remove", 4).await;
+    post(&server, rest, "start", json!({})).await;
+
+    let expected = [
+        "01 sent",
+        "02 contact_deleted",
+        "03 excluded",
+        "04 left_group",
+    ];
+    assert_eq!(fates(&server, rest).await, expected);
+}
+
+#[tokio::test(start_paused = true)]
 async fn start_above_its_limit_is_refused_and_changes_no_row() {
     let server = with_club(3).await;
     let id = to_club(&server, json!({ "audience_mode": "growing" })).await;

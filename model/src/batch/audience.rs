@@ -25,6 +25,16 @@ pub struct Audience {
     pub batches: Vec<EarlierRows>,
 }
 
+/// The definitions of the batches whose unsent rows a follow-up has copied. Its check applies them,
+/// so that somebody who has left the audience of a campaign does not get its rest.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Inherited {
+    /// The sources of the follow-up for which these definitions stand.
+    pub replaces: Vec<EarlierRows>,
+    pub audience: Audience,
+    pub exclude: Audience,
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EarlierRows {
     pub batch: BatchId,
@@ -105,6 +115,18 @@ impl Audience {
             SourceKind::Group => !self.groups.is_empty(),
             SourceKind::Batch => self.batches.iter().any(|rows| rows.outcome.is_reaction()),
         }
+    }
+}
+
+impl Inherited {
+    pub const fn is_empty(&self) -> bool {
+        self.replaces.is_empty()
+    }
+
+    pub fn add(&mut self, other: &Self) {
+        add_missing(&mut self.replaces, &other.replaces);
+        self.audience.add(&other.audience);
+        self.exclude.add(&other.exclude);
     }
 }
 

@@ -106,7 +106,7 @@ async fn dropped_list_pauses_and_is_retried() -> Result<()> {
     let (_, report) = zajil_batch(&scenario, &["report", id]).await?;
     // The report ends with the first row, which is on line 2 of the list.
     assert!(
-        report.trim_end().ends_with(",dropped,135000,0,2,,,,,,"),
+        report.trim_end().ends_with(",dropped,135000,0,2,,,,,,,"),
         "{report}"
     );
     Ok(())

@@ -243,9 +243,11 @@ fn breaking_changes(version: &str, file: &str, today: &Interface) -> Result<Vec<
     };
     if EXCUSED_VERSIONS.contains(&version) {
         changes.retain(|change| !INTENDED_CHANGES.contains(&change.as_str()));
-        changes.retain(|change| !adds_only(NEW_WORDS, change));
+        changes.retain(|change| !adds_only(&[NEW_WORDS, WORDS_AFTER_0_4].concat(), change));
     }
     changes.retain(|change| !adds_only(WORDS_AFTER_0_4, change));
+    // The body is optional, and one without `max_people` is ignored as before.
+    changes.retain(|change| !change.ends_with("/start body: absent → application/json BatchStart"));
     // The quick build has no linked phones, so only the full build checks their metrics.
     changes.retain(|change| cfg!(feature = "full") || !change.starts_with("zajil_web_"));
     let named = |change: &String| format!("{version}/{file}: {change}");

@@ -225,7 +225,10 @@ impl Campaign {
             self.list_of(&self.members[member]),
             self.list_of(self.batch()),
         );
-        let skips_duplicates = self.members[list].duplicates == Duplicates::Skip;
+        // In a batch that keeps duplicates, each row of a person is a message of its own.
+        let skips_duplicates = [list, own_list]
+            .iter()
+            .all(|&list| self.members[list].duplicates == Duplicates::Skip);
         for row in rows {
             let mut standing = Standing::of(&row.state);
             if !standing.is_free() {

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use rustc_hash::FxHashMap;
-use zajil_model::batch::audience::SourceKind;
+use zajil_model::batch::audience::{Audience, SourceKind};
 use zajil_model::batch::check::Standing;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::phone::Phone;
@@ -75,7 +75,10 @@ impl Check {
     pub(super) async fn read_findings(&self) -> Result<Findings, BatchError> {
         let mut findings = self.read_waiting_rows().await?;
         if self.seeks_new_members() || findings.all_rows().any(|row| row.source.is_some()) {
-            self.read_sources(&mut findings).await?;
+            let (own, inherited) = (self.record.own_audience(), &self.record.inherited.audience);
+            self.read_sources(&own, self.seeks_new_members(), &mut findings)
+                .await?;
+            self.read_sources(inherited, false, &mut findings).await?;
         }
         if self.record.is_checked() && !findings.people.is_empty() {
             self.read_exclusions(&mut findings).await?;
@@ -108,9 +111,9 @@ impl Check {
             batch: Some(record.id),
             ..ListFilter::default()
         };
-        let judged = [SourceKind::Group, SourceKind::Batch].map(|kind| {
-            Some(kind).filter(|_| record.is_checked() && record.audience.can_lose(kind))
-        });
+        let audience = record.checked_audience();
+        let judged = [SourceKind::Group, SourceKind::Batch]
+            .map(|kind| Some(kind).filter(|_| record.is_checked() && audience.can_lose(kind)));
         let mut request = ListRequest::new(filter, None, BLOCK_ROWS);
         let mut findings = Findings::default();
         loop {
@@ -150,14 +153,19 @@ impl Check {
         }
     }
 
-    async fn read_sources(&self, findings: &mut Findings) -> Result<(), BatchError> {
+    async fn read_sources(
+        &self,
+        audience: &Audience,
+        seeks_new_members: bool,
+        findings: &mut Findings,
+    ) -> Result<(), BatchError> {
         let (account, wording) = (self.record.account, Wording::parse(&self.record.text));
         let opt_outs = self.batches.0.ports.opt_outs.suppressions(account).await?;
-        let reader = self.batches.read_audience(account, &self.record.audience);
+        let reader = self.batches.read_audience(account, audience);
         let mut reader = reader.for_exclusion();
         while let Some(block) = self.next_people(&mut reader).await? {
             for (row, person) in block {
-                if !findings.note(&person, Standing::Member) && self.seeks_new_members() {
+                if !findings.note(&person, Standing::Member) && seeks_new_members {
                     let standing = self.standing_without_row(&row, &wording, &opt_outs);
                     findings.people.insert(person.key(), standing);
                 }
@@ -196,9 +204,8 @@ impl Check {
     }
 
     async fn read_exclusions(&self, findings: &mut Findings) -> Result<(), BatchError> {
-        let reader = self
-            .batches
-            .read_audience(self.record.account, &self.record.exclude);
+        let exclude = self.record.checked_exclusions();
+        let reader = self.batches.read_audience(self.record.account, &exclude);
         let mut reader = reader.for_exclusion();
         while let Some(block) = self.next_people(&mut reader).await? {
             for (_, person) in block {

@@ -53,7 +53,8 @@ impl KeptRows {
         {
             let (message, from) = (record.message(), record.message().copied_from);
             let is_kept = from.is_none_or(|kind| kind == SourceKind::Group && self.keeps_groups);
-            if !is_kept || record.state.status.is_settled() {
+            // The rows of an attempt are chosen again, whatever their original came from.
+            if !is_kept || message.copy_of.is_some() || record.state.status.is_settled() {
                 continue;
             }
             let cells = self.cells.take(message).await?;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::json;
+use zajil_actors::batch::batches_with_groups;
 use zajil_actors::directory::{NewContact, NewKey, Permission};
 use zajil_actors::engine::tables;
 use zajil_actors::restore::{OldStore, Part};
@@ -24,7 +25,7 @@ use zajil_transport::{Quality, TransportEvent};
 
 use super::daily_limit::gets_code;
 use super::{RATE, seconds};
-use crate::support::batches::rows;
+use crate::support::batches::{club, copy_audience, new_batch, rows};
 use crate::support::people::{inbound_page, nth_person, report, suppresses, written};
 use crate::support::simulated_receiver::SimulatedReceiver;
 use crate::support::{World, per_second, phone};
@@ -493,4 +494,39 @@ async fn damaged_later_messages_are_named_and_not_sent() {
 
     assert_eq!((carried.lost, carried.lost_from), (3, BTreeSet::from([id])));
     assert_eq!(site.sent(), 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn audience_is_checked_after_the_repeated_import() {
+    let mut site = Site::new().await;
+    site.back_up().await;
+    let (account, engine) = (site.world.account, &site.world.engine);
+    let named = engine
+        .directory()
+        .name_contact_group(account, Some(5), "Club".to_owned());
+    named.await.unwrap();
+    let (_, audience) = club(engine.directory(), account, 3).await;
+    let mut new = new_batch(std::slice::from_ref(&site.world.instance));
+    new.start_at = Some(site.world.clock.now() + Duration::from_secs(60));
+    let id = engine
+        .batches()
+        .create(account, new)
+        .await
+        .unwrap()
+        .record
+        .id;
+    copy_audience(engine.batches(), account, id, &audience).await;
+    site.restore().await;
+    site.carry_over().await;
+    seconds(60).await;
+
+    let engine = &site.world.engine;
+    club(engine.directory(), account, 3).await;
+    engine.restore().release(false).await.unwrap();
+    seconds(15).await;
+
+    assert_eq!(site.world.whatsapp.frames().len(), 3);
+    let groups = engine.directory().contact_groups(account).await.unwrap();
+    assert_eq!(groups[0].name, "Club");
+    assert_eq!(batches_with_groups(&*site.old).await, Ok(vec![id]));
 }

@@ -42,6 +42,10 @@ pub(crate) struct Listeners {
 
 #[async_trait]
 impl BatchInstances for Listeners {
+    fn is_sending_held(&self) -> bool {
+        false
+    }
+
     fn part_grew(&self, _instance: InstanceId, _batch: BatchId) {
         *self.grew.lock() += 1;
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, bail, ensure};
 use parking_lot::Mutex;
+use zajil_actors::batch::batches_with_groups;
 use zajil_actors::directory::stored_accounts;
 use zajil_actors::engine::tables;
 use zajil_actors::opt_outs::OptOutList;
@@ -132,6 +133,15 @@ async fn everything(
         );
     }
     note(client, OUTCOMES_SOURCE, true).await?;
+    let dependent = batches_with_groups(&**store).await?;
+    if !dependent.is_empty() {
+        output::warning(&format!(
+            "contacts are as in the backup, and these batches check their groups after the \
+             release: {}; repeat your later imports and removals first, or they will skip people \
+             who have joined since, and write to people who were excluded since",
+            output::shown(&dependent)
+        ));
+    }
     Ok(total)
 }
 

@@ -97,6 +97,7 @@ impl InstanceState {
                 tracing::warn!(instance = %self.me.id(), %error, "cannot write outcomes yet");
                 self.housekeeping.forget_checkpoint();
                 self.notes.forget_written();
+                content.outcomes.retain(|outcome| self.may_repeat(outcome));
                 self.outcomes.on_failed(content, mono);
                 continue;
             }
@@ -108,6 +109,19 @@ impl InstanceState {
             self.outcomes.on_durable(content);
         }
         self.outcomes.reuse(results);
+    }
+
+    /// Whether an outcome of a failed append is still true. `Due` and `Refused` say that a message
+    /// waits unsent. If it has had another attempt meanwhile, a repetition would hide that attempt,
+    /// and the next owner would send the message again.
+    fn may_repeat(&self, outcome: &Outcome) -> bool {
+        let is_unsent = |entry: &WindowEntry<QueuedMessage>| !entry.item.doubtful;
+        match outcome.event {
+            MessageEvent::Due | MessageEvent::Refused { .. } => {
+                self.window.get(outcome.id).is_some_and(is_unsent)
+            }
+            _ => true,
+        }
     }
 
     /// Appends outcomes that cannot wait. Called after each mailbox message. Requests a

@@ -8,7 +8,6 @@
 
 use std::collections::BTreeSet;
 
-use zajil_model::batch::BatchState;
 use zajil_model::batch::attempts::{Attempt, Relatives};
 use zajil_model::batch::audience::{Audience, EarlierRows, Inherited, RowOutcome};
 use zajil_model::batch::retry::RETRY_WITHIN;
@@ -155,14 +154,12 @@ impl Batches {
 
 /// Whether a batch that takes these rows is an attempt of their batch.
 ///
-/// A batch that takes all rows is one, too, if it has the same message or corrects a cancelled
-/// batch: it does the work of a retry, as long as that is possible. A rehearsal on the simulated
-/// number reaches nobody, so it is none.
+/// A batch that takes all rows for the same message is one, too, as long as a retry is possible: it
+/// does the work of that retry. A rehearsal on the simulated number reaches nobody, so it is none.
 pub(super) fn is_attempt(record: &BatchRecord, rows: &EarlierRows, source: &BatchRecord) -> bool {
     let is_copy = rows.outcome == RowOutcome::All
         && record.life.created_at <= source.life.created_at + RETRY_WITHIN
-        && (says_the_same(&source.text, &record.text)
-            || source.life.state == BatchState::Cancelled);
+        && says_the_same(&source.text, &record.text);
     (is_copy || rows.outcome.is_unsent()) && (source.is_simulated() || !record.is_simulated())
 }
 

@@ -130,22 +130,16 @@ async fn all_rows_are_sent_again_with_a_warning() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn rest_that_was_sent_in_another_way_is_not_advised() {
+async fn rest_that_was_sent_by_an_exclusion_is_not_advised() {
     let server = TestServer::new().await;
-    let [copied, excluded] = [
-        cancelled(&server, GUESTS).await,
-        cancelled(&server, GUESTS).await,
-    ];
-    let corrected = create(&server, batch("Corrected")).await;
-    take(&server, corrected, rows_of(copied, "all")).await;
+    let first = cancelled(&server, GUESTS).await;
     let mut others = batch("Hi");
-    others["exclude"] = rows_of(excluded, "delivered");
+    others["exclude"] = rows_of(first, "delivered");
     let same_list = filled(&server, others, GUESTS).await;
 
-    for (first, rest) in [(copied, corrected), (excluded, same_list)] {
-        assert_eq!(send(&server, rest).await, 7);
-        assert_eq!(show(&server, first).await["retry_options"], json!([]));
-    }
+    assert_eq!(send(&server, same_list).await, 7);
+
+    assert_eq!(show(&server, first).await["retry_options"], json!([]));
 }
 
 #[tokio::test(start_paused = true)]

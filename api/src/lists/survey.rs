@@ -71,6 +71,13 @@ impl SurveyedColumn {
         let has_unread = values.any(|value| !value.is_empty() && effect(kind, value).is_none());
         // A tag that leaves its row out does not turn the other tags into answers.
         let counts = |value: &str| effect(kind, value) != Some(Consent::Denied);
-        has_unread && (kind.is_certain() || self.values.look_like_answers(&self.name, counts))
+        // A service batch does not obey a mark such as `Blocked`, however the column looks.
+        let is_passed_mark = |value: &String| {
+            kind.read(value) == Some(Consent::Stopped) && effect(kind, value).is_none()
+        };
+        has_unread
+            && (kind.is_certain()
+                || self.values.first().iter().any(is_passed_mark)
+                || self.values.look_like_answers(&self.name, counts))
     }
 }

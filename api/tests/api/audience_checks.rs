@@ -11,7 +11,6 @@ use crate::audiences::{
     batch, campaign, cancel_and_retry, create, filled, join_group, messages, rows_of, take,
 };
 use crate::batches::upload;
-use crate::people::receive;
 use crate::support::{TestResponse, TestServer};
 
 pub(crate) const CLUB: i64 = 5;
@@ -202,19 +201,17 @@ async fn other_sources_and_lists_keep_their_people() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn exclusion_covers_a_linked_address() {
-    let server = with_club(1).await;
-    for phone in [966_501_110_101_u64, 966_501_110_177] {
-        receive(&server, json!({ "phone": phone, "user": "SA.77" }), "Hi").await;
-    }
+async fn exclusion_covers_another_address_of_the_person() {
+    let server = with_club(0).await;
     let mut new = batch("Hi");
     new["exclude"] = json!({ "group_id": BUYERS });
-    let id = filled(&server, new, "phone\n+966501110177\n").await;
+    let id = filled(&server, new, "phone\n+22997123456\n").await;
 
-    change_group(&server, BUYERS, "add", 1).await;
+    // Benin has put 01 in front of its numbers.
+    join_group(&server, "+2290197123456", "Buyer", BUYERS).await;
     post(&server, id, "start", json!({})).await;
 
-    assert_eq!(fates(&server, id).await, ["77 excluded"]);
+    assert_eq!(fates(&server, id).await, ["56 excluded"]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -145,7 +145,8 @@ def forward(own: Parameters) -> str:
 
 def body_model(method: ast.FunctionDef) -> str | None:
     types = (plain(it.annotation) for it in method.args.args if it.arg == "body")
-    return next((name for name in types if name in CLASSES), None)
+    names = (it.removeprefix("Optional[").removesuffix("]") for it in types)
+    return next((name for name in names if name in CLASSES), None)
 
 
 def parameters(method: ast.FunctionDef) -> Parameters:

@@ -2,9 +2,11 @@
 writes it to standard output.
 
 - The parameter for each request body gets the name `body`.
+- Each body is required, as in the released clients, except that of `start_batch`, which came later.
 - Recipient lists and the content of media get the type of a file, because they may be binary.
 - If a request accepts either a plain file or a form with the file, the form is removed.
-- Fields that were added to a form come last, because Python programs may pass arguments by position.
+- Fields and parameters that were added later come last, because Python programs may pass arguments
+  by position.
 - Each paged list gets `x-iterator`: the name of its iterator, and the field and type of its entries.
 - Webhook events are removed: event_types.py writes their types.
 - The version becomes that of the API, so that a release of Zajil alone does not change the clients.
@@ -46,12 +48,14 @@ form = "multipart/form-data"
 for path in document["paths"].values():
     for operation in path.values():
         mark_paged_list(operation)
+        operation.get("parameters", []).sort(key=lambda it: it.get("name") == "only")
         for response in operation["responses"].values():
             if "*/*" in response.get("content", {}):
                 response["content"]["*/*"]["schema"] = file
         if "requestBody" not in operation:
             continue
         operation["x-codegen-request-body-name"] = "body"
+        operation["requestBody"]["required"] = operation["operationId"] != "start_batch"
         kinds = operation["requestBody"]["content"]
         if form in kinds and len(kinds) > 1:
             schema = kinds.pop(form)["schema"]["$ref"]

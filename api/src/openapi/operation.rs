@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use zajil_contract::envelope::Failure;
 use zajil_contract::route::{
-    Access, Content, DASHBOARD, Description, INTEGRATION, Parameter, RouteInfo, Schemas,
+    Access, BodyKind, Content, DASHBOARD, Description, INTEGRATION, Parameter, RouteInfo, Schemas,
 };
 
 use super::{KEY, SESSION};
@@ -79,7 +79,7 @@ pub(super) fn describe(
         operation["parameters"] = parameters.into();
     }
     for body in about.body {
-        operation["requestBody"]["required"] = true.into();
+        operation["requestBody"]["required"] = (route.body != BodyKind::OptionalJson).into();
         operation["requestBody"]["content"][body.media_type] = content(body, schemas);
     }
     if let Some(about_body) = about.about_body {

@@ -263,9 +263,9 @@ class BatchesResource(BatchesApi):
     def start_batch(
         self,
         id: int,
+        idempotency_key: Optional[str] = None,
         *,
         max_people: Optional[int] = ...,
-        idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
@@ -278,8 +278,8 @@ class BatchesResource(BatchesApi):
     def start_batch(
         self,
         id: int,
-        body: BatchStart,
         idempotency_key: Optional[str] = None,
+        body: Optional[BatchStart] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
@@ -757,9 +757,9 @@ class AsyncBatchesResource:
     async def start_batch(
         self,
         id: int,
+        idempotency_key: Optional[str] = None,
         *,
         max_people: Optional[int] = ...,
-        idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
@@ -772,8 +772,8 @@ class AsyncBatchesResource:
     async def start_batch(
         self,
         id: int,
-        body: BatchStart,
         idempotency_key: Optional[str] = None,
+        body: Optional[BatchStart] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
@@ -1286,11 +1286,11 @@ class AsyncContactsResource:
         body: Union[bytes, str, Tuple[str, bytes]],
         group_id: Optional[int] = None,
         recipient_column: Optional[str] = None,
-        only: Optional[List[str]] = None,
         worksheet: Optional[str] = None,
         country: Optional[str] = None,
         hidden_rows: Optional[Union[HiddenRows, Literal['skip', 'include']]] = None,
         update_names: Optional[bool] = None,
+        only: Optional[List[str]] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
@@ -1298,7 +1298,7 @@ class AsyncContactsResource:
         _host_index: int = 0,
     ) -> ImportedResponse:
         'Adds all people of a list as contacts, and to a group.'
-        return await self._threads.wrap(self._resource.import_contacts)(body=body, group_id=group_id, recipient_column=recipient_column, only=only, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return await self._threads.wrap(self._resource.import_contacts)(body=body, group_id=group_id, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, only=only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
     async def list_contact_groups(
         self,
@@ -1379,11 +1379,11 @@ class AsyncContactsResource:
         body: Union[bytes, str, Tuple[str, bytes]],
         group_id: Optional[int] = None,
         recipient_column: Optional[str] = None,
-        only: Optional[List[str]] = None,
         worksheet: Optional[str] = None,
         country: Optional[str] = None,
         hidden_rows: Optional[Union[HiddenRows, Literal['skip', 'include']]] = None,
         update_names: Optional[bool] = None,
+        only: Optional[List[str]] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
@@ -1391,7 +1391,7 @@ class AsyncContactsResource:
         _host_index: int = 0,
     ) -> ImportedResponse:
         'Shows what an import of contacts would do.'
-        return await self._threads.wrap(self._resource.preview_contact_import)(body=body, group_id=group_id, recipient_column=recipient_column, only=only, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return await self._threads.wrap(self._resource.preview_contact_import)(body=body, group_id=group_id, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, only=only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
     @overload
     async def remove_from_contact_group(
@@ -3506,10 +3506,10 @@ class AsyncSuppressionsResource:
         scope: Optional[Union[OptOutScope, Literal['all', 'marketing']]] = None,
         reason: Optional[str] = None,
         recipient_column: Optional[str] = None,
-        only: Optional[List[str]] = None,
         worksheet: Optional[str] = None,
         country: Optional[str] = None,
         hidden_rows: Optional[Union[HiddenRows, Literal['skip', 'include']]] = None,
+        only: Optional[List[str]] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
@@ -3517,7 +3517,7 @@ class AsyncSuppressionsResource:
         _host_index: int = 0,
     ) -> ImportedResponse:
         'Opts out all recipients of a list.'
-        return await self._threads.wrap(self._resource.import_suppressions)(body=body, scope=scope, reason=reason, recipient_column=recipient_column, only=only, worksheet=worksheet, country=country, hidden_rows=hidden_rows, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return await self._threads.wrap(self._resource.import_suppressions)(body=body, scope=scope, reason=reason, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, only=only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
     @overload
     async def lift_doubtful_opt_out(

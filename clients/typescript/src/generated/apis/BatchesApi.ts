@@ -254,13 +254,13 @@ export interface StartBatchRequest {
      */
     id: number;
     /**
-     * 
-     */
-    body: BatchStart;
-    /**
      * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
      */
     idempotencyKey?: string;
+    /**
+     * 
+     */
+    body?: BatchStart;
 }
 
 export interface TestBatchRequest {
@@ -1313,13 +1313,6 @@ export class BatchesApi extends runtime.BaseAPI {
             throw new runtime.RequiredError(
                 'id',
                 'Required parameter "id" was null or undefined when calling startBatch().'
-            );
-        }
-
-        if (requestParameters['body'] == null) {
-            throw new runtime.RequiredError(
-                'body',
-                'Required parameter "body" was null or undefined when calling startBatch().'
             );
         }
 

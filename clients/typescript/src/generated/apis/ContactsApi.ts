@@ -94,10 +94,6 @@ export interface ImportContactsRequest {
      */
     recipient_column?: string;
     /**
-     * Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
-     */
-    only?: Array<string>;
-    /**
      * Name of the worksheet, if several have phone numbers
      */
     worksheet?: string;
@@ -113,6 +109,10 @@ export interface ImportContactsRequest {
      * Whether existing contacts get the names of the list. Default: false
      */
     update_names?: boolean;
+    /**
+     * Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+     */
+    only?: Array<string>;
 }
 
 export interface ListContactsRequest {
@@ -163,10 +163,6 @@ export interface PreviewContactImportRequest {
      */
     recipient_column?: string;
     /**
-     * Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
-     */
-    only?: Array<string>;
-    /**
      * Name of the worksheet, if several have phone numbers
      */
     worksheet?: string;
@@ -182,6 +178,10 @@ export interface PreviewContactImportRequest {
      * Whether existing contacts get the names of the list. Default: false
      */
     update_names?: boolean;
+    /**
+     * Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+     */
+    only?: Array<string>;
 }
 
 export interface RemoveFromContactGroupRequest {
@@ -618,10 +618,6 @@ export class ContactsApi extends runtime.BaseAPI {
             queryParameters['recipient_column'] = requestParameters['recipient_column'];
         }
 
-        if (requestParameters['only'] != null) {
-            queryParameters['only'] = requestParameters['only'];
-        }
-
         if (requestParameters['worksheet'] != null) {
             queryParameters['worksheet'] = requestParameters['worksheet'];
         }
@@ -636,6 +632,10 @@ export class ContactsApi extends runtime.BaseAPI {
 
         if (requestParameters['update_names'] != null) {
             queryParameters['update_names'] = requestParameters['update_names'];
+        }
+
+        if (requestParameters['only'] != null) {
+            queryParameters['only'] = requestParameters['only'];
         }
 
         const headerParameters: runtime.HTTPHeaders = {};
@@ -860,10 +860,6 @@ export class ContactsApi extends runtime.BaseAPI {
             queryParameters['recipient_column'] = requestParameters['recipient_column'];
         }
 
-        if (requestParameters['only'] != null) {
-            queryParameters['only'] = requestParameters['only'];
-        }
-
         if (requestParameters['worksheet'] != null) {
             queryParameters['worksheet'] = requestParameters['worksheet'];
         }
@@ -878,6 +874,10 @@ export class ContactsApi extends runtime.BaseAPI {
 
         if (requestParameters['update_names'] != null) {
             queryParameters['update_names'] = requestParameters['update_names'];
+        }
+
+        if (requestParameters['only'] != null) {
+            queryParameters['only'] = requestParameters['only'];
         }
 
         const headerParameters: runtime.HTTPHeaders = {};

@@ -82,10 +82,6 @@ export interface ImportSuppressionsRequest {
      */
     recipient_column?: string;
     /**
-     * Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
-     */
-    only?: Array<string>;
-    /**
      * Name of the worksheet, if several have phone numbers
      */
     worksheet?: string;
@@ -97,6 +93,10 @@ export interface ImportSuppressionsRequest {
      * What happens to hidden and filtered rows of a workbook. Default: include
      */
     hidden_rows?: HiddenRows;
+    /**
+     * Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+     */
+    only?: Array<string>;
 }
 
 export interface LiftDoubtfulOptOutRequest {
@@ -407,10 +407,6 @@ export class SuppressionsApi extends runtime.BaseAPI {
             queryParameters['recipient_column'] = requestParameters['recipient_column'];
         }
 
-        if (requestParameters['only'] != null) {
-            queryParameters['only'] = requestParameters['only'];
-        }
-
         if (requestParameters['worksheet'] != null) {
             queryParameters['worksheet'] = requestParameters['worksheet'];
         }
@@ -421,6 +417,10 @@ export class SuppressionsApi extends runtime.BaseAPI {
 
         if (requestParameters['hidden_rows'] != null) {
             queryParameters['hidden_rows'] = requestParameters['hidden_rows'];
+        }
+
+        if (requestParameters['only'] != null) {
+            queryParameters['only'] = requestParameters['only'];
         }
 
         const headerParameters: runtime.HTTPHeaders = {};

@@ -5211,8 +5211,8 @@ class BatchesApi:
     def start_batch(
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
-        body: BatchStart,
         idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        body: Optional[BatchStart] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -5232,10 +5232,10 @@ class BatchesApi:
 
         :param id: The id of the batch (required)
         :type id: int
-        :param body: (required)
-        :type body: BatchStart
         :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
         :type idempotency_key: str
+        :param body:
+        :type body: BatchStart
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -5260,8 +5260,8 @@ class BatchesApi:
 
         _param = self._start_batch_serialize(
             id=id,
-            body=body,
             idempotency_key=idempotency_key,
+            body=body,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -5298,8 +5298,8 @@ class BatchesApi:
     def start_batch_with_http_info(
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
-        body: BatchStart,
         idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        body: Optional[BatchStart] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -5319,10 +5319,10 @@ class BatchesApi:
 
         :param id: The id of the batch (required)
         :type id: int
-        :param body: (required)
-        :type body: BatchStart
         :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
         :type idempotency_key: str
+        :param body:
+        :type body: BatchStart
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -5347,8 +5347,8 @@ class BatchesApi:
 
         _param = self._start_batch_serialize(
             id=id,
-            body=body,
             idempotency_key=idempotency_key,
+            body=body,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -5385,8 +5385,8 @@ class BatchesApi:
     def start_batch_without_preload_content(
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
-        body: BatchStart,
         idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        body: Optional[BatchStart] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -5406,10 +5406,10 @@ class BatchesApi:
 
         :param id: The id of the batch (required)
         :type id: int
-        :param body: (required)
-        :type body: BatchStart
         :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
         :type idempotency_key: str
+        :param body:
+        :type body: BatchStart
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -5434,8 +5434,8 @@ class BatchesApi:
 
         _param = self._start_batch_serialize(
             id=id,
-            body=body,
             idempotency_key=idempotency_key,
+            body=body,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -5467,8 +5467,8 @@ class BatchesApi:
     def _start_batch_serialize(
         self,
         id,
-        body,
         idempotency_key,
+        body,
         _request_auth,
         _content_type,
         _headers,

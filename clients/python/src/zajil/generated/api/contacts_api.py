@@ -2146,11 +2146,11 @@ class ContactsApi:
         body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
         group_id: Annotated[Optional[StrictInt], Field(description="Group of the rows that name none")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
-        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2174,8 +2174,6 @@ class ContactsApi:
         :type group_id: int
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
-        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
-        :type only: List[str]
         :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of a phone number without a country code. Default: the account's country
@@ -2184,6 +2182,8 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
+        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -2210,11 +2210,11 @@ class ContactsApi:
             body=body,
             group_id=group_id,
             recipient_column=recipient_column,
-            only=only,
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
             update_names=update_names,
+            only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -2252,11 +2252,11 @@ class ContactsApi:
         body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
         group_id: Annotated[Optional[StrictInt], Field(description="Group of the rows that name none")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
-        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2280,8 +2280,6 @@ class ContactsApi:
         :type group_id: int
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
-        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
-        :type only: List[str]
         :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of a phone number without a country code. Default: the account's country
@@ -2290,6 +2288,8 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
+        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -2316,11 +2316,11 @@ class ContactsApi:
             body=body,
             group_id=group_id,
             recipient_column=recipient_column,
-            only=only,
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
             update_names=update_names,
+            only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -2358,11 +2358,11 @@ class ContactsApi:
         body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
         group_id: Annotated[Optional[StrictInt], Field(description="Group of the rows that name none")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
-        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2386,8 +2386,6 @@ class ContactsApi:
         :type group_id: int
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
-        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
-        :type only: List[str]
         :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of a phone number without a country code. Default: the account's country
@@ -2396,6 +2394,8 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
+        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -2422,11 +2422,11 @@ class ContactsApi:
             body=body,
             group_id=group_id,
             recipient_column=recipient_column,
-            only=only,
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
             update_names=update_names,
+            only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -2459,11 +2459,11 @@ class ContactsApi:
         body,
         group_id,
         recipient_column,
-        only,
         worksheet,
         country,
         hidden_rows,
         update_names,
+        only,
         _request_auth,
         _content_type,
         _headers,
@@ -2495,10 +2495,6 @@ class ContactsApi:
             
             _query_params.append(('recipient_column', recipient_column))
             
-        if only is not None:
-            
-            _query_params.append(('only', only))
-            
         if worksheet is not None:
             
             _query_params.append(('worksheet', worksheet))
@@ -2514,6 +2510,10 @@ class ContactsApi:
         if update_names is not None:
             
             _query_params.append(('update_names', update_names))
+            
+        if only is not None:
+            
+            _query_params.append(('only', only))
             
         # process the header parameters
         # process the form parameters
@@ -3521,11 +3521,11 @@ class ContactsApi:
         body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
         group_id: Annotated[Optional[StrictInt], Field(description="Group of the rows that name none")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
-        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -3548,8 +3548,6 @@ class ContactsApi:
         :type group_id: int
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
-        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
-        :type only: List[str]
         :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of a phone number without a country code. Default: the account's country
@@ -3558,6 +3556,8 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
+        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -3584,11 +3584,11 @@ class ContactsApi:
             body=body,
             group_id=group_id,
             recipient_column=recipient_column,
-            only=only,
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
             update_names=update_names,
+            only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -3626,11 +3626,11 @@ class ContactsApi:
         body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
         group_id: Annotated[Optional[StrictInt], Field(description="Group of the rows that name none")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
-        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -3653,8 +3653,6 @@ class ContactsApi:
         :type group_id: int
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
-        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
-        :type only: List[str]
         :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of a phone number without a country code. Default: the account's country
@@ -3663,6 +3661,8 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
+        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -3689,11 +3689,11 @@ class ContactsApi:
             body=body,
             group_id=group_id,
             recipient_column=recipient_column,
-            only=only,
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
             update_names=update_names,
+            only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -3731,11 +3731,11 @@ class ContactsApi:
         body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
         group_id: Annotated[Optional[StrictInt], Field(description="Group of the rows that name none")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
-        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -3758,8 +3758,6 @@ class ContactsApi:
         :type group_id: int
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
-        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
-        :type only: List[str]
         :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of a phone number without a country code. Default: the account's country
@@ -3768,6 +3766,8 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
+        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -3794,11 +3794,11 @@ class ContactsApi:
             body=body,
             group_id=group_id,
             recipient_column=recipient_column,
-            only=only,
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
             update_names=update_names,
+            only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -3831,11 +3831,11 @@ class ContactsApi:
         body,
         group_id,
         recipient_column,
-        only,
         worksheet,
         country,
         hidden_rows,
         update_names,
+        only,
         _request_auth,
         _content_type,
         _headers,
@@ -3867,10 +3867,6 @@ class ContactsApi:
             
             _query_params.append(('recipient_column', recipient_column))
             
-        if only is not None:
-            
-            _query_params.append(('only', only))
-            
         if worksheet is not None:
             
             _query_params.append(('worksheet', worksheet))
@@ -3886,6 +3882,10 @@ class ContactsApi:
         if update_names is not None:
             
             _query_params.append(('update_names', update_names))
+            
+        if only is not None:
+            
+            _query_params.append(('only', only))
             
         # process the header parameters
         # process the form parameters

@@ -1325,10 +1325,10 @@ class SuppressionsApi:
         scope: Annotated[Optional[OptOutScope], Field(description="What the recipients opt out of. Default: all")] = None,
         reason: Annotated[Optional[StrictStr], Field(description="Reason for the opt-outs, for your records")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
-        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: include")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1354,14 +1354,14 @@ class SuppressionsApi:
         :type reason: str
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
-        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
-        :type only: List[str]
         :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of a phone number without a country code. Default: the account's country
         :type country: str
         :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: include
         :type hidden_rows: HiddenRows
+        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -1389,10 +1389,10 @@ class SuppressionsApi:
             scope=scope,
             reason=reason,
             recipient_column=recipient_column,
-            only=only,
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
+            only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -1432,10 +1432,10 @@ class SuppressionsApi:
         scope: Annotated[Optional[OptOutScope], Field(description="What the recipients opt out of. Default: all")] = None,
         reason: Annotated[Optional[StrictStr], Field(description="Reason for the opt-outs, for your records")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
-        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: include")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1461,14 +1461,14 @@ class SuppressionsApi:
         :type reason: str
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
-        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
-        :type only: List[str]
         :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of a phone number without a country code. Default: the account's country
         :type country: str
         :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: include
         :type hidden_rows: HiddenRows
+        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -1496,10 +1496,10 @@ class SuppressionsApi:
             scope=scope,
             reason=reason,
             recipient_column=recipient_column,
-            only=only,
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
+            only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -1539,10 +1539,10 @@ class SuppressionsApi:
         scope: Annotated[Optional[OptOutScope], Field(description="What the recipients opt out of. Default: all")] = None,
         reason: Annotated[Optional[StrictStr], Field(description="Reason for the opt-outs, for your records")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
-        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: include")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1568,14 +1568,14 @@ class SuppressionsApi:
         :type reason: str
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
-        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
-        :type only: List[str]
         :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of a phone number without a country code. Default: the account's country
         :type country: str
         :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: include
         :type hidden_rows: HiddenRows
+        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -1603,10 +1603,10 @@ class SuppressionsApi:
             scope=scope,
             reason=reason,
             recipient_column=recipient_column,
-            only=only,
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
+            only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -1641,10 +1641,10 @@ class SuppressionsApi:
         scope,
         reason,
         recipient_column,
-        only,
         worksheet,
         country,
         hidden_rows,
+        only,
         _request_auth,
         _content_type,
         _headers,
@@ -1680,10 +1680,6 @@ class SuppressionsApi:
             
             _query_params.append(('recipient_column', recipient_column))
             
-        if only is not None:
-            
-            _query_params.append(('only', only))
-            
         if worksheet is not None:
             
             _query_params.append(('worksheet', worksheet))
@@ -1695,6 +1691,10 @@ class SuppressionsApi:
         if hidden_rows is not None:
             
             _query_params.append(('hidden_rows', hidden_rows.value))
+            
+        if only is not None:
+            
+            _query_params.append(('only', only))
             
         # process the header parameters
         # process the form parameters

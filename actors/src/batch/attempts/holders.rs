@@ -51,7 +51,7 @@ pub struct Holders {
     is_upgraded: Arc<AtomicBool>,
 }
 
-/// Oldest first.
+/// The message ids of the copies of one original row, oldest first.
 #[derive(Debug, Default)]
 pub(crate) struct CopyIds(Vec<MessageId>);
 

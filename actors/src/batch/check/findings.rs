@@ -22,7 +22,7 @@ use crate::opt_outs::SuppressionSet;
 pub(super) struct Findings {
     /// The rows of each instance, newest first.
     pub(super) rows: BTreeMap<InstanceId, Vec<WaitingRow>>,
-    /// By [`Person::key`].
+    /// What the check has found out about each person, by [`Person::key`].
     pub(super) people: FxHashMap<u64, Standing>,
 }
 

@@ -54,6 +54,7 @@ mod people;
 pub mod port;
 mod preview;
 mod price;
+pub(crate) mod provenance;
 mod rate;
 mod recent;
 pub mod record;
@@ -76,7 +77,7 @@ mod watch;
 mod wording;
 mod zones;
 
-pub use attempts::{Campaign, Holders};
+pub use attempts::{Campaign, Holders, Retried};
 pub use audience::{AudienceReader, Gaps};
 pub use cells::{CellReader, Cells};
 pub use change::BatchSettings;
@@ -85,6 +86,7 @@ pub use figures::BatchFigures;
 pub use list_order::ListOrder;
 pub use port::{BatchInstances, PartContent, PartOutlook, PartPhase, PartRules, PartState};
 pub use preview::{BatchPreview, SAMPLED_PEOPLE};
+pub use provenance::Provenance;
 pub use record::{BatchRecord, BatchText, ChosenTemplate, Duplicates, Progress, RefusedRow};
 pub use refusal_counts::RefusalCounts;
 pub use remote_upload::Upload;
@@ -123,6 +125,7 @@ struct BatchesInner {
     parts: part_append::PartLocks,
     /// Set once the [mark](attempts::earlier::CONVERTED) has been read.
     has_converted_attempts: AtomicBool,
+    retried_totals: attempts::retried::TotalsCache,
 }
 
 struct BatchHandle {
@@ -200,6 +203,7 @@ impl Batches {
             checks: Semaphore::new(MAX_CONCURRENT_CHECKS),
             parts: part_append::PartLocks::default(),
             has_converted_attempts: AtomicBool::new(false),
+            retried_totals: attempts::retried::TotalsCache::default(),
         });
         inner.open.open_due_batches().await;
         Self(inner)

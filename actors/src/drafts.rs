@@ -135,16 +135,24 @@ impl Drafts {
     }
 
     /// Replaces the forms of these names. With a `batch`, closes the draft.
+    ///
+    /// # Errors
+    /// A `revision` is given, and the draft has another.
     pub async fn save(
         &self,
         account: AccountId,
         id: DraftId,
+        revision: Option<u64>,
         forms: &[(String, String)],
         batch: Option<BatchId>,
     ) -> Result<DraftRecord, DirectoryError> {
         let save = |draft: &mut DraftRecord| {
+            if revision.is_some_and(|expected| expected != draft.revision) {
+                return Err(problem::batch_outdated().into());
+            }
             draft.forms.extend(forms.iter().cloned());
             draft.batch = batch;
+            Ok(())
         };
         let (_, draft) = self.change(account, id, save).await?;
         if draft.batch.is_some()
@@ -164,6 +172,7 @@ impl Drafts {
     ) -> Result<DraftRecord, DirectoryError> {
         let keep = |draft: &mut DraftRecord| {
             (draft.list, draft.has_lost_list) = (Some(list.clone()), false);
+            Ok(())
         };
         let changed = self.change(account, id, keep).await;
         let unused = match &changed {
@@ -230,13 +239,13 @@ impl Drafts {
         &self,
         account: AccountId,
         id: DraftId,
-        edit: impl Fn(&mut DraftRecord) + Send + Sync,
+        edit: impl Fn(&mut DraftRecord) -> Result<(), DirectoryError> + Send + Sync,
     ) -> Result<(DraftRecord, DraftRecord), DirectoryError> {
         let change = |draft: &mut DraftRecord| {
             if draft.batch.is_some() {
                 return Ok(Change::Keep);
             }
-            edit(draft);
+            edit(draft)?;
             draft.revision += 1;
             draft.updated_at = self.node.clock.now();
             check_size(&draft.forms).map(|()| Change::Put(Vec::new()))

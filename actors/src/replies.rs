@@ -65,7 +65,9 @@ pub struct ReplyQuery {
 pub struct WaitingReplies {
     /// People who wait for an answer, and can still get a free text.
     pub unanswered: u64,
-    /// The same for each batch that has recent replies.
+    /// People who wait for an answer, and whose window has closed.
+    pub missed: u64,
+    /// Both together, for each batch that has recent replies.
     pub by_batch: BTreeMap<BatchId, u64>,
     pub possible_opt_outs: u64,
     /// The oldest message of a full stretch.
@@ -160,9 +162,15 @@ impl Replies {
             ..WaitingReplies::default()
         };
         for conversation in recent.conversations(opt_outs) {
-            let waits = u64::from(conversation.waits(now));
-            waiting.unanswered += waits;
-            waiting.is_partial |= earlier.is_some() && conversation.open_until.is_none();
+            let waits = u64::from(conversation.is_unanswered());
+            if conversation.is_open(now) {
+                waiting.unanswered += waits;
+            } else {
+                waiting.missed += waits;
+            }
+            waiting.is_partial |= earlier.is_some()
+                && conversation.state != ReplyState::Tapped
+                && conversation.open_until().is_none();
             if let Some(batch) = conversation.batch {
                 *waiting.by_batch.entry(batch).or_default() += waits;
             }

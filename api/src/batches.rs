@@ -21,7 +21,6 @@ mod audience;
 mod clocks;
 mod content;
 mod create;
-mod csv_text;
 mod downloads;
 mod drafts;
 mod list_columns;

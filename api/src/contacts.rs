@@ -19,6 +19,8 @@ use crate::error::{Answer, ApiError};
 use crate::page;
 use crate::router::Router;
 
+mod export;
+mod group_column;
 mod groups;
 mod import;
 mod members;
@@ -39,6 +41,7 @@ pub(crate) fn serve(router: &mut Router) {
         .serve(members::add_to_contact_group)
         .serve(members::remove_from_contact_group)
         .serve(members::clear_contact_group)
+        .serve(export::export_contacts)
         .serve(import::import_contacts)
         .serve(import::preview_contact_import);
 }

@@ -11,6 +11,7 @@ use zajil_lists::ListOptions;
 pub(crate) mod block;
 pub(crate) mod columns;
 pub(crate) mod consent;
+pub(crate) mod csv_text;
 pub(crate) mod import;
 mod media_type;
 mod only;

@@ -19,6 +19,7 @@ use crate::page;
 use crate::router::Router;
 
 mod doubtful;
+mod export;
 mod import;
 pub(crate) mod possible;
 
@@ -29,6 +30,7 @@ pub(crate) fn serve(router: &mut Router) {
         .serve(delete_suppression)
         .serve(doubtful::list_doubtful_opt_outs)
         .serve(doubtful::lift_doubtful_opt_out)
+        .serve(export::export_suppressions)
         .serve(import::import_suppressions)
         .serve(import::preview_suppression_import)
         .serve(possible::list_possible_opt_outs)

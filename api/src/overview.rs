@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use futures_util::future::try_join;
 use rustc_hash::FxHashMap;
+use zajil_actors::batch::BatchRecord;
 use zajil_actors::engine::{StatusCounts, Totals, TotalsFilter};
 use zajil_actors::runtime::read_cache::Lifetime;
 use zajil_contract::instances::InstanceName;
 use zajil_contract::overview::{
-    DayFigures, GetOverview, MinuteFigures, Overview, TroubledInstance,
+    CountedBatch, DayFigures, GetOverview, MinuteFigures, Overview, TroubledInstance,
 };
 use zajil_contract::stats::Counts;
 use zajil_contract::time::ApiTime;
@@ -30,6 +31,7 @@ use instances::InstanceState;
 mod batches;
 mod instances;
 mod messages;
+pub(crate) mod period;
 
 /// Instances and batches that one screen has room for.
 const LISTED: usize = 10;
@@ -50,9 +52,17 @@ const LIFETIME_PER_INSTANCE: Duration = Duration::from_millis(1);
 pub(crate) fn serve(router: &mut Router) {
     router
         .serve(get_overview)
+        .serve(period::get_period)
+        .serve(batches::get_campaign)
         .serve(messages::list_sent_messages)
         .serve(batches::list_batch_progress)
         .serve(instances::list_instance_states);
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct OverviewOptions {
+    real_only: Option<bool>,
+    as_campaigns: bool,
 }
 
 struct AccountTotals {
@@ -62,8 +72,11 @@ struct AccountTotals {
 }
 
 async fn get_overview(call: &Call<GetOverview>) -> Answer<Overview> {
-    let (real_only, caller) = (call.query.real_only, Arc::clone(&call.caller));
-    let key = (call.account, real_only);
+    let options = OverviewOptions {
+        real_only: call.query.real_only,
+        as_campaigns: call.query.as_campaigns == Some(true),
+    };
+    let (key, caller) = ((call.account, options), Arc::clone(&call.caller));
     let instances = call.overviews.peek(&key).map_or(0, |last| last.instances);
     let by_size = LIFETIME_PER_INSTANCE.mul_f64(instances as f64);
     let lifetime = Lifetime {
@@ -71,7 +84,7 @@ async fn get_overview(call: &Call<GetOverview>) -> Answer<Overview> {
         usable: LIFETIME.max(by_size * 3),
     };
     let read = || async move {
-        Box::pin(read_overview(&caller, real_only))
+        Box::pin(read_overview(&caller, options))
             .await
             .map(Arc::new)
     };
@@ -79,10 +92,10 @@ async fn get_overview(call: &Call<GetOverview>) -> Answer<Overview> {
     Ok(Overview::clone(&*overview.await?))
 }
 
-async fn read_overview(caller: &Caller, real_only: Option<bool>) -> Answer<Overview> {
+async fn read_overview(caller: &Caller, options: OverviewOptions) -> Answer<Overview> {
     let (engine, account) = (&caller.engine, caller.account);
     let states = instances::states(caller, account, &instances_of(caller).await?).await?;
-    let totals = AccountTotals::read(caller, account, &states, real_only).await?;
+    let totals = AccountTotals::read(caller, account, &states, options.real_only).await?;
     let timeline = engine.instances().timeline(account).await;
     let (mut newest, _) = engine.batches().page(account, None, None, SEARCHED).await?;
     let has_started_batch = newest
@@ -92,9 +105,10 @@ async fn read_overview(caller: &Caller, real_only: Option<bool>) -> Answer<Overv
     newest.retain(|batch| batch.life.started_at.and(batch.life.ended_at).is_some());
     newest.sort_by_key(|batch| Reverse(batch.life.ended_at));
     newest.truncate(ENDED);
-    let ended_batches = batches::counted(caller, &newest).await?;
-    let batches =
-        batches::counted(caller, &engine.batches().under_way(account, LISTED).await?).await?;
+    let under_way = engine.batches().under_way(account, LISTED).await?;
+    let batches = options.show(caller, &under_way).await?;
+    let mut ended_batches = options.show(caller, &newest).await?;
+    ended_batches.retain(|ended| batches.iter().all(|open| open.batch.id != ended.batch.id));
     let name = |state: &InstanceState| InstanceName::from(&*state.instance);
     let is_simulated = |state: &InstanceState| state.instance.is_simulated();
     let troubled = states.iter().filter_map(|state| {
@@ -131,6 +145,16 @@ async fn read_overview(caller: &Caller, real_only: Option<bool>) -> Answer<Overv
             .find(|state| is_simulated(state) && state.summary.trouble().is_none())
             .map(name),
     })
+}
+
+impl OverviewOptions {
+    async fn show(self, api: &ApiState, records: &[BatchRecord]) -> Answer<Vec<CountedBatch>> {
+        if self.as_campaigns {
+            batches::campaigns(api, records, true).await
+        } else {
+            batches::counted(api, records).await
+        }
+    }
 }
 
 impl AccountTotals {

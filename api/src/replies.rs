@@ -16,6 +16,7 @@ use zajil_contract::validate::field;
 use zajil_contract::words::ReplyState;
 use zajil_model::address::Address;
 use zajil_model::id::{BatchId, MessageId};
+use zajil_model::message::Purpose;
 
 use crate::auth::Caller;
 use crate::call::{Call, Reply};
@@ -93,6 +94,7 @@ async fn dismiss_reply(call: &Call<DismissReply>) -> Answer<Reply<Nothing>> {
 const fn show_counts(waiting: &WaitingReplies) -> ReplyCounts {
     ReplyCounts {
         unanswered: waiting.unanswered,
+        missed: waiting.missed,
         is_partial: waiting.is_partial,
         possible_opt_outs: waiting.possible_opt_outs,
     }
@@ -103,10 +105,15 @@ async fn show_reply(
     conversation: Conversation,
     record: InboundRecord,
 ) -> Answer<RecentReply> {
-    use replies::ReplyState::{Delivered, Dismissed, Gone, Sending, Sent, Unanswered};
+    use replies::ReplyState::{Delivered, Dismissed, Gone, Sending, Sent, Tapped, Unanswered};
     let addresses = caller
         .identity()
         .of_sender(caller.account, &record.message.sender)
+        .await?;
+    let opt_outs = caller
+        .opt_outs()
+        .list()
+        .suppressions(caller.account)
         .await?;
     Ok(RecentReply {
         id: record.id.get(),
@@ -124,8 +131,12 @@ async fn show_reply(
             Sending => ReplyState::Sending,
             Sent | Delivered => ReplyState::Answered,
             Dismissed => ReplyState::Dismissed,
+            Tapped => ReplyState::Tapped,
         },
+        opted_out: addresses
+            .iter()
+            .any(|address| opt_outs.suppresses(address, Purpose::Service)),
         written_at: ApiTime(record.message.at),
-        open_until: conversation.open_until.map(ApiTime),
+        open_until: conversation.open_until().map(ApiTime),
     })
 }

@@ -20,6 +20,8 @@ use crate::limits::reads::ListReads;
 use crate::limits::{AuthFailureLimiter, BodyBudget, RefusalDelayer, RequestLimit};
 use crate::metrics::HttpMetrics;
 use crate::metrics::keys::KeyMetrics;
+use crate::overview::OverviewOptions;
+use crate::overview::period::CountedPeriod;
 
 /// Number of accounts whose overview is cached. Each takes about 10 KiB.
 const CACHED_OVERVIEWS: usize = 1_000;
@@ -51,7 +53,8 @@ pub struct ApiStateInner {
     pub(crate) refusals: RefusalDelayer,
     pub(crate) callbacks: Semaphore,
     pub(crate) refused_callbacks: Arc<RequestLimit>,
-    pub(crate) overviews: ReadCache<(AccountId, Option<bool>), Arc<Overview>, ApiError>,
+    pub(crate) overviews: ReadCache<(AccountId, OverviewOptions), Arc<Overview>, ApiError>,
+    pub(crate) periods: ReadCache<(AccountId, Timestamp), CountedPeriod, ApiError>,
     pub(crate) list_reads: ListReads,
 }
 
@@ -60,6 +63,7 @@ impl ApiState {
     pub fn new(engine: Engine, config: ApiConfig) -> Self {
         Self(Arc::new(ApiStateInner {
             overviews: engine.read_cache(CACHED_OVERVIEWS, Lifetime::SETTINGS),
+            periods: engine.read_cache(CACHED_OVERVIEWS, Lifetime::SETTINGS),
             engine,
             metrics: HttpMetrics::new(),
             keys: KeyMetrics::default(),

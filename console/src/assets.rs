@@ -27,7 +27,8 @@ const STYLES: &str = concat!(
     include_str!("../assets/styles/layout.css"),
     include_str!("../assets/styles/controls.css"),
     include_str!("../assets/styles/content.css"),
-    include_str!("../assets/styles/chat.css")
+    include_str!("../assets/styles/chat.css"),
+    include_str!("../assets/styles/replies.css")
 );
 
 /// Name, content type and content.
@@ -38,6 +39,8 @@ const FILES: &[(&str, &str, &[u8])] = &[
     asset!("text/javascript", "scripts/forms.js"),
     asset!("text/javascript", "scripts/live.js"),
     asset!("text/javascript", "scripts/request.js"),
+    asset!("text/javascript", "scripts/selection.js"),
+    asset!("text/javascript", "scripts/session.js"),
     asset!("text/javascript", "scripts/steps.js"),
     asset!("image/svg+xml", "pigeon.svg"),
     asset!("font/woff2", "vendor/inter/latin.woff2"),

@@ -79,6 +79,13 @@ impl Failure {
         Self::new(StatusCode::UNAUTHORIZED, ErrorCode::InvalidKey)
     }
 
+    /// A refusal of the console that concerns no field.
+    pub(crate) fn conflict(text: &str) -> Self {
+        let mut failure = Self::field("", text);
+        (failure.status, failure.error_code) = (StatusCode::CONFLICT, ErrorCode::WrongState);
+        failure
+    }
+
     pub(crate) fn field(name: &str, text: &str) -> Self {
         Self {
             causes: vec![Cause {
@@ -97,9 +104,12 @@ impl Failure {
         Self::new(StatusCode::INTERNAL_SERVER_ERROR, ErrorCode::Internal)
     }
 
-    /// Without a session, leads to the login, which then returns to the page.
+    /// Without a session, leads to the login, which then returns to the page. A script gets the
+    /// error instead, so that it can ask for the password without losing what was typed.
     pub(crate) fn response(&self, visit: &Visit) -> Response {
-        if self.status == StatusCode::UNAUTHORIZED && visit.path() != "/console/login" {
+        let needs_login =
+            self.status == StatusCode::UNAUTHORIZED && visit.path() != "/console/login";
+        if needs_login && !visit.is_scripted() {
             let ended = if visit.token().is_some() {
                 "&done=expired"
             } else {

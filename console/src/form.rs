@@ -66,6 +66,11 @@ impl Form {
 
     pub(crate) fn set(&mut self, name: &str, value: impl Display) {
         self.fields.retain(|field| field.0 != name);
+        self.add(name, value);
+    }
+
+    /// Adds a further value, as a checkbox among several with one name does.
+    pub(crate) fn add(&mut self, name: &str, value: impl Display) {
         self.fields.push((name.to_owned(), value.to_string()));
     }
 
@@ -122,6 +127,15 @@ impl Form {
             .extend_pairs(kept)
             .append_pair("cursor", cursor)
             .finish()
+    }
+
+    /// The query with another value in one field, and without the confirmation of the last form.
+    pub(crate) fn query_with(&self, name: &str, value: &str) -> String {
+        let mut query = form_urlencoded::Serializer::new(self.encoded_without(&[name, "done"]));
+        if !value.is_empty() {
+            query.append_pair(name, value);
+        }
+        query.finish()
     }
 
     pub(crate) fn take_file(&self) -> Option<Body> {

@@ -67,6 +67,7 @@ const ROUTES: &[Route] = routes! {
     VIEWER GET  "/campaigns/{id}/people" campaigns::people::show;
     VIEWER GET  "/campaigns/{id}/report.csv" campaigns::report;
     VIEWER GET  "/campaigns/{id}/refused.csv" campaigns::refused_rows;
+    SENDER POST "/campaigns/{id}/edit" drafts::edit::reopen;
     SENDER POST "/campaigns/{id}/change" campaigns::change;
     SENDER POST "/campaigns/{id}/test" campaigns::test;
     SENDER POST "/campaigns/{id}/start" campaigns::start;
@@ -124,6 +125,8 @@ const ROUTES: &[Route] = routes! {
 
     VIEWER GET  "/contacts" contacts::list;
     SENDER POST "/contacts" contacts::create;
+    SENDER POST "/contacts/selected" contacts::selection::change;
+    SENDER GET  "/contacts/export.csv" contacts::export;
     VIEWER GET  "/contacts/groups" contacts::groups::list;
     SENDER POST "/contacts/groups" contacts::groups::create;
     SENDER POST "/contacts/groups/rename" contacts::groups::rename;
@@ -136,6 +139,7 @@ const ROUTES: &[Route] = routes! {
     SENDER POST "/contacts/{id}/delete" contacts::delete;
     VIEWER GET  "/opt-outs" opt_outs::list;
     SENDER POST "/opt-outs" opt_outs::create;
+    SENDER GET  "/opt-outs/export.csv" opt_outs::export;
     VIEWER GET  "/opt-outs/doubtful" opt_outs::doubtful;
     ADMIN  POST "/opt-outs/doubtful" opt_outs::lift;
     SENDER GET  "/opt-outs/import" imports::form;

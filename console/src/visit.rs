@@ -147,6 +147,7 @@ impl Visit {
             "people" => "replies",
             "opt-outs" => "contacts",
             "drafts" => "campaigns",
+            "webhooks" => "settings",
             section => section,
         }
     }

@@ -50,7 +50,7 @@ scenario("list is previewed, tested, and sent once", async (user, site) => {
   await user.open("/campaigns");
   await user.sees("campaign:scheduled", "table");
   await user.follow("Autumn");
-  await user.follow("Remove the start time");
+  await user.follow("Unschedule");
   await user.sees("campaign:draft", "#state");
   assert.deepEqual(site.reached(), [tester]);
 

@@ -50,11 +50,12 @@ test("session, draft and live page outlast their node", {
 
   await Promise.all(
     users.map(async (user) => {
-      const settled = async () => Number(await user.page.innerText("#progress .big"));
+      const figure = user.page.locator('.linked:has([href$="=reached"]) dd > bdi');
+      const settled = async () => Number(await figure.innerText());
       const before = await settled();
       await until("progress on the open page", async () => (await settled()) > before + 20);
       await user.open("/");
-      await user.page.locator("#chart .chart").waitFor();
+      await user.page.locator("#days .chart").waitFor();
       await user.open("/cluster");
       await until(
         "two ready nodes",

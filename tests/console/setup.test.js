@@ -46,7 +46,7 @@ scenario("wrong token is explained and replaced", async (user, site) => {
   });
   await user.press("Add number");
   await user.follow("Close");
-  await user.sees("step:missing", "li[data-key=access_token]");
+  await user.sees("step:open", "li[data-key=access_token]");
   await user.inspect("number-refused");
 
   await user.press("Replace secrets");
@@ -58,6 +58,8 @@ scenario("wrong token is explained and replaced", async (user, site) => {
   await user.fill({ app_id: META.settings.app_id });
   await user.follow("Save");
   await user.sees(`${site.url}/webhooks/cloud/${META.settings.app_id}`);
+  await user.sees("step:doubtful", "li[data-key=last_webhook]");
+  await user.inspect("number-checks");
   assert.doesNotMatch(await user.page.content(), /simulated-(access|app|verify)/);
 
   await user.open("/templates");

@@ -7,7 +7,7 @@ import { scenario } from "./support/user.js";
 const MARKUP = "<img src=x onerror=alert(1)><i>x</i>";
 const PERSON = "+966501234567";
 
-scenario("markup stays text, and polling survives until the session ends", async (user, site) => {
+scenario("markup stays text, and typing outlasts the node and the session", async (user, site) => {
   await site.addShop();
   await site.api("POST", "/contact-groups", { name: "Regulars" });
   await site.graph("POST", "/inbound", { from: PERSON, text: `*${MARKUP}*` });
@@ -23,7 +23,7 @@ scenario("markup stays text, and polling survives until the session ends", async
   await user.follow(PERSON);
   await user.sees(MARKUP, ".inbound strong");
   await user.fill({ content: "Thank you" });
-  await user.follow("Send");
+  await user.follow("css=#answer .primary");
   await user.sees("Thank you", ".outbound");
 
   await user.open("/campaigns/new");
@@ -48,12 +48,22 @@ scenario("markup stays text, and polling survives until the session ends", async
   await user.page.locator("#stale").waitFor({ state: "hidden" });
   assert.equal(await user.page.inputValue("[name=recipients]:focus"), "+9665");
 
-  await Promise.all([
-    user.page.waitForURL(/login/),
-    site.command("user", "disable", site.login.email),
-  ]);
-  await user.inspect("login");
+  await site.command("user", "disable", site.login.email);
+  await user.page.locator("#expired").waitFor();
+  await user.fill({ recipients: PERSON });
+  await user.press("Send a test");
+  await user.fill({ password: "a wrong password" });
+  await user.press("Sign in");
+  await user.page.locator("dialog[open] .result .bad").waitFor();
+  await user.inspect("sign-in-again");
   await site.command("user", "enable", site.login.email);
+  await user.fill({ password: site.login.password });
+  await user.press("Sign in");
+  await user.sees(PERSON, "[action$=test] .result");
+
+  await user.page.context().clearCookies();
+  await user.page.reload();
+  await user.inspect("login");
   await user.signIn();
   await user.sees(MARKUP, "h1");
 });

@@ -136,19 +136,19 @@ async function answerReplies(user, [asking, thanking, wrong, leaving]) {
   await openCampaign(user);
   await user.follow('css=.figures a[href$="=replied"]');
   await user.follow("Answer replies");
-  await user.sees("23", ".replies .badge");
+  await user.sees("23", ".rows .badge");
   await user.inspect("week-replies");
-  await user.follow(nameOf(asking));
-  await user.sees(nameOf(asking), "h1");
+  await user.follow("Open the first conversation");
+  await user.sees(nameOf(asking), "#person");
   const [thread, first, last] = await Promise.all(
     [".thread", ".outbound img", ".inbound:last-child"].map((it) => page.locator(it).boundingBox()),
   );
   assert.ok(thread && first && last && first.y < thread.y && last.y < thread.y + thread.height);
   await user.inspect("week-conversation");
   await user.fill({ content: "From 4 pm." });
-  await user.follow("Send");
+  await user.follow("css=#answer .primary");
   await until("the answer", () => site.reached().filter((it) => it === asking).length === 2);
-  await user.follow("Open the replies");
+  await user.follow("Next conversation");
   await user.follow("Mark as done");
   await user.sees("reply:answered");
   assert.equal(await page.textContent("#waiting"), "");
@@ -175,11 +175,11 @@ async function followUp(user) {
  */
 async function retry(user) {
   await openCampaign(user);
-  await user.follow("css=.legend .failed a");
+  await user.follow('css=.figures a[href$="=failed"]');
   const failed = await user.page.locator("td:first-child a").allInnerTexts();
   await user.follow("Retry");
   await user.inspect("week-retry");
-  await user.follow("Create draft");
+  await user.follow("Prepare the retry");
   await send(user);
   return failed.sort();
 }

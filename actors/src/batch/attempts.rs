@@ -23,9 +23,11 @@ mod campaign;
 pub(crate) mod earlier;
 pub(crate) mod holders;
 mod results;
+pub(super) mod retried;
 
 pub use campaign::Campaign;
 pub use holders::Holders;
+pub use retried::Retried;
 
 /// Only batches that have attempts, or are one, have a row.
 pub(crate) const RELATIVES: TypedTable<BatchId, (), Relatives> = TypedTable::new(

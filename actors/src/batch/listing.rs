@@ -50,7 +50,8 @@ impl Batches {
         Ok((records, next))
     }
 
-    /// Returns batches that are running, paused or scheduled: by [`Prominence`], then newest first.
+    /// Returns batches that are running, paused or scheduled, or whose start was refused: by
+    /// [`Prominence`], then newest first.
     pub async fn under_way(
         &self,
         account: AccountId,
@@ -59,7 +60,7 @@ impl Batches {
         let prominence = |record: &BatchRecord| {
             Prominence::of(
                 record.life.state,
-                record.start_at.is_some(),
+                record.start_at.is_some() || record.has_refused_start(),
                 record.pause_cause.is_some(),
             )
         };

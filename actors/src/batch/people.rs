@@ -6,9 +6,11 @@ use tokio_util::task::AbortOnDropHandle;
 use zajil_model::address::Address;
 use zajil_model::batch::audience::MAX_EXCLUDED;
 use zajil_model::id::AccountId;
+use zajil_model::message::Message;
 use zajil_model::problem;
 use zajil_storage::StoreError;
 
+use super::row_notes::hashes;
 use super::{BatchError, BatchRecord, Batches, UploadRow};
 
 /// An address, and the one that stands for its person.
@@ -22,6 +24,15 @@ pub(super) struct Person {
 /// nearly always the same.
 #[derive(Debug, Default)]
 pub(super) struct PersonSet(FxHashSet<Address>);
+
+/// What a batch has taken so far, as far as it needs that to recognise duplicates.
+#[derive(Debug, Default)]
+pub(super) struct TakenRows {
+    /// Filled if the batch skips all further rows of a person.
+    pub(super) people: PersonSet,
+    /// Filled if the batch skips only identical messages. A million take about 36 MB.
+    messages: FxHashSet<(u64, u64)>,
+}
 
 /// Reading the excluded people may take longer than a request between nodes. So a task does it,
 /// for which the next request waits again.
@@ -58,6 +69,13 @@ impl PersonSet {
             }
             self.0.insert(person.known_as);
         }
+    }
+}
+
+impl TakenRows {
+    /// Returns `false` if the person of a message has the same message already.
+    pub(super) fn add_message(&mut self, message: &Message) -> bool {
+        self.messages.insert(hashes(message))
     }
 }
 

@@ -17,7 +17,7 @@ use zajil_transport::TransportFactory;
 
 use super::create::check;
 use super::forecast::Prospects;
-use super::people::PersonSet;
+use super::people::{PersonSet, TakenRows};
 use super::record::{BatchRecord, Progress, RefusedRow};
 use super::refusal_counts::RefusalCounts;
 use super::row_conversion::RowConverter;
@@ -45,7 +45,7 @@ pub struct BatchPreview {
     senders: Vec<(InstanceId, f64)>,
     channels: FxHashMap<InstanceId, Arc<dyn TransportFactory>>,
     suppressed: Arc<SuppressionSet>,
-    recipients: PersonSet,
+    taken: TakenRows,
     excluded: PersonSet,
     watch: RowWatch,
     zones: BTreeMap<Option<Zone>, u64>,
@@ -93,7 +93,7 @@ impl Batches {
             caps: caps.clone(),
             capped: 0,
             record,
-            recipients: PersonSet::default(),
+            taken: TakenRows::default(),
             watch: RowWatch::default(),
             zones: BTreeMap::new(),
             parts: BTreeMap::new(),
@@ -167,7 +167,7 @@ impl BatchPreview {
             converter.check_columns(&rows)?;
         }
         let from = self.progress.rows_received;
-        let converted = converter.convert(self.progress, from, rows, people, &mut self.recipients);
+        let converted = converter.convert(self.progress, from, rows, people, &mut self.taken);
         self.progress = converted.progress;
         self.watch.note(&converted, true);
         let messages: Vec<_> = converted.messages.values().flatten().collect();

@@ -1,12 +1,62 @@
-//! Pauses a batch once when the channel has moved its template from utility to marketing.
+//! What the template of a batch costs. This counts the expected charges, and pauses a batch once when
+//! the channel has moved its template from utility to marketing.
 
 use futures_util::future::try_join_all;
+use rustc_hash::FxHashMap;
 use zajil_model::batch::BatchState;
 use zajil_model::batch::auto_pause::PauseCause;
 use zajil_model::channel_template::TemplateCategory::{Marketing, Utility};
+use zajil_model::message::Payload;
+use zajil_model::phone::Country;
+use zajil_model::results::{Charge, PriceCategory};
+use zajil_storage::MessageRecord;
 
 use super::record::BatchRecord;
-use super::{BatchError, BatchPorts};
+use super::{BatchError, BatchPorts, Batches};
+
+/// Number of rows whose countries are read for an estimate. A larger batch is assumed to have the
+/// same share of each country, so that its page does not wait for millions of rows.
+const SAMPLED_ROWS: u64 = 20_000;
+
+impl BatchRecord {
+    /// Returns what the channel would charge for so many templates to each country.
+    pub fn charges(&self, countries: &FxHashMap<Option<Country>, u64>) -> Vec<(Charge, u64)> {
+        let template = self.text.channel_template.as_ref();
+        let category = template
+            .and_then(|chosen| PriceCategory::parse(chosen.template.category.label()))
+            .unwrap_or_default();
+        let charge =
+            |(country, rows): (&Option<Country>, &u64)| (Charge::new(category, *country), *rows);
+        countries.iter().map(charge).collect()
+    }
+}
+
+impl Batches {
+    /// Returns the charges of a batch that has not begun, if all its rows are delivered.
+    pub async fn expected_charges(
+        &self,
+        record: &BatchRecord,
+        rows: u64,
+    ) -> Result<Vec<(Charge, u64)>, BatchError> {
+        let (mut countries, mut read) = (FxHashMap::<_, u64>::default(), 0);
+        let mut pages = self.row_pages(record, None);
+        while read < SAMPLED_ROWS
+            && let Some(page) = pages.next().await?
+        {
+            read += page.len() as u64;
+            for message in page.iter().map(MessageRecord::message) {
+                if matches!(message.payload, Payload::Template(_)) {
+                    let country = message.recipient.phone().and_then(Country::of);
+                    *countries.entry(country).or_default() += 1;
+                }
+            }
+        }
+        for count in countries.values_mut() {
+            *count = *count * rows.max(read) / read;
+        }
+        Ok(record.charges(&countries))
+    }
+}
 
 pub(super) async fn check(
     ports: &BatchPorts,

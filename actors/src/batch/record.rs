@@ -15,6 +15,7 @@ use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, TemplateId};
 use zajil_model::instance::{Instance, TransportKind};
 use zajil_model::message::{MediaMessage, OnAmbiguous, Payload, Purpose};
 use zajil_model::phone::Country;
+use zajil_model::problem::code;
 use zajil_model::refusal::Failure;
 use zajil_model::time::Timestamp;
 
@@ -51,6 +52,10 @@ pub struct BatchText {
     /// The rows that lists and audiences may add, by their cells. Stored from format 5 on.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub only: Vec<Condition>,
+    /// Whether a batch that keeps duplicates skips those whose message is the same as an earlier one
+    /// of their person. Stored from format 5 on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub skips_identical: bool,
 }
 
 impl BatchText {
@@ -210,6 +215,13 @@ impl BatchRecord {
     pub fn is_simulated(&self) -> bool {
         let mut senders = self.senders.iter();
         senders.all(|sender| is_simulator(&sender.transport))
+    }
+
+    /// Whether the batch was meant to start, and has not because it has too many people.
+    pub fn has_refused_start(&self) -> bool {
+        let refusal = self.why_not_started();
+        self.life.state == BatchState::Draft
+            && refusal.is_some_and(|problem| problem.code() == code::TOO_MANY_PEOPLE)
     }
 
     /// Returns what a failure of a row means to the sender.

@@ -16,7 +16,7 @@ use zajil_model::template::BindError;
 use zajil_transport::{TransportFactory, Unfit};
 
 use super::cells::CellWriter;
-use super::people::{Person, PersonSet};
+use super::people::{Person, PersonSet, TakenRows};
 use super::record::{BatchRecord, Duplicates, Progress, RefusedRow};
 use super::refused::names;
 use super::source::{RowSource, UploadRow};
@@ -77,7 +77,7 @@ impl RowConverter<'_> {
         from: u64,
         rows: Vec<UploadRow>,
         people: Vec<Person>,
-        recipients: &mut PersonSet,
+        taken: &mut TakenRows,
     ) -> ConvertedRows {
         let mut converted = ConvertedRows {
             progress,
@@ -89,7 +89,7 @@ impl RowConverter<'_> {
             let person = row.row.as_ref().ok().and_then(|_| people.next());
             if number >= progress.rows_received {
                 converted.progress.rows_received = number + 1;
-                self.convert_row(number, row, &mut filler, person, recipients, &mut converted);
+                self.convert_row(number, row, &mut filler, person, taken, &mut converted);
             }
         }
         converted
@@ -126,7 +126,7 @@ impl RowConverter<'_> {
         UploadRow { row, mut source }: UploadRow,
         filler: &mut Filler<'_>,
         person: Option<Person>,
-        recipients: &mut PersonSet,
+        taken: &mut TakenRows,
         converted: &mut ConvertedRows,
     ) {
         let is_in = |set: &PersonSet| person.as_ref().is_some_and(|person| set.contains(person));
@@ -135,7 +135,7 @@ impl RowConverter<'_> {
                 converted.progress.excluded += 1;
                 return;
             }
-            Ok(row) if is_in(recipients) => {
+            Ok(row) if is_in(&taken.people) => {
                 converted.progress.duplicates += 1;
                 let message = self.message(row, number, &source, filler);
                 converted.duplicates.extend(message);
@@ -167,9 +167,14 @@ impl RowConverter<'_> {
             Ok((instance, message))
         });
         match assigned {
+            Ok((_, message))
+                if self.record.text.skips_identical && !taken.add_message(&message) =>
+            {
+                converted.progress.duplicates += 1;
+            }
             Ok((instance, message)) => {
                 if self.record.duplicates == Duplicates::Skip {
-                    recipients.add(person);
+                    taken.people.add(person);
                 }
                 converted.progress.accepted += 1;
                 if let Ok(row) = row {

@@ -138,7 +138,7 @@ impl RowWatch {
 }
 
 /// Returns a hash of a message's person, and one of what it says.
-fn hashes(message: &Message) -> (u64, u64) {
+pub(super) fn hashes(message: &Message) -> (u64, u64) {
     let person = message.recipient.duplicate_key().renumbered();
     (
         person.stable_hash(),

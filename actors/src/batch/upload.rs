@@ -21,7 +21,7 @@ use zajil_storage::StoreError;
 use zajil_transport::TransportFactory;
 
 use super::copy::{self, CopiedRow};
-use super::people::{Excluded, PersonSet};
+use super::people::{Excluded, TakenRows};
 use super::record::{BatchRecord, Progress, RefusedRow, Sender};
 use super::refusal_counts::RefusalCounts;
 use super::row_conversion::{ConvertedRows, RowConverter};
@@ -45,8 +45,8 @@ const ROWS_WITH_CHECKED_LINKS: u64 = 10_000;
 
 #[derive(Debug, Default)]
 pub(super) struct UploadCache {
-    /// Recipients of accepted rows; `None` if they must be read from the store.
-    recipients: Option<PersonSet>,
+    /// `None` if the accepted rows must be read from the store.
+    taken: Option<TakenRows>,
     /// Recipients of an interrupted block of an audience, who have a message that is not counted.
     /// The repeated audience brings them at other row numbers, where their part would add another.
     uncounted: FxHashSet<Address>,
@@ -59,7 +59,7 @@ pub(super) struct UploadCache {
 impl UploadCache {
     /// Releases the memory. The next upload reads the recipients again.
     pub(super) fn forget(&mut self) {
-        self.recipients = None;
+        self.taken = None;
         self.excluded = Excluded::default();
         self.watch = RowWatch::default();
     }
@@ -283,8 +283,8 @@ impl LocalUpload {
         if before.accepted == 0 {
             converter.check_columns(&rows)?;
         }
-        let recipients = cache.recipients.get_or_insert_default();
-        let mut converted = converter.convert(before, from, rows, people, recipients);
+        let taken = cache.taken.get_or_insert_default();
+        let mut converted = converter.convert(before, from, rows, people, taken);
         let checks_links = before.accepted < ROWS_WITH_CHECKED_LINKS;
         cache.watch.note(&converted, checks_links);
         if !cache.uncounted.is_empty() {

@@ -298,6 +298,18 @@ impl Directory {
         Ok(page.await?.into_iter().map(Arc::new).collect())
     }
 
+    /// Whether an account has an instance that is not simulated.
+    pub(crate) async fn has_real_instance(&self, account: AccountId) -> Result<bool, StoreError> {
+        let mut scan = INSTANCES.scan(account);
+        while let Some(page) = scan.next(self.store(), SCAN_ROWS).await? {
+            let mut instances = page.into_iter().filter_map(|row| row.value().ok());
+            if instances.any(|instance| !instance.is_simulated()) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// Reads those of some instances that exist, in the order of `ids`: 100 with one request.
     pub(crate) async fn instances_at(
         &self,

@@ -81,6 +81,7 @@ const RECORDS: &[Declaration] = &[
     audit::HOURS.declaration,
     audit::LINES.declaration,
     batch::attempts::RELATIVES.declaration,
+    batch::provenance::PROVENANCE.declaration,
     batch::attempts::earlier::FOLLOW_UP_NOTES.declaration,
     batch::attempts::earlier::RETRY_LISTS.declaration,
     batch::attempts::holders::HOLDERS.declaration,

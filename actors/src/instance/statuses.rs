@@ -11,7 +11,7 @@
 use std::sync::Arc;
 
 use zajil_model::fault::Receipt;
-use zajil_model::id::{InstanceId, MessageId};
+use zajil_model::id::{InstanceId, MessageId, Shard};
 use zajil_model::lifecycle::{MessageEvent, Outcome};
 use zajil_model::results::MessageResult;
 use zajil_model::time::{Mono, Timestamp};
@@ -54,29 +54,15 @@ impl Instances {
     ) -> Option<PendingStatuses> {
         let (context, shard) = (&self.context, instance.shard());
         let guard = self.registry.running(instance)?.acquire()?;
-        let (watch, epoch) = (
-            context.faults.get(instance)?,
-            self.node.clocks.epoch(shard)?,
-        );
+        let watch = context.faults.get(instance)?;
+        let epoch = self.node.clocks.epoch(shard)?;
         let has_outcomes = statuses
             .iter()
             .any(|status| status.kind != StatusKind::Sent);
-        // A repetition is not written, so it must not pass for proof that the store works again.
-        if !has_outcomes && watch.lock().repeats.is_refusing() {
+        if !self.may_bypass_actor(&guard, &watch, has_outcomes) {
             return None;
         }
-        // After a restore, the actor also keeps each outcome for the carry-over.
-        let is_possible = self.node.ownership.owns(shard)
-            && !self.node.is_sending_held()
-            && guard.reports.has_room_for_deliveries();
-        if !is_possible {
-            return None;
-        }
-        let confirmed_id = |status: &PlainStatus| {
-            let id = self.node.wa_key.message_id(status.wa_id)?;
-            let is_confirmed = context.counted_reports.lock().is_confirmed(id);
-            (is_confirmed && id.issuing_shard() == shard).then_some(id)
-        };
+        let confirmed_id = |status: &PlainStatus| self.confirmed_id(status, shard);
         // The usual callback has one status, which needs no list.
         let (one, many);
         let ids: &[MessageId] = if let [status] = statuses {
@@ -117,6 +103,28 @@ impl Instances {
         let is_stored = *group.wait().await;
         self.brake_if_late(pending.begun);
         is_stored && self.node.may_answer(pending.guard.shard())
+    }
+
+    fn may_bypass_actor(
+        &self,
+        handle: &InstanceHandle,
+        watch: &SharedWatch,
+        has_outcomes: bool,
+    ) -> bool {
+        // A repetition is not written, so it must not pass for proof that the store works again.
+        let would_hide_fault = !has_outcomes && watch.lock().repeats.is_refusing();
+        // After a restore, the actor also keeps each outcome for the carry-over.
+        !would_hide_fault
+            && !self.node.is_sending_held()
+            && self.node.ownership.owns(handle.shard())
+            && handle.reports.has_room_for_deliveries()
+    }
+
+    /// Returns the message of a status, if it belongs to this shard and is confirmed.
+    fn confirmed_id(&self, status: &PlainStatus, shard: Shard) -> Option<MessageId> {
+        let id = self.node.wa_key.message_id(status.wa_id)?;
+        let is_confirmed = self.context.counted_reports.lock().is_confirmed(id);
+        (is_confirmed && id.issuing_shard() == shard).then_some(id)
     }
 
     /// Counts an outcome in the metrics, unless it is a repetition.

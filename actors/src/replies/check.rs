@@ -50,9 +50,8 @@ impl Replies {
             .await?
         {
             let channel = self.directory.channels().get(instance.transport);
-            let window =
+            conversation.window =
                 channel.and_then(|channel| channel.capabilities(&instance.settings).reply_window);
-            conversation.open_until = window.map(|length| conversation.written_at + length);
             conversation.state = self.state_of(account, &conversation).await?;
         }
         recent.lock().on_checked(&conversation);
@@ -115,7 +114,7 @@ fn state_after(sent: &MessageRecord, conversation: &Conversation) -> ReplyState 
     let message = sent.message();
     let is_answer = sent.chunk.batch().is_none()
         && match message.payload.kind() {
-            "template" => !conversation.is_open(sent.chunk.created_at),
+            "template" => !conversation.was_open(sent.chunk.created_at),
             "edit" => false,
             _ => matches!(message.purpose, None | Some(Purpose::Service)),
         };

@@ -1,6 +1,6 @@
 //! The recent replies of one account in memory, grouped by person and ordered by urgency. Pure.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use rustc_hash::FxHashMap;
@@ -37,17 +37,22 @@ pub enum ReplyState {
     Sent,
     Delivered,
     Dismissed,
+    /// The person has only tapped buttons, which needs no answer.
+    Tapped,
     /// The instance is deleted, so the reply is not listed.
     Gone,
 }
 
-/// A person, with their latest message that asks for an answer.
+/// A person, with their latest message that asks for an answer. A tap counts only if the person has
+/// written nothing else, so that it hides no question.
 #[derive(Clone, Debug)]
 pub struct Conversation {
     pub latest: MessageId,
     pub state: ReplyState,
-    /// `None` on a channel without a window.
-    pub open_until: Option<Timestamp>,
+    /// How long the channel allows free texts after a message. `None` on a channel without a window.
+    pub(super) window: Option<Duration>,
+    /// The time of the person's last message or tap, which has opened the present window.
+    opened_at: Timestamp,
     /// The last one to which the person has replied.
     pub batch: Option<BatchId>,
     /// Only the addresses: an erasure does not reach this copy, so it keeps no name.
@@ -73,6 +78,10 @@ pub(super) struct RecentReplies {
     pub(super) all_read_at: Timestamp,
     /// The work of the last refresh, in checks of a conversation.
     pub(super) cost: usize,
+    /// The simulated instances that have got any of the messages.
+    pub(super) simulated: BTreeSet<InstanceId>,
+    /// Whether their messages are left out, because the account has a real instance.
+    pub(super) hides_simulated: bool,
 }
 
 impl RecentReplies {
@@ -93,7 +102,7 @@ impl RecentReplies {
         if let Some(Some(known)) = self.messages.get_mut(&checked.latest)
             && known.may_change()
         {
-            (known.state, known.open_until) = (checked.state, checked.open_until);
+            (known.state, known.window) = (checked.state, checked.window);
             known.checked_at = checked.checked_at;
         }
     }
@@ -125,14 +134,12 @@ impl RecentReplies {
             if let Some(address) = message.sender.main_address()
                 && message.state != ReplyState::Gone
                 && !message.is_excluded_by(opt_outs)
+                && !(self.hides_simulated && self.simulated.contains(&message.instances[0]))
             {
-                let person = people
+                people
                     .entry(address.opt_out_key())
+                    .and_modify(|person| person.add_earlier(message))
                     .or_insert_with(|| message.clone());
-                person.batch = person.batch.or(message.batch);
-                if !person.instances.contains(&message.instances[0]) {
-                    person.instances.push(message.instances[0]);
-                }
             }
         }
         people.into_values().collect()
@@ -159,16 +166,42 @@ impl RecentReplies {
 }
 
 impl Conversation {
-    pub fn is_open(&self, now: Timestamp) -> bool {
-        self.open_until.is_none_or(|until| now < until)
+    /// `None` on a channel without a window.
+    pub fn open_until(&self) -> Option<Timestamp> {
+        self.window.map(|length| self.opened_at + length)
     }
 
-    pub(super) fn waits(&self, now: Timestamp) -> bool {
-        self.checked_at.is_some() && self.state == ReplyState::Unanswered && self.is_open(now)
+    pub fn is_open(&self, now: Timestamp) -> bool {
+        self.open_until().is_none_or(|until| now < until)
+    }
+
+    /// Whether the window of the latest question was open at a time, whatever was tapped since.
+    pub(super) fn was_open(&self, at: Timestamp) -> bool {
+        self.window
+            .is_none_or(|length| at < self.written_at + length)
+    }
+
+    pub(super) fn is_unanswered(&self) -> bool {
+        self.checked_at.is_some() && self.state == ReplyState::Unanswered
     }
 
     pub(super) fn may_change(&self) -> bool {
         self.state < ReplyState::Delivered
+    }
+
+    fn add_earlier(&mut self, message: &Self) {
+        if self.state == ReplyState::Tapped && message.state != ReplyState::Tapped {
+            *self = Self {
+                opened_at: self.opened_at,
+                batch: self.batch,
+                instances: std::mem::take(&mut self.instances),
+                ..message.clone()
+            };
+        }
+        self.batch = self.batch.or(message.batch);
+        if !self.instances.contains(&message.instances[0]) {
+            self.instances.push(message.instances[0]);
+        }
     }
 
     fn of(record: InboundRecord, words: &StopWords) -> Option<Self> {
@@ -192,8 +225,13 @@ impl Conversation {
             && (is_ambiguous || !matches!(wish, Some(Wish::Stop(_) | Wish::Start(_))));
         asks.then(|| Self {
             latest: record.id,
-            state: ReplyState::Unanswered,
-            open_until: None,
+            state: if message.selected.is_some() {
+                ReplyState::Tapped
+            } else {
+                ReplyState::Unanswered
+            },
+            window: None,
+            opened_at: message.at,
             batch: record.batch,
             sender: Sender {
                 name: None,
@@ -208,21 +246,19 @@ impl Conversation {
         })
     }
 
-    /// Whether the message is erased, is an opt-out or a possible one, or was followed by a STOP.
-    /// Whatever a person writes after their STOP is listed, so that somebody sees it.
+    /// Whether the message is erased, or is an opt-out or a possible one. Whatever else a person
+    /// writes before or after their STOP is listed, so that somebody sees it.
     fn is_excluded_by(&self, opt_outs: &SuppressionSet) -> bool {
         let written = self.written_at.as_seconds();
         self.sender.addresses().any(|address| {
             let consent = opt_outs.consent(&address);
-            let stopped_all = consent.person.stopped_at(OptOutScope::All);
             let stops = [
-                stopped_all,
+                consent.person.stopped_at(OptOutScope::All),
                 consent.person.stopped_at(OptOutScope::Marketing),
                 consent.undecided_since().filter(|_| !self.is_ambiguous),
             ];
             let has_time_of_stop = stops.iter().flatten().any(|at| at.as_seconds() == written);
-            stopped_all.is_some_and(|at| written < at.as_seconds())
-                || consent.erased_at() >= Some(self.received_at)
+            consent.erased_at() >= Some(self.received_at)
                 || (self.may_be_opt_out && has_time_of_stop)
         })
     }
@@ -241,13 +277,15 @@ impl Conversation {
                 .is_none_or(|after| self.position(now) > *after)
     }
 
-    /// Windows that close first lead, then those without an end. The rest is newest first.
+    /// The window that closes soonest comes first, then those without an end. The rest is newest
+    /// first, with the people who have only tapped a button at the end.
     fn position(&self, now: Timestamp) -> String {
-        let written = self.written_at.as_seconds().unsigned_abs();
-        let (rank, time) = match (self.state, self.open_until) {
+        let written = self.opened_at.as_seconds().unsigned_abs();
+        let (rank, time) = match (self.state, self.open_until()) {
             (ReplyState::Unanswered, Some(until)) if now < until => (0, written),
             (ReplyState::Unanswered, None) => (1, written),
             (ReplyState::Unanswered, _) => (2, !written),
+            (ReplyState::Tapped, _) => (4, !written),
             _ => (3, !written),
         };
         format!("{rank}{time:016x}{:016x}", self.latest.get())

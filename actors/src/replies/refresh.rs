@@ -1,6 +1,7 @@
 //! Keeps the replies of an account current. The more work a refresh was, the later the next one
 //! follows, so an open console puts a small and fixed load on the store.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,7 +11,7 @@ use zajil_model::id::{AccountId, MessageId};
 use super::recent::{LISTED_FOR, MAX_MESSAGES, RecentReplies};
 use super::{Replies, Stretch};
 use crate::directory::DirectoryError;
-use crate::inbound;
+use crate::inbound::{self, InboundRecord};
 use crate::runtime::read_cache::Lifetime;
 
 /// Far more than the usual time between the id of a message and its row.
@@ -86,6 +87,7 @@ impl Replies {
         };
         let records =
             inbound::since(&*self.node.store, account, from, before, MAX_MESSAGES).await?;
+        self.find_simulated(account, &recent, &records).await?;
         let (words, _) = self.directory.opt_out_rules(account).await?;
         let opt_outs = self.opt_outs.list().suppressions(account).await?;
         let due = {
@@ -103,5 +105,27 @@ impl Replies {
         };
         self.check_all(account, &recent, due).await?;
         Ok(recent)
+    }
+
+    /// Notes which of the instances that have got some messages are simulated, and whether to hide
+    /// their messages. An answer to one of those would look delivered, and reach nobody.
+    async fn find_simulated(
+        &self,
+        account: AccountId,
+        recent: &Mutex<RecentReplies>,
+        records: &[InboundRecord],
+    ) -> Result<(), DirectoryError> {
+        let ids = BTreeSet::from_iter(records.iter().map(|record| record.instance));
+        for id in ids {
+            let instance = self.directory.instance_by_id(id).await?;
+            if instance.is_some_and(|instance| instance.is_simulated()) {
+                recent.lock().simulated.insert(id);
+            }
+        }
+        if !recent.lock().simulated.is_empty() {
+            let has_real_instance = self.directory.has_real_instance(account).await?;
+            recent.lock().hides_simulated = has_real_instance;
+        }
+        Ok(())
     }
 }

@@ -10,7 +10,7 @@ use zajil_model::suppression::OptOutScope;
 use crate::lists::{Conditions, Imported, IncludesHiddenRows, ListName};
 use crate::page::Paged;
 use crate::route::Access::{KeyOrUser, User};
-use crate::route::{Content, Grant, Nothing, about, routes};
+use crate::route::{Content, File, Grant, Nothing, about, routes};
 use crate::time::ApiTime;
 use crate::validate::request_body;
 use crate::validate::values::{Text, WrittenAddress, choice};
@@ -32,6 +32,17 @@ routes! {
         paged_by: Address,
         returns: Paged<Suppression>,
         reference: "Suppressions" [200 = "A page of opt-outs."],
+    }
+
+    /// Downloads all opt-outs as CSV that spreadsheets show correctly, and that an import reads back.
+    ExportSuppressions {
+        export_suppressions: GET "/suppressions/export",
+        access: User(Sender),
+        audit: SuppressionExported,
+        returns: File,
+        reference: "Suppressions" [
+            200 as (Content::file("text/csv")) = "The widest opt-out of each recipient.",
+        ],
     }
 
     /// Opts a recipient out.

@@ -14,9 +14,11 @@ use crate::words::ReplyState;
 routes! {
     /// Lists the people who wrote in the last 7 days.
     ///
-    /// Those without an answer come first, in the order in which their windows close. A STOP,
-    /// reactions and messages in groups are left out, but what a person writes after their STOP is
-    /// listed. A list covers 2,000 messages, and `earlier` leads to the next list.
+    /// Those without an answer come first, in the order in which their windows close. People who
+    /// have only tapped a button come last. A STOP, reactions and messages in groups are left out,
+    /// but whatever else a person writes before or after their STOP is listed. Once the account has
+    /// a real instance, messages to simulated ones are left out. A list covers 2,000 messages, and
+    /// `earlier` leads to the next list.
     ListReplies {
         list_replies: GET "/replies",
         access: User(Viewer),
@@ -59,6 +61,9 @@ routes! {
 pub struct ReplyCounts {
     /// People without an answer who can still get a free-form message.
     pub unanswered: u64,
+    /// People without an answer whose window has closed, so that they need a template.
+    #[serde(default)]
+    pub missed: u64,
     /// Whether there may be more of them, who wrote before the 2,000 messages that were counted.
     pub is_partial: bool,
     /// People whose possible opt-out waits for a decision.
@@ -71,7 +76,11 @@ impl ReplyCounts {
     }
 
     pub const fn sum(&self) -> u64 {
-        self.unanswered + self.possible_opt_outs
+        self.waiting() + self.possible_opt_outs
+    }
+
+    pub const fn waiting(&self) -> u64 {
+        self.unanswered + self.missed
     }
 }
 
@@ -90,7 +99,7 @@ pub struct RecentReplies {
     pub earlier: Option<u64>,
 }
 
-/// The latest message of a person.
+/// The latest message of a person, or their latest tap if they have written nothing else.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct RecentReply {
     /// Id of the inbound message.
@@ -106,7 +115,11 @@ pub struct RecentReply {
     /// The last batch to which the person has replied.
     pub batch_id: Option<u64>,
     /// `missed` is unanswered with a closed window. `sending` has an answer that has not left yet.
+    /// `tapped` needs no answer.
     pub state: ReplyState,
+    /// Whether the person has opted out of all messages, so that they cannot be answered.
+    #[serde(default)]
+    pub opted_out: bool,
     /// Time at which the person sent the message.
     pub written_at: ApiTime,
     /// End of the window that the message has opened. `null` on a channel without windows.
@@ -120,6 +133,6 @@ pub struct RepliedBatch {
     pub id: u64,
     /// Name of the batch.
     pub name: String,
-    /// Its people in the state `unanswered`.
+    /// Its people in the states `unanswered` and `missed`.
     pub unanswered: u64,
 }

@@ -1,20 +1,26 @@
-//! Route that shows the text or template of a batch, and what to know before its start.
+//! Route that shows the text or template of a batch, who made it, and what to know before its start.
 
 use zajil_contract::batches::{BatchContent, GetBatchContent};
 use zajil_model::batch::BatchState;
 
 use super::find_record;
+use super::results::estimate_cost;
 use super::warnings::at_start;
 use crate::call::Call;
 use crate::error::Answer;
 
 pub(super) async fn get_batch_content(call: &Call<GetBatchContent>) -> Answer<BatchContent> {
     let record = find_record(call, call.id).await?;
-
+    let mut expected_cost = None;
     if record.life.state == BatchState::Draft {
         let view = call.batches().get(call.account, record.id).await?;
         call.warn(Box::pin(at_start(call, &view)).await);
+        let charges = call
+            .batches()
+            .expected_charges(&record, view.progress.accepted);
+        expected_cost = Some(estimate_cost(call, call.account, charges.await?).await);
     }
+    let provenance = call.batches().provenance(record.id).await?;
     let chosen = record.text.channel_template.as_ref();
     let template = chosen.map(|chosen| &chosen.template);
     let file = record.text.media.as_ref().map(|media| &*media.file);
@@ -29,5 +35,11 @@ pub(super) async fn get_batch_content(call: &Call<GetBatchContent>) -> Answer<Ba
         content: record.text.content.clone(),
         template: template.map(|template| template.name.clone()),
         components: template.map(|template| template.components()),
+        skip_identical: record.text.skips_identical,
+        author: provenance.author,
+        is_from_console: provenance.is_from_console,
+        list_name: provenance.list_name,
+        reopened_as: provenance.reopened_as.map(|draft| draft.get()),
+        expected_cost,
     })
 }

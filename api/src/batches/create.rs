@@ -8,8 +8,8 @@ use zajil_contract::batches::{BatchDetail, CreateBatch, NewBatch, RuleFields, ch
 use zajil_contract::validate::ValidationReport;
 use zajil_contract::validate::values::IdOrName;
 use zajil_model::batch::audience::Audience;
-use zajil_model::batch::{BatchRules, MAX_BATCH_AGE, START_TOLERANCE};
-use zajil_model::id::TemplateId;
+use zajil_model::batch::{BatchRules, Duplicates, MAX_BATCH_AGE, START_TOLERANCE};
+use zajil_model::id::{BatchId, TemplateId};
 use zajil_model::instance::Instance;
 use zajil_model::problem::{self, Problem};
 use zajil_model::template::Template;
@@ -18,7 +18,7 @@ use zajil_model::time::Timestamp;
 use super::sources::SourceLookup;
 use super::start::warnings_of_audience;
 use super::view::show_batch_detail;
-use crate::auth::Caller;
+use crate::auth::{Caller, Identity};
 use crate::call::{Call, Reply};
 use crate::channel_templates::shared;
 use crate::error::{Answer, ApiError};
@@ -36,11 +36,27 @@ pub(super) async fn create_batch(call: &Call<CreateBatch>) -> Answer<Reply<Batch
             .await
             .map_err(|error| call.doubting(error))?;
         call.changed(view.record.id, None);
+        note_author(call, view.record.id).await;
         call.warn(warnings);
         call.warn(warnings_of_audience(call, &view).await);
         Ok(show_batch_detail(call, &view, Vec::new()).await)
     })
     .await
+}
+
+/// The batch exists already, and works without its author. So an error does not fail the request.
+pub(super) async fn note_author(caller: &Caller, batch: BatchId) {
+    let author = match &caller.identity {
+        Identity::Key(key, _) => key.name.clone(),
+        Identity::User(signed_in, _) if signed_in.user.name.trim().is_empty() => {
+            signed_in.user.email.clone()
+        }
+        Identity::User(signed_in, _) => signed_in.user.name.clone(),
+        Identity::Operator => caller.actor(),
+    };
+    if let Err(error) = caller.batches().note_author(batch, author).await {
+        tracing::warn!(%batch, %error, "cannot store the author of a batch");
+    }
 }
 
 /// Looks up the instances, the text and the file that the request names. Returns the batch and
@@ -132,6 +148,11 @@ pub(super) async fn complete_batch(
     text.only = body.only.unwrap_or_default().0;
     if !text.only.is_empty() && !Box::pin(caller.webhooks().is_upgraded()).await? {
         return Err(problem::field_needs_upgrade("only").into());
+    }
+    text.skips_identical =
+        body.skip_identical == Some(true) && body.duplicates == Some(Duplicates::Keep);
+    if text.skips_identical && !Box::pin(caller.webhooks().is_upgraded()).await? {
+        return Err(problem::field_needs_upgrade("skip_identical").into());
     }
     text.list_language = body
         .list_language

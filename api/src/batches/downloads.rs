@@ -12,11 +12,11 @@ use zajil_contract::messages::MessageSummary;
 use zajil_model::id::{AccountId, BatchId, MessageId};
 use zajil_model::lifecycle::Status;
 
-use super::csv_text::broken;
 use super::find_record;
 use crate::call::{Call, Reply};
 use crate::error::Answer;
 use crate::instances::lookup::InstanceNames;
+use crate::lists::csv_text::broken;
 use crate::messages::view::show_message_summary;
 use crate::response::{StreamError, streamed};
 use crate::state::ApiState;

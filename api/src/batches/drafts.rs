@@ -1,15 +1,17 @@
 //! Routes that keep the drafts of the console.
 
+use zajil_actors::batch::Provenance;
 use zajil_actors::drafts::{DraftId, DraftRecord};
 use zajil_contract::batches::drafts::{
     CreateDraft, DeleteDraft, Draft, DraftList, GetDraft, ListDrafts, UpdateDraft,
 };
 use zajil_contract::route::Nothing;
 use zajil_contract::time::ApiTime;
+use zajil_model::problem;
 
 use crate::auth::Caller;
 use crate::call::{Call, Reply};
-use crate::error::Answer;
+use crate::error::{Answer, ApiError};
 use crate::router::Router;
 
 mod list;
@@ -41,6 +43,16 @@ async fn create_draft(call: &Call<CreateDraft>) -> Answer<Reply<Draft>> {
             Some(id) => Some(find(call, super::numbered_id(id)?).await?),
             None => None,
         };
+        let reopened = match body.reopens {
+            Some(id) => Some(super::find_numbered(call, id).await?),
+            None => None,
+        };
+        if reopened
+            .as_ref()
+            .is_some_and(|batch| batch.life.started_at.is_some())
+        {
+            return Err(ApiError::field("reopens", problem::batch_started()));
+        }
         let forms = body.forms.unwrap_or_default().0.into_iter().collect();
         let is_restored = original.as_ref().is_some_and(|draft| draft.is_restored);
         let drafts = call.drafts();
@@ -48,6 +60,10 @@ async fn create_draft(call: &Call<CreateDraft>) -> Answer<Reply<Draft>> {
         call.changed(draft.id, None);
         if let Some(original) = original.and_then(|draft| draft.usable_list()) {
             draft = list::copy(call, original, draft.id).await?;
+        }
+        if let Some(batch) = reopened {
+            let note = |provenance: &mut Provenance| provenance.reopened_as = Some(draft.id);
+            call.batches().change_provenance(batch.id, note).await?;
         }
         Ok(show_draft(draft))
     }))
@@ -65,7 +81,20 @@ async fn update_draft(call: &Call<UpdateDraft>) -> Answer<Draft> {
         None => None,
     };
     let (drafts, forms) = (call.drafts(), body.forms.unwrap_or_default().0);
-    let draft = drafts.save(call.account, call.id, &forms, batch).await?;
+    let revision = body.revision.map(i64::cast_unsigned);
+    let draft = drafts
+        .save(call.account, call.id, revision, &forms, batch)
+        .await?;
+    if let Some(batch) = batch.filter(|id| draft.batch == Some(*id)) {
+        let note = |provenance: &mut Provenance| {
+            provenance.is_from_console = true;
+            provenance.list_name = body.list_name.as_deref().map(str::to_owned);
+        };
+        // The draft is closed, so an error would leave its batch without a start.
+        if let Err(error) = call.batches().change_provenance(batch, note).await {
+            tracing::warn!(%batch, %error, "cannot store where a batch came from");
+        }
+    }
     Ok(show_draft(draft))
 }
 

@@ -14,7 +14,6 @@ use zajil_lists::{Language, ListOptions, Row, Summary};
 use zajil_model::batch::Forecast;
 use zajil_model::message::Message;
 use zajil_model::problem::{self, Problem};
-use zajil_model::results::{Charge, PriceCategory};
 use zajil_model::time::Timestamp;
 
 use super::clocks;
@@ -206,7 +205,7 @@ impl Trial {
         warnings.extend(of_forecast(preview.record(), forecast, call.now()));
         let eta = forecast.map(|forecast| forecast.ends_at);
         warnings.extend(Box::pin(beyond_estimates(call, preview.record(), eta, 0)).await);
-        let charges = charges(&preview);
+        let charges = preview.record().charges(&preview.countries);
         warnings.extend(united_states(&charges));
         let cost = estimate_cost(call, preview.record().account, charges).await;
         let buttons = stop_buttons::of_batch(call, preview.record(), &mut warnings).await?;
@@ -221,18 +220,6 @@ impl Trial {
             call.now(),
         ))
     }
-}
-
-fn charges(preview: &BatchPreview) -> Vec<(Charge, u64)> {
-    let template = preview.record().text.channel_template.as_ref();
-    let category = template
-        .and_then(|chosen| PriceCategory::parse(chosen.template.category.label()))
-        .unwrap_or_default();
-    preview
-        .countries
-        .iter()
-        .map(|(country, rows)| (Charge::new(category, *country), *rows))
-        .collect()
 }
 
 /// Reads the rows outside the event loop. Ends early if the client disconnects.

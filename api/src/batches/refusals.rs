@@ -11,9 +11,9 @@ use zajil_lists::{FIELD_COLUMNS, LINE_COLUMN};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem::Problem;
 
-use super::csv_text::CsvText;
 use crate::call::{Call, Reply};
 use crate::error::Answer;
+use crate::lists::csv_text::CsvText;
 use crate::response::{StreamError, streamed};
 use crate::state::ApiState;
 

@@ -11,7 +11,7 @@ use zajil_model::batch::{BatchCommand, MAX_BATCH_AGE};
 use zajil_model::problem;
 
 use super::audience::copy_rows;
-use super::create::complete_batch;
+use super::create::{complete_batch, note_author};
 use super::find_record;
 use super::sources::{SourceLookup, require_contacts};
 use super::start::warnings_of_audience;
@@ -68,6 +68,7 @@ async fn replace(
     }
     let BatchUpdate { view, barrier } = ended.map_err(|error| call.doubting(error))?;
     call.changed(old.record.id, Some(new.id.to_string()));
+    note_author(call, new.id).await;
     call.set_message("Batch replaced successfully");
     let (before, after) = (old.progress.accepted, view.progress.accepted);
     call.warn((before != after).then(|| problem::people_changed(before, after)));

@@ -11,13 +11,13 @@ use zajil_model::lifecycle::Status;
 use zajil_model::problem;
 use zajil_model::zone::Zone;
 
-use super::csv_text::{CsvText, broken};
 use super::downloads::{MessageStream, STEP};
 use super::find_record;
 use super::list_columns::ListColumns;
 use super::results::find_campaign;
 use crate::call::{Call, Reply};
 use crate::error::Answer;
+use crate::lists::csv_text::{CsvText, broken};
 use crate::response::{StreamError, streamed};
 use outcomes::{LAST_BUTTON, OutcomeColumns, REPORT_HEADER};
 

@@ -30,16 +30,25 @@ pub(super) async fn show_with_attempts(
     let campaign = find_campaign(caller, &view.record).await?;
     let batches = caller.batches();
     batches.include_attempts(&mut view, &campaign).await?;
-    let mut detail = show_batch_detail(caller, &view, Vec::new()).await;
+    Ok(show_merged(caller, &view, &campaign.members).await)
+}
+
+/// Shows a view that has the figures of several batches.
+pub(crate) async fn show_merged(
+    api: &ApiState,
+    view: &BatchView,
+    members: &[BatchRecord],
+) -> BatchDetail {
+    let mut detail = show_batch_detail(api, view, Vec::new()).await;
     // An attempt can have other instances and buttons than the batch.
-    let (names, by_instance) = (sender_names(&campaign.members), view.by_instance.iter());
+    let (names, by_instance) = (sender_names(members), view.by_instance.iter());
     detail.per_instance = by_instance
         .map(|(id, counts)| show_instance_stats(names.name(*id), counts, 0))
         .collect();
-    let labels = ButtonLabels::of_all(&campaign.members);
+    let labels = ButtonLabels::of_all(members);
     detail.button_taps = labels.taps(&view.results);
     detail.last_button_taps = labels.last_taps(&view.results);
-    Ok(detail)
+    detail
 }
 
 /// Returns `NotFound` if an attempt has an instance that the caller may not use.

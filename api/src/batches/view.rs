@@ -65,7 +65,7 @@ pub(crate) fn show_batch_summary(record: &BatchRecord) -> BatchSummary {
     }
 }
 
-pub(super) async fn show_batch_detail(
+pub(crate) async fn show_batch_detail(
     api: &ApiState,
     view: &BatchView,
     missing: Vec<String>,

@@ -1,6 +1,6 @@
 //! Routes that add all people of a list as contacts, or show what that would do.
 
-use zajil_actors::directory::{ImportOptions, ImportOutcome};
+use zajil_actors::directory::{ContactImport, ImportOptions, ImportOutcome, NewContact};
 use zajil_contract::contacts::{ImportContacts, ImportedContacts, PreviewContactImport};
 use zajil_contract::lists::{Conditions, Imported};
 use zajil_lists::ListOptions;
@@ -8,7 +8,8 @@ use zajil_model::column::ContactColumn;
 use zajil_model::phone::Country;
 use zajil_model::problem;
 
-use super::row::ContactReader;
+use super::group_column::{self, GroupIds};
+use super::row::{ContactReader, group_names};
 use crate::accounts::country::default_country;
 use crate::call::{Call, Context};
 use crate::error::Answer;
@@ -70,29 +71,44 @@ async fn run(
         updates_names: update_names == Some(true),
     };
     let mut list = ListSource::open(call, call.upload(), reading).await?;
-    let reads = |name: &str| ContactColumn::named(name).is_some();
+    let reads = |name: &str| ContactColumn::named(name).is_some() || name == group_column::NAME;
     let mut import = Import::new(Subject::Contacts, country, only, reads);
     let mut contacts = call.directory().import_contacts(call.account, options);
     let (mut reader, mut counts) = (ContactReader::default(), ImportedContacts::default());
+    let mut group_ids = GroupIds::new(mode);
     while let Some(block) = list.next_block().await? {
-        let read = |row| import.read(row, |row| reader.read(&row));
-        let mut rows: Vec<_> = block.into_iter().filter_map(read).collect();
+        let read = |row| import.read(row, |row| Ok((reader.read(&row)?, group_names(&row)?)));
+        let read: Vec<_> = block.into_iter().filter_map(read).collect();
         import.reader.check_only()?;
-        for row in &mut rows {
+        // Each further group of a row is imported like a row of its own, after the contact exists.
+        let (mut rows, mut memberships) = (Vec::new(), Vec::new());
+        for (mut row, names) in read {
             row.group_id = row.group_id.or(group);
             counts.other_group += u64::from(group.is_some() && row.group_id != group);
+            for name in names {
+                let group_id = Some(Box::pin(group_ids.of(call, name)).await?);
+                match row.group_id {
+                    None => row.group_id = group_id,
+                    Some(_) => memberships.push(NewContact {
+                        group_id,
+                        name: None,
+                        ..row.clone()
+                    }),
+                }
+            }
+            rows.push(row);
         }
-        let outcomes = match mode {
-            Mode::Store => contacts
-                .store(rows)
-                .await
-                .inspect_err(|_| call.may_have_changed())?,
-            Mode::Preview => contacts.preview(rows).await?,
-        };
-        for outcome in outcomes {
+        for outcome in apply(call, &mut contacts, rows, mode).await? {
             import.result.added += u64::from(outcome.is_new);
             import.result.existing += u64::from(!outcome.is_new);
             count(&mut counts, outcome, options);
+        }
+        if !memberships.is_empty() {
+            let outcomes = Box::pin(apply(call, &mut contacts, memberships, mode)).await?;
+            counts.not_joined += outcomes
+                .iter()
+                .filter(|outcome| outcome.cannot_join)
+                .count() as u64;
         }
         if import.result.added + counts.joined + counts.renamed > 0 {
             call.changed(format!("{} contacts", import.result.added), None);
@@ -105,6 +121,21 @@ async fn run(
     call.warn((imported.left_out > 0).then(problem::left_out_contacts_stay));
     call.warn(counts.warnings());
     Ok(imported)
+}
+
+async fn apply(
+    call: &Context,
+    contacts: &mut ContactImport<'_>,
+    rows: Vec<NewContact>,
+    mode: Mode,
+) -> Answer<Vec<ImportOutcome>> {
+    Ok(match mode {
+        Mode::Store => contacts
+            .store(rows)
+            .await
+            .inspect_err(|_| call.may_have_changed())?,
+        Mode::Preview => contacts.preview(rows).await?,
+    })
 }
 
 fn count(counts: &mut ImportedContacts, outcome: ImportOutcome, options: ImportOptions) {

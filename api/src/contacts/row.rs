@@ -6,6 +6,7 @@ use zajil_contract::contacts::MAX_WORDS;
 use zajil_model::column::{ContactColumn, person_name};
 use zajil_model::problem::{self, Problem};
 
+use super::group_column;
 use crate::lists::columns::note_name;
 
 #[derive(Default)]
@@ -51,6 +52,24 @@ impl ContactReader {
             group_id: group.map_err(|_| refusal("group_id", problem::not_a_whole_number()))?,
         })
     }
+}
+
+/// Returns the names in the column that an export writes for the groups of a contact.
+pub(super) fn group_names(row: &NewRow) -> Result<Vec<String>, RowErrors> {
+    let cell = row
+        .variables
+        .iter()
+        .find(|cell| cell.0 == group_column::NAME);
+    let names = cell
+        .map(|cell| group_column::names(&cell.1))
+        .unwrap_or_default();
+    if names.iter().any(|name| name.chars().count() > MAX_WORDS) {
+        return Err(refusal(
+            group_column::NAME,
+            problem::more_characters_than(MAX_WORDS),
+        ));
+    }
+    Ok(names)
 }
 
 fn limited(field: &str, text: Option<String>) -> Result<Option<String>, RowErrors> {

@@ -7,8 +7,10 @@ use zajil_contract::causes::Cause;
 use zajil_contract::instances::{
     CheckInstance, InstanceCheck, InstanceChecks, InstanceDetail, RegisterInstance,
 };
+use zajil_contract::words::CheckState;
 use zajil_model::instance::Instance;
-use zajil_model::problem::{self, Problem};
+use zajil_model::problem::{self, Problem, code};
+use zajil_transport::Check;
 
 use super::lookup::find;
 use super::show_instance;
@@ -25,6 +27,7 @@ pub(super) async fn check_instance(call: &Call<CheckInstance>) -> Answer<Instanc
     let holds = Box::pin(super::hold_checks::verify(call, &instance)).await;
     let checks = Box::pin(super::faults::add_checks(call, &instance, checks)).await;
     let results = checks.into_iter().chain(holds).map(|check| InstanceCheck {
+        state: Some(state_of(&check)),
         name: check.name,
         ok: check.ok,
         message: check.finding.to_string(),
@@ -45,6 +48,17 @@ pub(super) async fn register_instance(call: &Call<RegisterInstance>) -> Answer<I
     Ok(show_instance(call, &instance, barrier).await)
 }
 
+/// A check that passes is doubtful if it has advice, or if it rests on no evidence: Meta has not shown
+/// the callback URL of the app, or no callback has ever arrived.
+fn state_of(check: &Check) -> CheckState {
+    let lacks_evidence = [code::SUBSCRIBED, code::CALLBACK_NEVER].contains(&check.finding.code());
+    match (check.ok, check.remedy.is_some() || lacks_evidence) {
+        (false, _) => CheckState::Open,
+        (true, true) => CheckState::Doubtful,
+        (true, false) => CheckState::Done,
+    }
+}
+
 /// Checks an instance whose secrets were just replaced. Returns a warning for each problem.
 pub(super) async fn secret_warnings(api: &ApiState, instance: &Instance) -> Vec<Problem> {
     let management = api.channel_management();
@@ -58,7 +72,7 @@ pub(super) async fn secret_warnings(api: &ApiState, instance: &Instance) -> Vec<
     };
     // A channel without checks has nothing to warn about.
     let failed = checks.into_iter().flatten().filter(|check| !check.ok);
-    let warning = |check: zajil_transport::Check| {
+    let warning = |check: Check| {
         let finding = check.finding.into_sentence();
         check.remedy.into_iter().fold(finding, problem::followed_by)
     };

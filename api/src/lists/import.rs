@@ -34,7 +34,7 @@ pub(crate) enum Mode {
 pub(crate) struct Import {
     pub(crate) result: Imported,
     pub(crate) reader: RowReader,
-    reads: fn(&str) -> bool,
+    pub(crate) reads: fn(&str) -> bool,
     columns: Vec<String>,
 }
 

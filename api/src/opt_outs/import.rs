@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 
 use http::StatusCode;
+use zajil_actors::batch::NewRow;
 use zajil_actors::opt_outs::Suppression;
 use zajil_contract::lists::{Conditions, Imported};
 use zajil_contract::opt_outs::{ImportSuppressions, PreviewSuppressionImport};
@@ -10,6 +11,7 @@ use zajil_lists::ListOptions;
 use zajil_model::phone::Country;
 use zajil_model::suppression::OptOutScope;
 
+use super::export::{self, ExportedRow};
 use crate::accounts::country::default_country;
 use crate::auth::Caller;
 use crate::call::{Call, Context};
@@ -80,20 +82,40 @@ async fn run(
     let mut list = ListSource::open(call, call.upload(), options).await?;
     let mut import = Import::new(Subject::OptOuts(scope), country, only, |_| false);
     let (mut group, mut seen) = (Vec::new(), HashSet::new());
+    let in_force = call.opt_outs().list().suppressions(call.account).await?;
+    let mut is_export = false;
     while let Some(block) = list.next_block().await? {
-        let rows = block.into_iter().filter_map(|row| import.read(row, Ok));
-        group.extend(rows.map(|row| Suppression {
-            recipient: row.recipient,
-            scope,
-            reason: reason.map(str::to_owned),
-            source: call.source().to_owned(),
-            created_at: call.now(),
-        }));
+        for row in block {
+            let read = |row: NewRow| Ok((ExportedRow::read(&row)?, row.recipient));
+            let Some((exported, recipient)) = import.read(row, read) else {
+                continue;
+            };
+            is_export |= exported.is_some();
+            // An entry of the account beside the person's own would outlive their START.
+            if exported
+                .as_ref()
+                .is_some_and(|row| row.is_own_and_in(&in_force, &recipient))
+            {
+                import.result.existing += 1;
+                continue;
+            }
+            let (own_scope, own_reason) = exported.map(|row| (row.scope, row.reason)).unzip();
+            group.push(Suppression {
+                recipient,
+                scope: own_scope.unwrap_or(scope),
+                reason: own_reason.flatten().or_else(|| reason.map(str::to_owned)),
+                source: call.source().to_owned(),
+                created_at: call.now(),
+            });
+        }
         import.reader.check_only()?;
         if group.len() >= GROUP {
             take(call, &group, mode, &mut seen, &mut import.result).await?;
             group.clear();
         }
+    }
+    if is_export {
+        import.reads = |name| export::COLUMNS.contains(&name);
     }
     let (mut imported, warnings) = import.finish(&list)?;
     take(call, &group, mode, &mut seen, &mut imported).await?;

@@ -1,5 +1,6 @@
 //! Routes that list, confirm and dismiss possible opt-outs.
 
+use futures_util::future::try_join_all;
 use zajil_actors::opt_outs;
 use zajil_contract::opt_outs::{
     ConfirmPossibleOptOut, DismissPossibleOptOut, ListPossibleOptOuts, OptOutDecision,
@@ -19,6 +20,7 @@ use crate::auth::Caller;
 use crate::call::{Call, Context, Reply};
 use crate::error::{Answer, ApiError};
 use crate::page;
+use crate::people::name_of;
 
 pub(crate) async fn of_person(
     caller: &Caller,
@@ -35,12 +37,16 @@ pub(super) async fn list_possible_opt_outs(
     let page = opt_outs
         .possible_page(call.account, query.last_key.as_ref(), page_request(query))
         .await?;
-    let entries = page.entries.into_iter().map(|entry| show(call, entry));
+    let entries = page
+        .entries
+        .into_iter()
+        .map(|entry| show_with_name(call, entry));
+    let entries = try_join_all(entries).await?;
     let next = page.next.as_ref().map(cursor_key);
     Ok(page::of_keyed(
         &call.url(),
         query,
-        entries.collect(),
+        entries,
         page.total,
         next,
     ))
@@ -86,12 +92,25 @@ async fn decide(
     })
 }
 
+async fn show_with_name(
+    caller: &Caller,
+    possible: opt_outs::PossibleOptOut,
+) -> Answer<PossibleOptOut> {
+    let reply = possible.reply.as_ref();
+    let reply = reply.filter(|reply| caller.may_use(reply.instance));
+    Ok(PossibleOptOut {
+        name: name_of(caller, std::slice::from_ref(&possible.recipient), reply).await?,
+        ..show(caller, possible)
+    })
+}
+
 fn show(caller: &Caller, possible: opt_outs::PossibleOptOut) -> PossibleOptOut {
     let reply = possible
         .reply
         .filter(|reply| caller.may_use(reply.instance));
     PossibleOptOut {
         phone_number: possible.recipient.to_string(),
+        name: None,
         message_id: reply.as_ref().map(|reply| reply.id.get()),
         message_type: reply.as_ref().map(|reply| reply.message.kind.clone()),
         text: reply.and_then(|reply| reply.message.text).map(String::from),

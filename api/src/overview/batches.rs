@@ -1,18 +1,26 @@
-//! Route that lists batches by state, with their progress.
+//! Routes that list batches with their progress, and show one together with its retries.
 
 use futures_util::future::try_join_all;
-use zajil_actors::batch::BatchRecord;
-use zajil_contract::overview::{CountedBatch, CountedBatches, ListBatchProgress};
+use zajil_actors::batch::{BatchRecord, Retried};
+use zajil_actors::engine::Totals;
+use zajil_contract::overview::{
+    CampaignDetail, CountedBatch, CountedBatches, GetCampaign, ListBatchProgress,
+};
 use zajil_contract::page::PageSize;
+use zajil_model::batch::BatchState;
 use zajil_model::results::MessageResult;
 
-use crate::batches::results::estimate_cost;
+use crate::batches::find_record;
+use crate::batches::results::{estimate_cost, show_merged};
 use crate::batches::troubles::show_batch_pause;
-use crate::batches::view::show_batch_summary;
+use crate::batches::view::{show_batch_detail, show_batch_summary};
 use crate::call::Call;
 use crate::error::Answer;
 use crate::state::ApiState;
 use crate::stats::counts;
+
+/// Number of retries that a campaign lists. Few campaigns have more than two.
+const SHOWN_RETRIES: usize = 20;
 
 pub(super) async fn list_batch_progress(call: &Call<ListBatchProgress>) -> Answer<CountedBatches> {
     let (state, below) = (call.query.state, call.query.cursor.map(|cursor| cursor.0));
@@ -21,9 +29,42 @@ pub(super) async fn list_batch_progress(call: &Call<ListBatchProgress>) -> Answe
         .batches()
         .page(call.account, state, below, limit)
         .await?;
+    let data = if call.query.as_campaigns == Some(true) {
+        // In a list of all batches, or of ended ones, the first batch has a place of its own.
+        let finds_first = state.is_some_and(|state| !state.is_ended());
+        campaigns(call, &records, finds_first).await?
+    } else {
+        counted(call, &records).await?
+    };
     Ok(CountedBatches {
-        data: counted(call, &records).await?,
+        data,
         next_cursor: next.map(|id| id.to_string()),
+    })
+}
+
+pub(super) async fn get_campaign(call: &Call<GetCampaign>) -> Answer<CampaignDetail> {
+    let (record, batches) = (find_record(call, call.id).await?, call.batches());
+    let retried = Box::pin(batches.retried(&record)).await?;
+    let batch = match &retried.merged {
+        Some(totals) => {
+            let mut view = batches.get(call.account, retried.first.id).await?;
+            batches.replace_figures(&mut view, totals).await?;
+            let members = [std::slice::from_ref(&retried.first), &retried.retries].concat();
+            Box::pin(show_merged(call, &view, &members)).await
+        }
+        None => {
+            let view = batches.get(call.account, record.id).await?;
+            Box::pin(show_batch_detail(call, &view, Vec::new())).await
+        }
+    };
+    let latest = retried.retries.len().saturating_sub(SHOWN_RETRIES);
+    Ok(CampaignDetail {
+        batch,
+        is_merged: retried.merged.is_some(),
+        first_id: retried.first.id.get(),
+        retries: counted(call, &retried.retries[latest..]).await?,
+        open_retry_id: retried.open_retry().map(|retry| retry.id.get()),
+        is_simulated: record.is_simulated(),
     })
 }
 
@@ -31,18 +72,77 @@ pub(super) async fn counted(api: &ApiState, records: &[BatchRecord]) -> Answer<V
     try_join_all(records.iter().map(|record| count(api, record))).await
 }
 
+/// Returns each campaign of some batches once, with the figures of its retries. A retry stands for
+/// its first batch if it `finds_first`, and is left out otherwise.
+pub(super) async fn campaigns(
+    api: &ApiState,
+    records: &[BatchRecord],
+    finds_first: bool,
+) -> Answer<Vec<CountedBatch>> {
+    let reads = records
+        .iter()
+        .map(|record| Box::pin(campaign_of(api, record)));
+    let mut all = Vec::<CountedBatch>::new();
+    for (record, found) in records.iter().zip(try_join_all(reads).await?) {
+        all.extend(found.filter(|found| {
+            let id = found.batch.id;
+            (finds_first || id == record.id.get()) && all.iter().all(|seen| seen.batch.id != id)
+        }));
+    }
+    Ok(all)
+}
+
+async fn campaign_of(api: &ApiState, record: &BatchRecord) -> Answer<Option<CountedBatch>> {
+    if has_given_way(api, record).await? {
+        return Ok(None);
+    }
+    let retried = api.batches().retried(record).await?;
+    Ok(Some(match &retried.merged {
+        Some(totals) => show_retried(api, &retried, totals).await,
+        None => count(api, record).await?,
+    }))
+}
+
+/// Whether a batch was cancelled before its start only because it was edited, or because it was a
+/// retry that nobody wanted.
+async fn has_given_way(api: &ApiState, record: &BatchRecord) -> Answer<bool> {
+    if record.life.state != BatchState::Cancelled || record.life.started_at.is_some() {
+        return Ok(false);
+    }
+    if record.replaced_by().is_some() || record.retry_of.is_some() {
+        return Ok(true);
+    }
+    let provenance = api.batches().provenance(record.id).await?;
+    Ok(provenance.reopened_as.is_some())
+}
+
+async fn show_retried(api: &ApiState, retried: &Retried, totals: &Totals) -> CountedBatch {
+    let mut shown = show(api, &retried.first, totals).await;
+    if let Some(retry) = retried.open_retry() {
+        shown.open_retry = Some(show_batch_summary(retry));
+        shown.pause = show_batch_pause(retry, |failure| retry.advice(api.channels(), failure));
+    }
+    shown
+}
+
 async fn count(api: &ApiState, record: &BatchRecord) -> Answer<CountedBatch> {
     let totals = api.queries().totals(record.totals_filter()).await?;
+    Ok(show(api, record, &totals).await)
+}
+
+async fn show(api: &ApiState, record: &BatchRecord, totals: &Totals) -> CountedBatch {
     let (charges, mut cost) = (Vec::from_iter(totals.results.charges()), None);
     if !charges.is_empty() {
         cost = Some(estimate_cost(api, record.account, charges).await);
     }
-    Ok(CountedBatch {
+    CountedBatch {
         batch: show_batch_summary(record),
         by_status: counts(&totals.all),
         replies: totals.results.of(MessageResult::Replied),
         opt_outs: totals.results.of(MessageResult::OptedOut),
         cost,
         pause: show_batch_pause(record, |failure| record.advice(api.channels(), failure)),
-    })
+        is_simulated: record.is_simulated(),
+        open_retry: None,
+    }
 }

@@ -22,8 +22,10 @@ use crate::error::Answer;
 use crate::instances::lookup::{InstanceNames, counted_ids, selected_instances};
 use crate::messages::view::show_message_summary;
 use crate::state::ApiState;
+use retries::MergedRows;
 
 mod merge;
+mod retries;
 mod templates;
 
 struct Query {
@@ -68,7 +70,14 @@ pub(super) async fn list_sent_messages(call: &Call<ListSentMessages>) -> Answer<
         by_sending: true,
         ..filter.clone()
     };
-    let totals = call.queries().totals(by_sending).await?;
+    let with_retries = batch
+        .as_ref()
+        .filter(|_| call.query.with_retries == Some(true));
+    let merged = Box::pin(MergedRows::find(call, with_retries, &filter)).await?;
+    let totals = match &merged {
+        Some(merged) => merged.totals.clone(),
+        None => call.queries().totals(by_sending).await?,
+    };
     let listing = Listing {
         api: call,
         account,
@@ -76,10 +85,10 @@ pub(super) async fn list_sent_messages(call: &Call<ListSentMessages>) -> Answer<
         query,
         totals,
     };
-    let (mut messages, next_cursor) = if listing.query.client_ref.is_none() {
-        listing.by_day().await?
-    } else {
-        listing.by_id(filter.instances).await?
+    let (mut messages, next_cursor) = match (&merged, &listing.query.client_ref) {
+        (Some(merged), _) => Box::pin(listing.by_row(merged)).await?,
+        (None, None) => listing.by_day().await?,
+        (None, Some(_)) => listing.by_id(filter.instances).await?,
     };
     messages.sort_by_key(|record| Reverse(time_of(record)));
     let (directory, mut instances) = (call.directory(), Vec::new());

@@ -265,3 +265,31 @@ async fn upload_with_wrong_type_or_columns_is_refused() {
     assert_eq!(header.invalid_fields(), ["header"]);
     assert_eq!(server.send(unknown.unwrap()).await.status, 404);
 }
+
+#[tokio::test(start_paused = true)]
+async fn only_identical_duplicates_are_skipped_also_in_a_later_upload() {
+    let server = TestServer::new().await;
+    let batch = json!({
+        "name": "Monday", "instance": "my-instance", "content": "Hi {{child}}",
+        "duplicates": "keep", "skip_identical": true,
+    });
+    let id = server.post("/batches", batch).await.data()["id"].take();
+    let upload = async |from_row: u8, children: &[&str]| {
+        let rows = String::from_iter(
+            children
+                .iter()
+                .map(|child| format!("+966501110001,{child}\n")),
+        );
+        let path = format!("/batches/{id}/recipients?from_row={from_row}");
+        crate::lists::send(&server, &path, "text/csv", format!("phone,child\n{rows}"))
+            .await
+            .data();
+        let shown = server.get(&format!("/batches/{id}")).await.data();
+        json!([shown["taken"], shown["duplicate_rows"]])
+    };
+
+    assert_eq!(upload(0, &["Sara", "Omar", "Sara"]).await, json!([2, 1]));
+    // By then, the batch has forgotten its rows, and reads them again.
+    tokio::time::sleep(std::time::Duration::from_secs(600)).await;
+    assert_eq!(upload(3, &["Omar", "Lina"]).await, json!([3, 2]));
+}

@@ -16,6 +16,7 @@ mod days;
 mod descriptions;
 mod drafts;
 mod errors;
+mod exports;
 mod graph;
 mod graph_lookups;
 mod graph_webhooks;

@@ -42,7 +42,8 @@ async fn window_that_closes_first_leads_the_list() {
         listed(&server).await,
         ["Price? unanswered", "Size? unanswered", "Open? missed"]
     );
-    assert_eq!(get(&server, "/replies/counts").await["unanswered"], 2);
+    let counts = get(&server, "/replies/counts").await;
+    assert_eq!([&counts["unanswered"], &counts["missed"]], [2, 1]);
 
     send(&server, OMAR, "service").await;
     assert_eq!(get(&server, "/replies/counts").await["unanswered"], 1);
@@ -108,14 +109,14 @@ async fn dismissal_holds_until_the_person_writes_again() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn opt_outs_and_erased_people_wait_for_no_answer() {
+async fn erased_people_leave_the_list_and_opted_out_ones_stay() {
     let server = TestServer::new().await;
     write(&server, OMAR, "Price?", 9).await;
     write(&server, NOURA, "Open?", 9).await;
     receive(&server, SARA, 0, json!({ "kind": "undecryptable" })).await;
     assert_eq!(
         get(&server, "/replies").await["counts"],
-        json!({ "unanswered": 2, "is_partial": false, "possible_opt_outs": 1 })
+        json!({ "unanswered": 2, "missed": 0, "is_partial": false, "possible_opt_outs": 1 })
     );
 
     write(&server, OMAR, "STOP", 0).await;
@@ -124,9 +125,30 @@ async fn opt_outs_and_erased_people_wait_for_no_answer() {
     let page = get(&server, "/replies").await;
     assert_eq!(
         page["counts"],
-        json!({ "unanswered": 1, "is_partial": false, "possible_opt_outs": 0 })
+        json!({ "unanswered": 2, "missed": 0, "is_partial": false, "possible_opt_outs": 0 })
     );
-    assert_eq!(page["data"][0]["address"], SARA);
+    let row = |at: usize| json!([page["data"][at]["address"], page["data"][at]["opted_out"]]);
+    assert_eq!(
+        [row(0), row(1)],
+        [json!([OMAR, true]), json!([SARA, false])]
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn tap_needs_no_answer_hides_no_question_and_opens_the_window() {
+    let server = TestServer::with_window_of_a_day().await;
+    let tap = json!({ "kind": "button", "text": "Confirm", "selected": { "id": "1", "title": "Confirm" } });
+    write(&server, SARA, "My son has a fever", 25 * HOUR).await;
+    assert_eq!(listed(&server).await, ["My son has a fever missed"]);
+
+    receive(&server, SARA, 0, tap.clone()).await;
+    receive(&server, OMAR, 0, tap).await;
+
+    assert_eq!(
+        listed(&server).await,
+        ["My son has a fever unanswered", "Confirm tapped"]
+    );
+    assert_eq!(get(&server, "/replies/counts").await["unanswered"], 1);
 }
 
 #[tokio::test(start_paused = true)]
@@ -156,7 +178,7 @@ async fn cancel_is_listed_even_if_it_stops_all_messages() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn edit_waits_for_an_answer_unless_it_stops() {
+async fn edit_is_listed_unless_it_stops() {
     let server = TestServer::with_window_of_a_day().await;
     for (person, text) in [(SARA, "Size 42?"), (OMAR, "STOP")] {
         write(&server, person, "Size?", 9).await;
@@ -164,7 +186,10 @@ async fn edit_waits_for_an_answer_unless_it_stops() {
         receive(&server, person, 0, edit).await;
     }
 
-    assert_eq!(listed(&server).await, ["Size 42? unanswered"]);
+    assert_eq!(
+        listed(&server).await,
+        ["Size? unanswered", "Size 42? unanswered"]
+    );
     assert_eq!(send(&server, OMAR, "marketing").await.status, 403);
 }
 

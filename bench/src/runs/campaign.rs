@@ -111,8 +111,10 @@ pub(super) async fn peak(run: BenchOptions) -> Result<()> {
 pub(super) async fn webhook(run: BenchOptions) -> Result<()> {
     let campaign = Campaign::new(&run, 1, run.count(1_000, 100));
     let receiver = || Receivers::start(ReceiversPlan { count: 1, dead: 0 });
-    let (mut node, mut without, mut floor) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut node, mut without) = (Vec::new(), Vec::new());
+    let (mut floor, mut bare_floor) = (Vec::new(), Vec::new());
     for _ in 0..run.count(3, 1) {
+        bare_floor.push(floor::send(campaign, run.folder()?.path(), None).await?);
         floor.push(floor::send(campaign, run.folder()?.path(), Some(receiver().await?)).await?);
         node.push(
             send(campaign, run.folder()?.path(), Some(receiver().await?))
@@ -121,25 +123,32 @@ pub(super) async fn webhook(run: BenchOptions) -> Result<()> {
         );
         without.push(send(campaign, run.folder()?.path(), None).await?.0);
     }
-    let details = json!({ "campaign": campaign, "node": node, "without": without, "floor": floor });
+    let details = json!({
+        "campaign": campaign, "node": node, "without": without, "floor": floor,
+        "bare_floor": bare_floor,
+    });
     let cpu = |rounds| median_of(rounds, |sent: &Sent| sent.cpu_us_per_message);
-    let figure = |name| {
+    let figure = |name, value| {
         BenchResult::new(
             "campaign_webhook",
             name,
-            cpu(&node),
+            value,
             "us/message",
             details.clone(),
         )
     };
-    print_result(
-        &figure("cpu")
+    for result in [
+        figure("added_cpu", cpu(&node) - cpu(&without))
+            .with_baseline("bare sender", cpu(&bare_floor))
+            .with_goal(Goal::AtMost(0.35)),
+        figure("cpu", cpu(&node))
             .with_baseline("no webhook", cpu(&without))
             .with_goal(Goal::AtMost(1.4)),
-    );
-    print_result(
-        &figure("cpu_of_floor").with_baseline("bare sender that posts events", cpu(&floor)),
-    );
+        figure("cpu_of_floor", cpu(&node))
+            .with_baseline("bare sender that posts events", cpu(&floor)),
+    ] {
+        print_result(&result);
+    }
     Ok(())
 }
 

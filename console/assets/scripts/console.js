@@ -3,6 +3,8 @@
 import { all, on } from "./dom.js";
 import { enhanceForms } from "./forms.js";
 import { keepLive } from "./live.js";
+import { enhanceSelections } from "./selection.js";
+import { enhanceSession } from "./session.js";
 import { enhanceSteps } from "./steps.js";
 
 /** Time to read one sentence. */
@@ -38,10 +40,19 @@ on("click", "[data-copied]", async (button) => {
 
 document.addEventListener("keydown", (event) => {
   if (event.key === "Escape") closeMenus();
+  if (event.altKey && event.key === "ArrowDown" && !document.activeElement?.matches("select"))
+    all("[data-next-conversation]")[0]?.click();
   if (event.key === "/" && !document.activeElement?.matches("input, textarea, select")) {
     event.preventDefault();
     document.getElementById("search")?.focus();
   }
+});
+
+// A reply that was typed and not sent must not be lost by a click on the next conversation.
+addEventListener("beforeunload", (event) => {
+  const [field] = all("#answer:not([aria-busy=true]) textarea");
+  const isSent = document.querySelector("#notice [data-next]");
+  if (field instanceof HTMLTextAreaElement && field.value.trim() && !isSent) event.preventDefault();
 });
 
 function closeMenus() {
@@ -52,5 +63,7 @@ function closeMenus() {
 }
 
 enhanceForms();
+enhanceSelections();
+enhanceSession();
 enhanceSteps();
 keepLive();

@@ -33,6 +33,12 @@ export function update(parts) {
   }
 }
 
+/** @param {string} id */
+export function fromTemplate(id) {
+  const template = /** @type {HTMLTemplateElement} */ (document.getElementById(id));
+  return all("*", document.importNode(template.content, true))[0];
+}
+
 /** Attributes that the user or a script has set. */
 const OWN = ["open", "hidden", "selected", "aria-busy", "aria-invalid", "aria-describedby"];
 
@@ -45,7 +51,7 @@ function morph(present, fresh) {
     if (present.nodeValue !== fresh.nodeValue) present.nodeValue = fresh.nodeValue;
     return;
   }
-  if (present.matches(".result, [name=key], .field:has(.error)")) return;
+  if (present.matches(".result, output, [name=key], .field:has(.error)")) return;
   for (const name of new Set([...present.getAttributeNames(), ...fresh.getAttributeNames()])) {
     const value = fresh.getAttribute(name);
     if (OWN.includes(name) || value === present.getAttribute(name)) continue;

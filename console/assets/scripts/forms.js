@@ -2,8 +2,9 @@
 //
 // In an answer, elements with `data-part` update their namesakes, and `#result` goes to the form.
 
-import { all, on, update } from "./dom.js";
+import { all, fromTemplate, on, update } from "./dom.js";
 import { request } from "./request.js";
+import { signInAgain } from "./session.js";
 
 /** The API's limit for a list. */
 const MAX_LIST_BYTES = 64 << 20;
@@ -53,6 +54,15 @@ export function enhanceForms() {
     if (last instanceof HTMLInputElement && last.value)
       last.after(Object.assign(last.cloneNode(), { value: "" }));
   });
+  // With a keyboard, each arrow key would change the filter, so the button stays for that.
+  let isPointing = false;
+  addEventListener("pointerdown", () => {
+    isPointing = true;
+  });
+  addEventListener("keydown", () => {
+    isPointing = false;
+  });
+  on("change", "form.filters select", (field) => isPointing && field.closest("form")?.submit());
   for (const form of all("form[data-at-once]")) submit(form);
 }
 
@@ -100,7 +110,7 @@ export function flush() {
       const url = owner?.getAttribute("data-refresh") || owner?.getAttribute("action");
       isUnconfirmed = true;
       const status = await post(url ?? "", scope, null, { isTyped });
-      isUnconfirmed = status === 0 || status >= 500;
+      isUnconfirmed = status === 0 || status === 401 || status >= 500;
     }
   });
 }
@@ -144,7 +154,7 @@ async function post(url, scope, submitter, { pause, isTyped }) {
   for (const [name, value] of new FormData(form, submitter)) {
     if (typeof value === "string") fields.append(name, value);
   }
-  const [input] = all("[name=file]:enabled, :scope > [type=file]", scope);
+  const [input] = all("[name=file]:enabled, [name=attachment], :scope > [type=file]", scope);
   const file = input instanceof HTMLInputElement ? input.files?.[0] : undefined;
   // The node keeps this file, so no later request has it.
   if (input instanceof HTMLInputElement && input.matches("[data-once]")) input.value = "";
@@ -154,11 +164,9 @@ async function post(url, scope, submitter, { pause, isTyped }) {
     return 413;
   }
   if (file) fields.set("filename", file.name);
-  const { status, page } = await request(
-    url,
-    new Blob(file ? [`${fields}\n`, file] : [`${fields}`]),
-    pause,
-  );
+  const body = new Blob(file ? [`${fields}\n`, file] : [`${fields}`]);
+  let { status, page } = await request(url, body, pause);
+  if (status === 401 && (await signInAgain())) ({ status, page } = await request(url, body));
   const result = page?.getElementById("result");
   result?.remove();
   // An error may belong to a field that only comes with this answer.
@@ -196,10 +204,4 @@ function show(form, result) {
   if (next) notice.addEventListener("close", () => location.assign(next));
   form.closest("dialog")?.close();
   notice.showModal();
-}
-
-/** @param {string} id */
-function fromTemplate(id) {
-  const template = /** @type {HTMLTemplateElement} */ (document.getElementById(id));
-  return all("*", document.importNode(template.content, true))[0];
 }

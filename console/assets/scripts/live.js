@@ -3,6 +3,7 @@
 
 import { all, update } from "./dom.js";
 import { request } from "./request.js";
+import { showEnded } from "./session.js";
 
 /** As often as the API computes the overview. */
 const INTERVAL_MS = 2_000;
@@ -19,15 +20,17 @@ export async function keepLive() {
   for (;;) {
     if (stale.hidden) time.textContent = new Date().toLocaleTimeString("en-GB");
     do await new Promise((resolve) => setTimeout(resolve, interval));
-    while (document.hidden || !toggle.checked || isSending());
+    while (document.hidden || !toggle.checked || isBusy());
     const { status, page } = await request(location.href);
-    if (isSending()) continue;
+    if (isBusy()) continue;
     if (status === 403 || status === 404) return location.reload();
-    stale.hidden = status === 200;
-    if (stale.hidden && page) update(all("[data-live], [data-follows]", page));
+    showEnded(status === 401);
+    stale.hidden = status === 200 || status === 401;
+    if (status === 200 && page) update(all("[data-live], [data-follows]", page));
   }
 }
 
-function isSending() {
-  return all("form[aria-busy=true], #notice[open]").length > 0;
+/** Rows must not move while some are selected, because the next click could hit another one. */
+function isBusy() {
+  return all("form[aria-busy=true], #notice[open], [data-selection] [name=id]:checked").length > 0;
 }

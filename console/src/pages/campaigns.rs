@@ -1,5 +1,6 @@
 //! The list of campaigns, and the commands for one.
 
+mod about;
 pub(crate) mod detail;
 pub(crate) mod people;
 pub(crate) mod retry;
@@ -10,12 +11,12 @@ use std::sync::Arc;
 use askama::Template;
 use zajil_client::Client;
 use zajil_contract::batches::{
-    BatchChange, BatchDetail, BatchPause, BatchStart, BatchSummary, BatchTest, CancelBatch,
+    BatchChange, BatchDetail, BatchPause, BatchStart, BatchSummary, BatchTest, CancelBatch, Cost,
     GetBatchRefusals, GetBatchReport, PauseBatch, ResumeBatch, StartBatch, TestBatch, TestMessage,
     UpdateBatch,
 };
 use zajil_contract::causes::{Cause, Translator, code};
-use zajil_contract::overview::{CountedBatch, ListBatchProgress};
+use zajil_contract::overview::{CountedBatch, GetCampaign, ListBatchProgress};
 use zajil_contract::route::{Call, Fields, Route};
 use zajil_contract::time::ApiTime;
 use zajil_contract::words::BatchState;
@@ -54,7 +55,9 @@ pub(super) struct Tested<'a> {
 }
 
 pub(crate) async fn list(visit: &Visit) -> Outcome {
-    let call = ListBatchProgress::call().state(visit.form.optional("state"));
+    let call = ListBatchProgress::call()
+        .as_campaigns(true)
+        .state(visit.form.optional("state"));
     let page = visit.list(call).await?;
     let drafts = Shelf::read(visit).await?;
     visit.render(&ListPage {
@@ -64,9 +67,15 @@ pub(crate) async fn list(visit: &Visit) -> Outcome {
     })
 }
 
+/// Has the same outcomes as the page of the campaign.
+///
 /// With the columns of the list if they are still stored, and local times if the API knows the zone.
 pub(crate) async fn report(visit: &Visit) -> Outcome {
-    let call = || GetBatchReport::call(&visit.id).format("excel");
+    let campaign = visit.api().get(GetCampaign::call(&visit.id)).await?;
+    let call = || {
+        let call = GetBatchReport::call(campaign.batch.batch.id).format("excel");
+        call.with_attempts(campaign.is_merged.then_some(true))
+    };
     for (columns, zone) in [
         ("list", visit.zone_name()),
         ("", visit.zone_name()),
@@ -165,11 +174,23 @@ pub(crate) async fn test(visit: &Visit) -> Outcome {
 
 /// A code of the list `campaign`.
 pub(super) fn shown_state(batch: &BatchSummary) -> &str {
-    if is_scheduled(batch) {
-        "scheduled"
-    } else {
-        batch.state.as_str()
+    match (&batch.state, batch.retry_of) {
+        _ if is_start_refused(batch) => "start_refused",
+        (_, Some(_)) if is_scheduled(batch) => "retry_scheduled",
+        _ if is_scheduled(batch) => "scheduled",
+        (BatchState::Draft, Some(_)) => "retry_draft",
+        (BatchState::Running, Some(_)) => "retry_running",
+        (state, _) => state.as_str(),
     }
+}
+
+/// Returns the batch whose state is that of the campaign: its open retry, or else the first one.
+pub(super) fn current_batch(campaign: &CountedBatch) -> &BatchSummary {
+    campaign.open_retry.as_ref().unwrap_or(&campaign.batch)
+}
+
+pub(super) fn has_refused_start(campaign: &CountedBatch) -> bool {
+    is_start_refused(current_batch(campaign))
 }
 
 pub(super) fn shown_time(batch: &BatchSummary) -> ApiTime {
@@ -180,20 +201,16 @@ pub(super) fn shown_time(batch: &BatchSummary) -> ApiTime {
 }
 
 /// A lower limit if a price is missing.
-pub(super) fn shown_cost(campaign: &CountedBatch) -> String {
-    let priced = campaign
-        .cost
-        .as_ref()
-        .filter(|cost| cost.unpriced < cost.billable);
-    let text = priced.and_then(|cost| {
-        let sign = if cost.unpriced > 0 { "≥ " } else { "" };
-        Some(format!(
-            "{sign}{} {}",
-            cost.estimate.as_ref()?,
-            cost.currency.as_ref()?
-        ))
-    });
-    text.unwrap_or_else(|| "–".to_owned())
+pub(super) fn shown_cost(cost: &Cost) -> Option<String> {
+    let (amount, currency) = (cost.estimate.as_ref()?, cost.currency.as_ref()?);
+    let sign = if cost.unpriced > 0 { "≥ " } else { "" };
+    let has_price = cost.unpriced == 0 || cost.unpriced < cost.billable;
+    has_price.then(|| format!("{sign}{amount} {currency}"))
+}
+
+pub(super) fn listed_cost(campaign: &CountedBatch) -> String {
+    let cost = campaign.cost.as_ref().and_then(shown_cost);
+    cost.unwrap_or_else(|| "–".to_owned())
 }
 
 pub(super) fn compared(visit: &Visit, campaign: &CountedBatch) -> [Compared; 5] {
@@ -231,6 +248,11 @@ fn earliest_start(visit: &Visit, batch: &BatchSummary) -> Option<String> {
 /// To the API, a campaign that waits for its start time is a draft.
 fn is_scheduled(batch: &BatchSummary) -> bool {
     batch.state == BatchState::Draft && batch.start_at.is_some()
+}
+
+fn is_start_refused(batch: &BatchSummary) -> bool {
+    let refusal = batch.start_refusal.as_ref();
+    batch.state == BatchState::Draft && refusal.is_some_and(|why| why.code == code::TOO_MANY_PEOPLE)
 }
 
 async fn update(visit: &Visit, change: Fields<BatchChange>) -> Outcome {

@@ -1,17 +1,22 @@
 //! Contacts, and the groups that each is in.
 
 pub(crate) mod groups;
+pub(crate) mod selection;
 
 use askama::Template;
+use zajil_client::Client;
 use zajil_contract::contacts::{
     AddToContactGroup, Contact, ContactChange, ContactGroup, ContactSelection, CreateContact,
-    DeleteContact, GetContact, ListContactGroups, ListContacts, NewContact, RemoveFromContactGroup,
-    UpdateContact,
+    DeleteContact, ExportContacts, GetContact, ListContactGroups, ListContacts, NewContact,
+    RemoveFromContactGroup, UpdateContact,
 };
+use zajil_contract::page::Paged;
+use zajil_contract::route::Call;
 
 use crate::failure::Outcome;
 use crate::view::OrEmpty;
-use crate::view::paging::Page;
+use crate::view::counts::Quantity;
+use crate::view::paging::ROWS;
 use crate::visit::Visit;
 
 const LIST: &str = "/console/contacts";
@@ -20,7 +25,7 @@ const LIST: &str = "/console/contacts";
 #[template(path = "contacts/list.html")]
 struct ListPage<'a> {
     visit: &'a Visit,
-    page: Page<Contact>,
+    page: Paged<Contact>,
     groups: Vec<ContactGroup>,
 }
 
@@ -33,16 +38,22 @@ struct ContactPage<'a> {
 }
 
 pub(crate) async fn list(visit: &Visit) -> Outcome {
-    let call = ListContacts::call()
-        .search(visit.form.optional("search"))
-        .group_id(visit.form.optional("group_id"));
-    let page = visit.list(call).await?;
+    let call = matching(visit).cursor(visit.form.optional("cursor"));
+    let page = visit.api().get(call.per_page(ROWS)).await?;
     let groups = visit.api().get(ListContactGroups::call()).await?;
     visit.render(&ListPage {
         visit,
         page,
         groups,
     })
+}
+
+/// Downloads the contacts that match the filters of the list.
+pub(crate) async fn export(visit: &Visit) -> Outcome {
+    let call = ExportContacts::call()
+        .search(visit.form.optional("search"))
+        .group_id(visit.form.optional("group_id"));
+    visit.api().download(call).await
 }
 
 pub(crate) async fn form(visit: &Visit) -> Outcome {
@@ -95,12 +106,18 @@ pub(crate) async fn delete(visit: &Visit) -> Outcome {
     visit.submit(call, "delete", LIST).await
 }
 
+fn matching(visit: &Visit) -> Call<ListContacts> {
+    ListContacts::call()
+        .search(visit.form.optional("search"))
+        .group_id(visit.form.optional("group_id"))
+}
+
 fn group_names(contact: &Contact, groups: &[ContactGroup]) -> String {
     Vec::from_iter(contact.group_ids.iter().map(|id| group_name(id, groups))).join(", ")
 }
 
 /// A group that a program has made may have only its id.
-fn group_name(id: &i64, groups: &[ContactGroup]) -> String {
+pub(super) fn group_name(id: &i64, groups: &[ContactGroup]) -> String {
     let named = groups.iter().find(|group| group.id == *id);
     named.map_or_else(|| id.to_string(), |group| group.name.clone())
 }

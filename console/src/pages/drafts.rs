@@ -2,19 +2,20 @@
 //!
 //! A draft becomes a batch only when it is started, so a correction leaves nothing behind.
 
+pub(crate) mod edit;
 mod origin;
 mod page;
 mod plan;
 mod schedule;
 pub(crate) mod start;
+mod tabs;
 
 use std::collections::BTreeMap;
 
 use askama::Template;
 use zajil_client::Client;
 use zajil_contract::batches::drafts::{
-    CreateDraft, DeleteDraft, Draft, DraftChange, GetDraft, ListDrafts, NewDraft, UpdateDraft,
-    UploadDraftList,
+    CreateDraft, DeleteDraft, Draft, GetDraft, ListDrafts, NewDraft, UploadDraftList,
 };
 
 use super::composer::uploaded_file;
@@ -25,7 +26,17 @@ use crate::visit::Visit;
 use plan::Plan;
 
 /// Fields of a form that concern only one request, so a draft does not keep them.
-const UNSAVED_FIELDS: [&str; 6] = ["key", "step", "next", "origin", "filename", "typing"];
+const UNSAVED_FIELDS: [&str; 9] = [
+    "key",
+    "step",
+    "next",
+    "origin",
+    "filename",
+    "typing",
+    "tab",
+    "seen",
+    "overwrite",
+];
 
 /// A draft keeps each form under the name of its step. This further entry names the step at which
 /// the draft opens next time.
@@ -86,11 +97,9 @@ pub(crate) async fn show(visit: &Visit) -> Outcome {
 /// Saves the form of a step, even if it is invalid. It is checked only when the user moves on.
 pub(crate) async fn save(visit: &Visit) -> Outcome {
     let step = Step::named(visit.form.text("step"));
-    let change = DraftChange::fields().forms(store_step(visit, step).await?);
-    let draft = visit
-        .api()
-        .get(UpdateDraft::call(&visit.id, change))
-        .await?;
+    let Some(draft) = Box::pin(tabs::save_unless_changed(visit, step)).await? else {
+        return tabs::conflict(visit, step);
+    };
     if !visit.form.has("next") || draft.batch_id.is_some() {
         return page::render(visit, draft, step).await;
     }
@@ -196,7 +205,7 @@ fn name(visit: &Visit, draft: &Draft) -> String {
 }
 
 /// Uploads the list or the media file of a submitted step, if it has one. Returns the entries that
-/// the caller must save in the draft: the form of the step, and the step to open next.
+/// the caller must save in the draft: the form of the step, who wrote it, and the step to open next.
 async fn store_step(visit: &Visit, step: Step) -> Result<BTreeMap<String, String>, Failure> {
     let mut form = Form::parse(visit.form.encoded_without(&[]).as_bytes());
     if step == Step::Recipients
@@ -219,5 +228,10 @@ async fn store_step(visit: &Visit, step: Step) -> Result<BTreeMap<String, String
         _ => step.entry(&form),
     };
     let last = if form.has("next") { step.next() } else { step };
-    Ok([own, (LAST_STEP.to_owned(), last.word().to_owned())].into())
+    Ok([
+        own,
+        tabs::new_version(visit, step),
+        (LAST_STEP.to_owned(), last.word().to_owned()),
+    ]
+    .into())
 }

@@ -17,6 +17,7 @@ use super::composer::{Composer, parameter};
 use super::numbers::{NumberChoice, SIMULATOR, transport_of};
 use super::templates;
 use crate::failure::{Failure, Outcome};
+use crate::security::own_page;
 use crate::view::OrEmpty;
 use crate::view::notice::Notice;
 use crate::view::paging::{Page, ROWS};
@@ -57,7 +58,13 @@ struct NewPage<'a> {
 }
 
 pub(crate) async fn sent(visit: &Visit) -> Outcome {
+    let numbers = NumberChoice::read(visit).await?;
+    // Simulated messages are listed only if they are asked for, or if there are no others.
+    let is_narrowed = ["instance", "batch_id", "client_ref"]
+        .iter()
+        .any(|name| visit.form.has(name));
     let call = ListSentMessages::call()
+        .real_only(numbers.has_real() && !is_narrowed)
         .status(visit.form.optional("status"))
         .instance(visit.form.optional("instance"))
         .from(visit.form.optional("from"))
@@ -77,7 +84,6 @@ pub(crate) async fn sent(visit: &Visit) -> Outcome {
         rows: list.data,
         next_cursor: list.next_cursor,
     };
-    let numbers = NumberChoice::read(visit).await?;
     visit.render(&SentPage {
         visit,
         page,
@@ -183,9 +189,12 @@ fn preview(message: &MessageDetail, templates: &[ListedChannelTemplate]) -> Prev
         payload["name"] == *template.name && payload["language"] == *template.language
     });
     let components = template.map(|template| &template.components);
-    Preview::of_message(message.message_type.as_str(), payload, components).with_picture_of(message)
+    Preview::of_message(message.message_type.as_str(), payload, components).with_file_of(message)
 }
 
+/// A message that was begun in a conversation leads back to it.
 fn lead_to_message<T>(visit: &Visit, reply: &Reply<T>, id: u64) -> Outcome {
-    Notice::new(visit, reply, "send", &format!("/console/messages/{id}")).answer()
+    let message = format!("/console/messages/{id}");
+    let next = visit.form.optional("back").map_or(&*message, own_page);
+    Notice::new(visit, reply, "send", next).answer()
 }

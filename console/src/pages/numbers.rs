@@ -103,15 +103,16 @@ pub(crate) async fn transport_of(visit: &Visit, name: &str) -> Result<String, Fa
 }
 
 impl NumberChoice {
-    /// Proposes the number that was last chosen for a campaign, or else one of the Cloud API.
+    /// Proposes the number that was last chosen for a campaign, or else one of the Cloud API. A
+    /// simulated number is proposed only while the account has no other.
     pub(crate) async fn read(visit: &Visit) -> Result<Self, Failure> {
         let page = visit.api().get(ListInstanceStates::call()).await?;
         let last = visit.remembered("instance").unwrap_or_default();
         let last = percent_encoding::percent_decode_str(last).decode_utf8_lossy();
-        let usual = page
-            .data
-            .iter()
-            .min_by_key(|row| (*row.instance.instance_name != *last, row.transport != CLOUD));
+        let usual = page.data.iter().min_by_key(|row| {
+            let is_last = *row.instance.instance_name == *last;
+            (row.transport == SIMULATOR, !is_last, row.transport != CLOUD)
+        });
         let usual = usual.map_or("", |row| &row.instance.instance_name);
         let chosen = visit.form.optional("instance").unwrap_or(usual).to_owned();
         let transport = match listed_transport(&page, &chosen) {
@@ -152,6 +153,14 @@ impl NumberChoice {
         }
     }
 
+    pub(crate) fn has_real(&self) -> bool {
+        self.page.data.iter().any(|row| row.transport != SIMULATOR)
+    }
+
+    pub(crate) fn is_simulated(&self) -> bool {
+        self.transport == SIMULATOR
+    }
+
     pub(crate) fn has_several(&self) -> bool {
         self.page.next_cursor.is_some() || self.alike().count() > 1
     }
@@ -178,8 +187,12 @@ impl NumberChoice {
         )
     }
 
+    pub(crate) fn simulates(&self, name: &str) -> bool {
+        listed_transport(&self.page, name) == Some(SIMULATOR)
+    }
+
     pub(crate) fn label(&self, visit: &Visit, name: &str) -> String {
-        if listed_transport(&self.page, name) == Some(SIMULATOR) {
+        if self.simulates(name) {
             visit.translate_with("{} (simulated)", name)
         } else {
             name.to_owned()

@@ -3,8 +3,8 @@
 use askama::Template;
 use zajil_client::Client;
 use zajil_contract::opt_outs::{
-    CreateSuppression, DeleteSuppression, DoubtfulOptOut, LiftDoubtfulOptOut, LiftedOptOut,
-    ListDoubtfulOptOuts, ListSuppressions, NewSuppression, Suppression,
+    CreateSuppression, DeleteSuppression, DoubtfulOptOut, ExportSuppressions, LiftDoubtfulOptOut,
+    LiftedOptOut, ListDoubtfulOptOuts, ListSuppressions, NewSuppression, Suppression,
 };
 use zajil_contract::people::GetPerson;
 use zajil_contract::words::{OptOutScope, OptOutSource};
@@ -56,6 +56,10 @@ pub(crate) async fn list(visit: &Visit) -> Outcome {
         page,
         is_unreadable,
     })
+}
+
+pub(crate) async fn export(visit: &Visit) -> Outcome {
+    visit.api().download(ExportSuppressions::call()).await
 }
 
 pub(crate) async fn create(visit: &Visit) -> Outcome {

@@ -1,19 +1,18 @@
-//! The first page: today's figures, what needs attention, and the first steps of a new account.
+//! The first page: the figures of today and of this month, what needs attention, and the first steps
+//! of a new account.
 
 use std::time::Duration;
 
 use askama::Template;
 use jiff::tz::Offset;
-use zajil_contract::batches::GetBatch;
-use zajil_contract::overview::{CountedBatch, GetOverview, Overview};
+use zajil_contract::overview::{CountedBatch, GetOverview, GetPeriod, Overview, PeriodFigures};
 use zajil_contract::time::ApiTime;
 use zajil_contract::webhooks::{ListWebhooks, ShownEndpoint};
-use zajil_contract::words::FailureReason;
 
-use super::campaigns::{has_paused_itself, shown_state};
+use super::campaigns::{has_paused_itself, has_refused_start, shown_cost};
 use super::webhooks::needs_attention;
 use crate::failure::{Failure, Outcome};
-use crate::view::chart::{Bars, Chart};
+use crate::view::chart::Bars;
 use crate::view::counts::{Quantity, Sums};
 use crate::view::paging::ROWS;
 use crate::view::trouble::AsTrouble;
@@ -32,6 +31,8 @@ struct OverviewPage<'a> {
     overview: Overview,
     webhooks: Vec<ShownEndpoint>,
     failed: Vec<CountedBatch>,
+    /// `None` while the account has only simulated numbers, which cost nothing.
+    month: Option<PeriodFigures>,
 }
 
 pub(crate) async fn show(visit: &Visit) -> Outcome {
@@ -40,13 +41,19 @@ pub(crate) async fn show(visit: &Visit) -> Outcome {
         let all = visit.api().get(ListWebhooks::call()).await?.data;
         webhooks.extend(all.into_iter().filter(needs_attention).take(ROWS));
     }
-    let mut overview = visit.api().get(GetOverview::call()).await?;
-    let mut failed = Vec::new();
-    for campaign in &overview.ended_batches {
-        if has_just_failed(campaign, visit.now()) && !Box::pin(is_mended(visit, campaign)).await? {
-            failed.push(campaign.clone());
-        }
+    let (mut overview, mut month) = (visit.real_overview().await?, None);
+    if overview.has_real_instance {
+        let since = visit.today().first_of_month().to_zoned(visit.zone.clone());
+        let since = ApiTime::from(since.map_err(Failure::defect)?.timestamp());
+        month = Some(visit.api().get(GetPeriod::call().since(since)).await?);
+    } else {
+        overview = visit
+            .api()
+            .get(GetOverview::call().as_campaigns(true))
+            .await?;
     }
+    let mut failed = overview.ended_batches.clone();
+    failed.retain(|campaign| has_just_failed(campaign, visit.now()));
     overview
         .ended_batches
         .truncate(CAMPAIGNS.saturating_sub(overview.batches.len()));
@@ -56,27 +63,23 @@ pub(crate) async fn show(visit: &Visit) -> Outcome {
         overview,
         webhooks,
         failed,
+        month,
     })
+}
+
+impl Visit {
+    /// The figures of the account without those of its simulated numbers.
+    pub(super) async fn real_overview(&self) -> Result<Overview, Failure> {
+        let call = GetOverview::call().real_only(true).as_campaigns(true);
+        self.api().get(call).await
+    }
 }
 
 fn has_just_failed(campaign: &CountedBatch, now: ApiTime) -> bool {
     let is_recent = |end: ApiTime| now.0 < end.0 + FAILURE_SHOWN;
     campaign.batch.ended_at.is_some_and(is_recent)
+        && !campaign.is_simulated
         && campaign.by_status.failed() > campaign.by_status.sent()
-}
-
-/// Whether other attempts have sent so many of the failed messages that most are sent after all.
-async fn is_mended(visit: &Visit, campaign: &CountedBatch) -> Result<bool, Failure> {
-    let detail = visit.api().get(GetBatch::call(campaign.batch.id)).await?;
-    let failures = detail.failures.iter();
-    let skipped = failures.filter(|rows| rows.reason == FailureReason::AlreadySent);
-    let mut mended: u64 = skipped.map(|rows| rows.count).sum();
-    for id in detail.attempts {
-        let attempt = visit.api().find(GetBatch::call(id)).await?;
-        mended += attempt.map_or(0, |attempt| attempt.by_status.sent());
-    }
-    let counts = &campaign.by_status;
-    Ok(counts.failed().saturating_sub(mended) <= counts.sent() + mended)
 }
 
 /// The list of the messages of some days, ready for a further parameter.
@@ -93,11 +96,17 @@ impl OverviewPage<'_> {
         format!("{} {}", date.day(), self.visit.word("month", &month))
     }
 
+    fn month_name(&self) -> String {
+        let month = self.visit.today().month().to_string();
+        self.visit.word("month_name", &month).to_owned()
+    }
+
     fn is_fine(&self) -> bool {
         let mut campaigns = self.overview.batches.iter();
         self.overview.troubled.is_empty()
             && self.webhooks.is_empty()
             && self.failed.is_empty()
-            && !campaigns.any(|campaign| has_paused_itself(&campaign.pause))
+            && !campaigns
+                .any(|campaign| has_paused_itself(&campaign.pause) || has_refused_start(campaign))
     }
 }

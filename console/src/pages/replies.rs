@@ -1,4 +1,5 @@
-//! Replies that wait: for an answer, or for the decision whether they are an opt-out.
+//! Replies that wait: for an answer, with the conversation beside the list, or for the decision whether
+//! they are an opt-out.
 
 use std::fmt::Display;
 
@@ -13,8 +14,11 @@ use zajil_contract::replies::{
 };
 use zajil_contract::route::Call;
 use zajil_contract::time::ApiTime;
+use zajil_contract::words::ReplyState;
 
+use super::people::Conversation;
 use crate::failure::{Failure, Outcome};
+use crate::security::own_page;
 use crate::view::OrEmpty;
 use crate::view::counts::Quantity;
 use crate::view::field::Field;
@@ -30,6 +34,7 @@ const URGENT_MINUTES: u64 = 4 * 60;
 struct ListPage<'a> {
     visit: &'a Visit,
     page: RecentReplies,
+    conversation: Option<Conversation<'a>>,
 }
 
 #[derive(Template)]
@@ -45,18 +50,37 @@ pub(crate) async fn list(visit: &Visit) -> Outcome {
         .before(visit.form.optional("before"))
         .cursor(visit.form.optional("cursor"));
     let page = visit.list_replies(call.per_page(ROWS)).await?;
-    visit.render(&ListPage { visit, page })
+    let mut list = ListPage {
+        visit,
+        page,
+        conversation: None,
+    };
+    // No conversation opens by itself, because an update could then change it while somebody types.
+    if let Some(address) = visit.form.optional("person") {
+        let mut conversation = Box::pin(Conversation::read(visit, address, None)).await?;
+        conversation.after_done = list.link_to(list.next().map_or("", |row| &row.address));
+        list.conversation = Some(conversation);
+    }
+    visit.render(&list)
 }
 
+/// Marks one reply as done, or all that are ticked.
 pub(crate) async fn dismiss(visit: &Visit) -> Outcome {
-    let id: u64 = visit
-        .form
-        .text("id")
-        .parse()
+    let ids = visit.form.all("id").into_iter().map(str::parse::<u64>);
+    let ids: Vec<u64> = ids
+        .collect::<Result<_, _>>()
         .map_err(|_| Failure::not_found())?;
-    visit
-        .submit(DismissReply::call(id), "reply_dismissed", visit.page())
-        .await
+    if !(1..=ROWS).contains(&ids.len()) {
+        return Err(Failure::field(
+            "id",
+            visit.translate("Select at least one row first."),
+        ));
+    }
+    for id in ids {
+        visit.api().get(DismissReply::call(id)).await?;
+    }
+    let next = own_page(visit.form.optional("next").unwrap_or(visit.page()));
+    Notice::of_warnings(visit, Vec::new(), "reply_dismissed", next).answer()
 }
 
 pub(crate) async fn possible_opt_outs(visit: &Visit) -> Outcome {
@@ -126,6 +150,10 @@ impl Visit {
     }
 }
 
+pub(super) const fn is_waiting(reply: &RecentReply) -> bool {
+    matches!(reply.state, ReplyState::Unanswered | ReplyState::Missed)
+}
+
 /// Returns the tone and the words of a badge. Rounds down, so that nobody counts on too much.
 pub(super) fn time_left(visit: &Visit, until: &ApiTime) -> (&'static str, String) {
     let minutes = until.0.since(visit.now().0).as_secs() / 60;
@@ -145,6 +173,33 @@ pub(super) fn time_left(visit: &Visit, until: &ApiTime) -> (&'static str, String
 }
 
 impl ListPage<'_> {
+    /// The same list with the conversation of a person beside it, or with none.
+    fn link_to(&self, address: &str) -> String {
+        format!(
+            "/console/replies?{}",
+            self.visit.form.query_with("person", address)
+        )
+    }
+
+    fn is_open(&self, row: &RecentReply) -> bool {
+        self.visit.form.text("person") == row.address
+    }
+
+    /// The next person who waits: below the open conversation, or else from the top.
+    fn next(&self) -> Option<&RecentReply> {
+        let rows = &self.page.data;
+        let below = rows
+            .iter()
+            .position(|row| self.is_open(row))
+            .map_or(0, |at| at + 1);
+        let mut in_turn = rows[below..].iter().chain(&rows[..below]);
+        in_turn.find(|row| is_waiting(row) && !self.is_open(row))
+    }
+
+    fn has_waiting(&self) -> bool {
+        self.page.data.iter().any(is_waiting)
+    }
+
     fn campaigns(&self) -> Field {
         let visit = self.visit;
         let all =

@@ -1,12 +1,13 @@
-//! The search field: it leads to what an id, a phone number or a reference names.
+//! The search field: it leads to what an id, a phone number, a reference or a name means.
 
 use zajil_contract::batches::GetBatch;
+use zajil_contract::contacts::ListContacts;
 use zajil_contract::instances::GetInstance;
-use zajil_contract::messages::GetMessage;
+use zajil_contract::messages::{GetMessage, ListMessages};
 use zajil_contract::people::GetPerson;
 use zajil_contract::route::encoded;
 
-use crate::failure::Outcome;
+use crate::failure::{Failure, Outcome};
 use crate::form::latin_digits;
 use crate::visit::Visit;
 
@@ -33,6 +34,24 @@ pub(crate) async fn lead(visit: &Visit) -> Outcome {
         {
             visit.redirect(&format!("/console/people/{}", encoded(&text)))
         }
+        _ if is_name(visit, typed).await? => {
+            visit.redirect(&format!("/console/contacts?search={}", encoded(typed)))
+        }
         _ => visit.redirect(&format!("/console/messages?client_ref={}", encoded(typed))),
     }
+}
+
+/// Whether a text is the reference of no message, but a part of the name or number of a contact.
+async fn is_name(visit: &Visit, text: &str) -> Result<bool, Failure> {
+    let api = visit.api();
+    let messages = api
+        .find(ListMessages::call().client_ref(text).per_page(1))
+        .await?;
+    if messages.is_some_and(|page| !page.data.is_empty()) {
+        return Ok(false);
+    }
+    let contacts = api
+        .find(ListContacts::call().search(text).per_page(1))
+        .await?;
+    Ok(contacts.is_some_and(|page| !page.data.is_empty()))
 }

@@ -5,18 +5,40 @@ use zajil_contract::channel_templates::{ComponentKind, TemplateComponents};
 use zajil_contract::media::Media;
 use zajil_contract::messages::MessageDetail;
 
-use super::formatting;
+use super::{OrEmpty, formatting};
 
 #[derive(Clone, Default)]
 pub(crate) struct Preview {
     /// The kind of its file, such as `image`. A linked file is never loaded.
     pub(crate) media: String,
-    /// The id of a stored picture.
-    pub(crate) picture: Option<u64>,
+    pub(crate) file: Option<AttachedFile>,
     pub(crate) header: String,
     pub(crate) body: String,
     pub(crate) footer: String,
     pub(crate) buttons: Vec<String>,
+}
+
+/// A stored file of a message.
+#[derive(Clone)]
+pub(crate) struct AttachedFile {
+    /// `None` while the file is being fetched, and after its deletion.
+    pub(crate) id: Option<u64>,
+    pub(crate) mime_type: String,
+    /// Empty unless the file is a document.
+    pub(crate) name: String,
+}
+
+impl AttachedFile {
+    /// Returns the element that shows the file in a page, or an empty text if it is only offered for
+    /// download. Other types could have scripts.
+    pub(crate) fn element(&self) -> &'static str {
+        match self.mime_type.split(';').next().unwrap_or_default() {
+            "image/jpeg" | "image/png" | "image/webp" => "img",
+            "audio/aac" | "audio/mp4" | "audio/mpeg" | "audio/ogg" => "audio",
+            "video/mp4" | "video/3gpp" => "video",
+            _ => "",
+        }
+    }
 }
 
 impl Preview {
@@ -98,16 +120,31 @@ impl Preview {
         }
     }
 
-    pub(crate) fn with_picture_of(mut self, message: &MessageDetail) -> Self {
-        let types =
-            [&message.payload, &message.payload["header"]].map(|file| text(&file["mime_type"]));
-        self.picture = message.media_id.filter(|_| is_picture(&types.concat()));
+    pub(crate) fn with_file_of(mut self, message: &MessageDetail) -> Self {
+        let places = [&message.payload, &message.payload["header"]];
+        let field = |name: &str| places.map(|file| text(&file[name])).concat();
+        self.file = message.media_id.map(|id| AttachedFile {
+            id: Some(id),
+            mime_type: field("mime_type"),
+            name: field("filename"),
+        });
+        if self
+            .file
+            .as_ref()
+            .is_some_and(|file| file.name == self.body)
+        {
+            self.body.clear();
+        }
         self
     }
 
     pub(crate) fn attach(&mut self, file: &Media) {
         media_kind(file).clone_into(&mut self.media);
-        self.picture = is_picture(&file.mime_type).then_some(file.id);
+        self.file = Some(AttachedFile {
+            id: Some(file.id),
+            mime_type: file.mime_type.to_string(),
+            name: file.filename.or_empty().to_owned(),
+        });
     }
 
     /// Fills in a variable, by the name that it has in the `parameters` of the API.
@@ -164,11 +201,6 @@ pub(crate) fn media_kind(file: &Media) -> &str {
         Some(kind @ ("image" | "video" | "audio")) => kind,
         _ => "document",
     }
-}
-
-/// Whether a file is shown in a page. Other types could have scripts.
-pub(crate) fn is_picture(mime_type: &str) -> bool {
-    matches!(mime_type, "image/jpeg" | "image/png" | "image/webp")
 }
 
 /// The names between `{{` and `}}`.

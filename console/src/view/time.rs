@@ -18,6 +18,17 @@ impl Visit {
         self.zone.iana_name().unwrap_or("UTC")
     }
 
+    /// The local time at which a UTC day begins, unless that is midnight.
+    pub(crate) fn day_begins_at(&self) -> Option<String> {
+        let offset = self.zone.to_offset(self.now().into());
+        let midnight = offset.to_datetime(jiff::Timestamp::UNIX_EPOCH);
+        (!offset.is_zero()).then(|| midnight.strftime("%H:%M").to_string())
+    }
+
+    pub(crate) fn today(&self) -> jiff::civil::Date {
+        self.zone.to_datetime(self.now().into()).date()
+    }
+
     /// The value of an input of the type `datetime-local`.
     pub(crate) fn time_input(&self, at: &Option<ApiTime>) -> String {
         at.map(|at| {

@@ -154,16 +154,25 @@ export class Site {
     return readFileSync(join(this.folder, name), "utf8");
   }
 
-  /** The recipient of each message that a simulated person has got. */
+  /**
+   * The simulator's own record of each message that a person has got today.
+   * @returns {{recipient: string, wamid: string, type: string, template: string | null, billed: string | null}[]}
+   */
+  ledger() {
+    const lines = this.read("ledger.ndjson").split("\n").slice(0, -1);
+    return lines.map((line) => JSON.parse(line)).filter((line) => line.shown);
+  }
+
+  /** The recipient of each of these messages. */
   reached() {
-    const lines = this.read("ledger.ndjson")
-      .split("\n")
-      .slice(0, -1)
-      .map((line) => JSON.parse(line));
-    return lines
-      .filter((line) => line.shown)
+    return this.ledger()
       .map((line) => line.recipient)
       .sort();
+  }
+
+  /** The time of the programs. */
+  now() {
+    return new Date(Date.now() + this.#days * LONG_DAY_S * 1_000);
   }
 
   /** @param {string[]} words */

@@ -2,7 +2,9 @@
 
 mod browser;
 mod causes;
+mod contacts;
 mod drafts;
+mod editing;
 mod forms;
 mod overview;
 mod rehearsal;
@@ -46,7 +48,7 @@ fn documented_rank(method: &str, path: &str) -> usize {
             ["settings", "account" | "consent" | "prices" | "rules"] | ["opt-outs", "doubtful"],
         ) => 2,
         ("GET", ["contacts", "groups"]) => 0,
-        (_, [.., "import" | "retry" | "stop-buttons"]) => 1,
+        (_, [.., "import" | "export.csv" | "retry" | "stop-buttons"]) => 1,
         (_, [_, "new" | "editor"] | ["contacts" | "drafts", _]) => 1,
         ("GET", _) | (_, ["settings", "password"]) => 0,
         _ => 1,

@@ -2,16 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use zajil_model::failure_counts::{FailureCount, FailureCounts};
-use zajil_model::results::ResultCounts;
-use zajil_storage::{StatusCounts, StoreError};
+use zajil_model::failure_counts::FailureCount;
+use zajil_storage::{StatusCounts, StoreError, Totals};
 
 use super::Campaign;
 use crate::batch::{BatchView, Batches};
 
 impl Batches {
-    /// Replaces the figures in the view of a batch. If it shares rows with other batches, this reads
-    /// all its rows, because the totals of the store do not know which messages belong together.
+    /// Replaces the figures in the view of a batch with those of all its attempts.
     pub async fn include_attempts(
         &self,
         view: &mut BatchView,
@@ -20,10 +18,26 @@ impl Batches {
         if campaign.members.len() == 1 {
             return Ok(());
         }
-        let (mut by_instance, mut failures) = (BTreeMap::new(), FailureCounts::default());
-        view.counts = StatusCounts::default();
-        view.results = ResultCounts::default();
-        view.held_back = 0;
+        let totals = self.count_best_rows(campaign).await?;
+        self.replace_figures(view, &totals).await
+    }
+
+    pub async fn replace_figures(
+        &self,
+        view: &mut BatchView,
+        totals: &Totals,
+    ) -> Result<(), StoreError> {
+        (view.counts, view.held_back) = (totals.all, totals.held_back);
+        view.results.clone_from(&totals.results);
+        view.by_instance.clone_from(&totals.by_instance);
+        view.failures = self.failures(&totals.failures).await?;
+        Ok(())
+    }
+
+    /// Reads all rows of the batch, because the totals of the store do not know which messages
+    /// belong together.
+    pub(super) async fn count_best_rows(&self, campaign: &Campaign) -> Result<Totals, StoreError> {
+        let (mut totals, mut by_instance) = (Totals::default(), BTreeMap::new());
         let mut pages = self.row_pages(campaign.batch(), None);
         while let Some(rows) = pages.next().await? {
             for best in campaign.best_of(&rows).await? {
@@ -31,13 +45,13 @@ impl Batches {
                 let of_instance: &mut StatusCounts =
                     by_instance.entry(best.chunk.instance).or_default();
                 of_instance[status] += 1;
-                view.counts[status] += 1;
-                view.held_back += u64::from(state.held_back);
+                totals.all[status] += 1;
+                totals.held_back += u64::from(state.held_back);
                 for result in state.results.all() {
-                    view.results.add(result, 1);
+                    totals.results.add(result, 1);
                 }
                 if let Some(failure) = state.final_failure() {
-                    failures.add(FailureCount {
+                    totals.failures.add(FailureCount {
                         failure,
                         count: 1,
                         example: best.id(),
@@ -45,8 +59,7 @@ impl Batches {
                 }
             }
         }
-        view.by_instance = by_instance.into_iter().collect();
-        view.failures = self.failures(&failures).await?;
-        Ok(())
+        totals.by_instance = by_instance.into_iter().collect();
+        Ok(totals)
     }
 }

@@ -4,50 +4,75 @@ use zajil_model::address::Address;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_storage::StoreError;
 
-use super::LocalUpload;
-use crate::batch::people::PersonSet;
+use super::{BLOCK_ROWS, LocalUpload};
+use crate::batch::people::TakenRows;
 use crate::batch::record::{Duplicates, Progress};
 use crate::batch::{BatchError, store};
 
 /// Number of recipients that are read at a time to detect duplicates.
 const RECIPIENT_PAGE_SIZE: usize = 10_000;
 
+/// Messages with their recipients.
+type Recipients = Vec<(MessageId, Address)>;
+
 impl LocalUpload {
     /// Reads the stored progress, unless it is known. It is unknown after a start, and after a
     /// write with an unknown outcome.
     pub(super) async fn load_progress(&mut self) -> Result<(), BatchError> {
-        if self.cache.recipients.is_some() {
+        if self.cache.taken.is_some() {
             return Ok(());
         }
         let row = store::PROGRESS.row(self.record.id, ());
         let (progress, progress_row) = row.get_with_version(&*self.ports.rows).await?;
         let progress = progress.unwrap_or_default();
         let (account, is_copying) = (self.record.account, self.record.copying.is_some());
-        let (mut recipients, mut uncounted, mut stored) =
-            (PersonSet::default(), Vec::new(), 0_usize);
-        if self.record.duplicates == Duplicates::Skip && (progress.accepted > 0 || is_copying) {
+        let (mut taken, mut uncounted, mut stored) = (TakenRows::default(), Vec::new(), 0_usize);
+        let skips_people = self.record.duplicates == Duplicates::Skip;
+        if skips_people && (progress.accepted > 0 || is_copying) {
             for sender in &self.record.senders {
                 let [covered, others] = self.covered_recipients(sender.instance, progress).await?;
                 for block in covered.chunks(RECIPIENT_PAGE_SIZE) {
-                    recipients.add(self.batches.people(account, block).await?);
+                    let addresses = Vec::from_iter(block.iter().map(|row| row.1.clone()));
+                    taken
+                        .people
+                        .add(self.batches.people(account, &addresses).await?);
                 }
                 stored += covered.len() + others.len();
-                uncounted.extend(others.into_iter().filter(|_| is_copying));
+                uncounted.extend(others.into_iter().filter(|_| is_copying).map(|row| row.1));
             }
+        } else if self.record.text.skips_identical && progress.accepted > 0 {
+            Box::pin(self.read_messages(&mut taken, progress)).await?;
         }
         // A batch that counts more rows than it has would never finish.
         let missing = stored.saturating_sub(progress.accepted as usize);
         if uncounted.len() > missing {
-            recipients.add(
-                self.batches
-                    .people(account, &uncounted.split_off(missing))
-                    .await?,
-            );
+            let counted = uncounted.split_off(missing);
+            taken
+                .people
+                .add(self.batches.people(account, &counted).await?);
         }
         *self.shared.progress.lock() = progress;
-        self.cache.recipients = Some(recipients);
+        self.cache.taken = Some(taken);
         self.cache.uncounted = uncounted.iter().map(Address::duplicate_key).collect();
         self.cache.progress_row = progress_row;
+        Ok(())
+    }
+
+    /// Adds the messages of the rows that the stored progress covers.
+    async fn read_messages(
+        &self,
+        taken: &mut TakenRows,
+        progress: Progress,
+    ) -> Result<(), BatchError> {
+        for sender in &self.record.senders {
+            let [covered, _] = self.covered_recipients(sender.instance, progress).await?;
+            for block in covered.chunks(BLOCK_ROWS) {
+                let ids = Vec::from_iter(block.iter().map(|row| row.0));
+                for record in self.ports.queries.messages(&ids).await?.iter().flatten() {
+                    taken.add_message(record.message());
+                }
+            }
+        }
         Ok(())
     }
 
@@ -56,7 +81,7 @@ impl LocalUpload {
         &self,
         instance: InstanceId,
         progress: Progress,
-    ) -> Result<[Vec<Address>; 2], BatchError> {
+    ) -> Result<[Recipients; 2], BatchError> {
         let (ports, batch) = (&self.ports, self.record.id);
         loop {
             let part_progress = store::load_part_progress(ports, batch, instance).await?;
@@ -86,7 +111,7 @@ impl LocalUpload {
         &self,
         instance: InstanceId,
         selects: impl Fn(MessageId) -> bool,
-    ) -> Result<[Vec<Address>; 2], StoreError> {
+    ) -> Result<[Recipients; 2], StoreError> {
         let (queries, batch) = (&self.ports.queries, self.record.id);
         let (mut recipients, mut after) = ([Vec::new(), Vec::new()], None);
         loop {
@@ -94,7 +119,7 @@ impl LocalUpload {
                 .recipients(instance, batch, after, RECIPIENT_PAGE_SIZE)
                 .await?;
             for (id, recipient) in &page {
-                recipients[usize::from(!selects(*id))].push(recipient.clone());
+                recipients[usize::from(!selects(*id))].push((*id, recipient.clone()));
             }
             match page.last() {
                 Some((last, _)) => after = Some(*last),

@@ -31,7 +31,7 @@ impl LocalUpload {
             ..
         } = converted;
         // The cache is invalid until the outcome of the write is known.
-        let recipients = self.cache.recipients.take();
+        let taken = self.cache.taken.take();
         let cells = cells.into_writes(self.record.id);
         let partition = self
             .record
@@ -56,7 +56,7 @@ impl LocalUpload {
             self.append_parts(messages, &zones, &progress, list_rows)
                 .await?;
         }
-        self.cache.recipients = recipients;
+        self.cache.taken = taken;
         *self.shared.progress.lock() = progress;
         for row in &refused {
             self.refusals.count(row);

@@ -53,6 +53,30 @@ impl Directory {
         self.search_contacts(account, filter, before, page).await
     }
 
+    /// Returns the contacts that match a filter among the next ones below `before`, and the contact
+    /// below which more may follow. Unlike a page of a search, this does not count all matches.
+    pub async fn next_contacts(
+        &self,
+        account: AccountId,
+        filter: &ContactFilter,
+        before: Option<ContactId>,
+    ) -> Result<(Vec<Contact>, Option<ContactId>), DirectoryError> {
+        let of_group = ContactFilter {
+            search: None,
+            group_id: filter.group_id,
+        };
+        let page = PageRequest {
+            skip: 0,
+            limit: SCAN_ROWS,
+        };
+        let mut contacts = self.contacts(account, &of_group, before, page).await?.items;
+        let next = contacts.last().map(|last| last.id);
+        if let Some(search) = filter.search.as_deref().map(Search::new) {
+            contacts.retain(|contact| is_found(contact, &search));
+        }
+        Ok((contacts, next))
+    }
+
     async fn search_contacts(
         &self,
         account: AccountId,

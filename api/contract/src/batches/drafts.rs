@@ -239,6 +239,8 @@ request_body! {
         forms: Option<Parameters>,
         /// Id of a draft whose list it gets.
         list_of: Option<i64>,
+        /// Id of a batch that has not begun, and whose place the draft takes. Cancel that batch.
+        reopens: Option<i64>,
     }
 }
 
@@ -250,6 +252,10 @@ request_body! {
         forms: Option<Parameters>,
         /// The batch that has its rows. This deletes the list, and after a day the draft.
         batch_id: Option<i64>,
+        /// With `batch_id`: the name of the file from which its rows came, for display.
+        list_name: Option<Text<1, MAX_FILE_NAME>>,
+        /// The change gets 409 unless the draft still has this revision.
+        revision: Option<i64>,
     }
 }
 

@@ -64,6 +64,9 @@ request_body! {
         deadline: Option<Timestamp>,
         /// What to do with rows whose recipient has an earlier row: `skip` (default) or `keep`.
         duplicates: Option<Duplicates>,
+        /// With `duplicates` set to `keep`: whether a row is skipped if its recipient has an earlier
+        /// row with exactly the same message. Default: false.
+        skip_identical: Option<bool>,
         /// What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again
         /// and may duplicate. Default: the account's setting.
         #[schema(example = "unknown")]

@@ -31,6 +31,22 @@ pub struct BatchContent {
     /// Its parts in Meta's format, as they were when the batch was created.
     #[schema(value_type = Option<Vec<Object>>)]
     pub components: Option<TemplateComponents>,
+    /// As in `POST /batches`.
+    #[serde(default)]
+    pub skip_identical: bool,
+    /// Name of the user or API key that created the batch. `null` for a retry, and for batches of
+    /// version 0.4 or earlier.
+    pub author: Option<String>,
+    /// Whether the batch was a draft of the console.
+    #[serde(default)]
+    pub is_from_console: bool,
+    /// Name of the file from which the console took its rows.
+    pub list_name: Option<String>,
+    /// Id of the draft of the console that has taken its place.
+    pub reopened_as: Option<u64>,
+    /// Until the batch begins: its cost if all rows are delivered. Above 20,000 rows, the countries
+    /// are those of a sample.
+    pub expected_cost: Option<Cost>,
 }
 
 /// A batch in a list.

@@ -10,8 +10,8 @@ use super::{
 };
 use crate::lists::{Conditions, Imported, IncludesHiddenRows, ListName};
 use crate::page::Paged;
-use crate::route::Access::KeyOrUser;
-use crate::route::{Content, Grant, Nothing, about, routes};
+use crate::route::Access::{KeyOrUser, User};
+use crate::route::{Content, File, Grant, Nothing, about, routes};
 use crate::validate::typed::read_strictly;
 use crate::validate::values::Text;
 
@@ -28,6 +28,20 @@ routes! {
         ],
         returns: Paged<Contact>,
         reference: "Contacts" [200 = "A page of contacts."],
+    }
+
+    /// Downloads contacts as CSV that spreadsheets show correctly, and that an import reads back.
+    ExportContacts {
+        export_contacts: GET "/contacts/export",
+        access: User(Sender),
+        audit: ContactExported,
+        query: [
+            search: Text<1, MAX_WORDS> = "Only contacts with this text in their name, phone \
+                number or label",
+            group_id: i64 = "Only contacts in this group",
+        ],
+        returns: File,
+        reference: "Contacts" [200 as (Content::file("text/csv")) = "The contacts, newest first."],
     }
 
     /// Creates a contact.
@@ -197,8 +211,9 @@ routes! {
     /// Adds all people of a list as contacts, and to a group.
     ///
     /// The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent
-    /// are used, and `label` and `group_id`. The response names the others. An existing contact
-    /// joins the group, and stays in its others. An interrupted import can be repeated.
+    /// are used, and `label`, `group_id` and `contact_groups`. The response names the others. An
+    /// existing contact joins the group, and stays in its others. An interrupted import can be
+    /// repeated.
     ImportContacts {
         import_contacts: POST "/contacts/import",
         access: KeyOrUser(Grant::CONTACTS, Sender),

@@ -13,8 +13,8 @@ use super::{Ban, DeliveryFault, FirstContacts, FirstSync, Pacing};
 use crate::causes::Cause;
 use crate::time::ApiTime;
 use crate::words::{
-    CloseReason, ConnectionStatus, FailureReason, HoldScope, PauseCause, WaitCause, WaitReason,
-    WarningKind,
+    CheckState, CloseReason, ConnectionStatus, FailureReason, HoldScope, PauseCause, WaitCause,
+    WaitReason, WarningKind,
 };
 
 /// The change is stored, but some instances have not confirmed it yet.
@@ -31,6 +31,9 @@ pub struct InstanceCheck {
     pub name: Box<str>,
     /// Whether the check passed.
     pub ok: bool,
+    /// `done`, `open` if the check failed, or `doubtful` if it passed, but something is missing or
+    /// could not be verified. A node of version 0.4 leaves it out.
+    pub state: Option<CheckState>,
     /// Result of the check in words.
     pub message: String,
     /// How to solve the problem, if there is one.

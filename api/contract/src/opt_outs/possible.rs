@@ -72,6 +72,9 @@ routes! {
 pub struct PossibleOptOut {
     /// Phone number or user id.
     pub phone_number: String,
+    /// In the list: the name of their contact, or else the one that they have chosen in WhatsApp.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
     /// Id of the inbound message. `null` if it is deleted, or you may not use its instance.
     pub message_id: Option<u64>,
     /// What the person wrote or tapped. `null` like `message_id`, or if it could not be decrypted.

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
 
-use crate::batches::{BatchPause, BatchSummary, Cost};
+use crate::batches::{BatchDetail, BatchPause, BatchSummary, Cost};
 use crate::channel_templates::TemplateComponents;
 use crate::instances::{HoldShown, InstanceName, InstanceSummary};
 use crate::messages::MessageSummary;
@@ -125,6 +125,45 @@ pub struct CountedBatch {
     pub opt_outs: u64,
     /// What Meta charges for the rows that are delivered so far, if anything.
     pub cost: Option<Cost>,
+    /// Whether all its instances are simulated, so that it reaches nobody.
+    #[serde(default)]
+    pub is_simulated: bool,
+    /// With `as_campaigns`: a retry that has not ended. `pause` is then that of the retry.
+    pub open_retry: Option<BatchSummary>,
+}
+
+/// A batch together with its retries.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct CampaignDetail {
+    /// The first batch, in whose figures each row has its best outcome among the started retries.
+    /// Unless `is_merged`, it is the batch that you asked for, with its own figures.
+    pub batch: BatchDetail,
+    /// `false` without retries, above 100,000 rows, and once retention has deleted rows.
+    pub is_merged: bool,
+    /// Id of the first batch.
+    pub first_id: u64,
+    /// The latest 20 retries with their own figures, oldest first.
+    pub retries: Vec<CountedBatch>,
+    /// Id of a retry that has not ended: a running one, or else a paused one or a draft.
+    pub open_retry_id: Option<u64>,
+    /// Whether all instances of `batch` are simulated.
+    pub is_simulated: bool,
+}
+
+/// The results of the batches that have started in a period.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct PeriodFigures {
+    /// Number of the batches that are no retry.
+    pub campaigns: u64,
+    /// Their messages and those of retries, by status.
+    #[schema(value_type = std::collections::BTreeMap<String, u64>)]
+    pub by_status: Counts,
+    /// Rows whose recipient wrote back or tapped a button.
+    pub replies: u64,
+    /// What Meta charges for the rows that are delivered so far.
+    pub cost: Cost,
+    /// Whether the account has too many batches, so that only the latest 2,000 are counted.
+    pub is_partial: bool,
 }
 
 /// A page of batches with their progress.

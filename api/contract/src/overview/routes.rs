@@ -5,9 +5,11 @@ use zajil_model::batch::BatchState;
 use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::message::limits::MAX_CALLBACK_DATA;
 use zajil_model::refusal::Reason;
-use zajil_model::time::Day;
+use zajil_model::time::{Day, Timestamp};
 
-use super::{CountedBatches, CountedInstances, Figure, Overview, SentMessages};
+use super::{
+    CampaignDetail, CountedBatches, CountedInstances, Figure, Overview, PeriodFigures, SentMessages,
+};
 use crate::page::{IdCursor, PageSize, PairsCursor};
 use crate::route::Access::User;
 use crate::route::{about, routes};
@@ -20,6 +22,9 @@ const MAX_SEARCH: usize = 255;
 /// The error codes of channels have 32 bits.
 const MAX_CODE: i64 = u32::MAX as i64;
 
+const AS_CAMPAIGNS: &str = "Counts retries with their first batch instead of listing them, and \
+    leaves out batches whose place another has taken";
+
 routes! {
     /// Shows the figures and problems of the account.
     ///
@@ -29,9 +34,34 @@ routes! {
         access: User(Viewer),
         query: [
             real_only: bool = "Leaves simulated instances out of today, total, waiting and days",
+            as_campaigns: bool = (AS_CAMPAIGNS),
         ],
         returns: Overview,
         reference: "General" [200 = "The overview."],
+    }
+
+    /// Sums up the batches that have started since a time, such as the beginning of the month.
+    ///
+    /// Batches on simulated instances are left out. The sums may be 2 seconds old, or a second for
+    /// each 20 batches if that is more.
+    GetPeriod {
+        get_period: GET "/overview/period",
+        access: User(Viewer),
+        query: [since: Timestamp = "Beginning of the period (RFC 3339). Default: that of this UTC day"],
+        returns: PeriodFigures,
+        reference: "General" [200 = "The sums."],
+    }
+
+    /// Shows a batch together with its retries.
+    ///
+    /// The id may also be that of a retry. While the figures change, they may be a second old for
+    /// each 10,000 rows.
+    GetCampaign {
+        get_campaign: GET "/overview/batches/{id}",
+        access: User(Viewer),
+        path: [id: BatchId],
+        returns: CampaignDetail,
+        reference: "Batches" [200 = "The campaign."],
     }
 
     /// Lists batches with their progress, newest first.
@@ -42,6 +72,7 @@ routes! {
         access: User(Viewer),
         query: [
             state: BatchState = "Only batches in this state, such as running",
+            as_campaigns: bool = (AS_CAMPAIGNS),
             per_page: PageSize = (about::PER_PAGE),
             cursor: IdCursor<BatchId> = (about::CURSOR),
         ],
@@ -62,6 +93,8 @@ routes! {
                 read), not_read or waiting. With batch_id also replied, opted_out, tapped or \
                 last_tapped",
             batch_id: BatchId = "Only rows of this batch",
+            with_retries: bool = "With batch_id: each row with its best outcome among the \
+                retries, in the order of the list. Days and client_ref are then ignored",
             button: String = "With tapped or last_tapped: the label of the button",
             reason: Reason = "With batch_id: only rows that failed for this reason",
             code: Whole<u64, 0, MAX_CODE> = "With reason: the error code of the channel, if it \

@@ -104,6 +104,7 @@ words! {
         ContactGroupCleared = "contact_group.cleared", ContactGroupJoined = "contact_group.joined",
         ContactGroupCreated = "contact_group.created", ContactGroupLeft = "contact_group.left",
         ContactGroupDeleted = "contact_group.deleted", ContactGroupNamed = "contact_group.named",
+        ContactExported = "contact.exported", SuppressionExported = "suppression.exported",
         ContactImported = "contact.imported", InstanceConnected = "instance.connected",
         InstanceCreated = "instance.created", InstanceDeleted = "instance.deleted",
         InstanceDisconnected = "instance.disconnected", InstanceLoggedOut = "instance.logged_out",
@@ -175,8 +176,10 @@ words! {
     /// Whether a person has got an answer.
     ReplyState {
         Unanswered = "unanswered", Missed = "missed", Sending = "sending", Answered = "answered",
-        Dismissed = "dismissed",
+        Dismissed = "dismissed", Tapped = "tapped",
     }
+    /// The result of a check of an instance. A `doubtful` check does not fail, but needs a look.
+    CheckState { Done = "done", Open = "open", Doubtful = "doubtful" }
     /// What a person has asked for.
     RequestKind {
         OptOut = "opt_out", OptIn = "opt_in", Erasure = "erasure",

@@ -1,65 +1,104 @@
-//! One campaign, live: its progress, what it waits for, and why rows have failed.
+//! One campaign from its draft to its result, live. Its figures include its retries.
 
 use askama::Template;
-use zajil_client::Client;
-use zajil_contract::batches::{BatchContent, BatchDetail, BatchWait, GetBatch, GetBatchContent};
-use zajil_contract::causes::Cause;
-use zajil_contract::messages::{GetMessage, ListMessages};
-use zajil_contract::stats::{Counts, InstanceStats};
-use zajil_contract::words::{BatchState, WaitReason};
+use zajil_contract::batches::drafts::GetDraft;
+use zajil_contract::batches::{BatchDetail, BatchWait, GetBatch};
+use zajil_contract::overview::{CountedBatch, GetCampaign};
+use zajil_contract::route::encoded;
+use zajil_contract::stats::InstanceStats;
+use zajil_contract::time::ApiTime;
+use zajil_contract::words::{BatchState, Status, WaitReason};
 
-use super::people::{last_tapped, tapped};
-use super::{is_scheduled, shown_state};
+use super::about::About;
+use super::people::button_label;
+use super::{earliest_start, is_scheduled, people_to_start, shown_cost, shown_state, shown_time};
 use crate::failure::{Failure, Outcome};
-use crate::pages::numbers::{SIMULATOR, transport_of};
 use crate::pages::rules::Rules;
 use crate::view::OrEmpty;
 use crate::view::counts::{Quantity, Sums};
-use crate::view::preview::Preview;
 use crate::view::trouble::AsTrouble;
 use crate::visit::Visit;
 
 /// A campaign has up to 100 numbers. The waits and figures of this many fit into a page.
 const SHOWN_NUMBERS: usize = 10;
 
-/// To count a campaign with its attempts, the API reads all rows. The page of a larger campaign must
-/// not wait for that.
-const COMBINED_ROWS: u64 = 100_000;
-
 #[derive(Template)]
 #[template(path = "campaigns/show.html")]
 struct CampaignPage<'a> {
     visit: &'a Visit,
     campaign: BatchDetail,
-    preview: Preview,
+    /// The batch that the commands act on: an open retry, or else the campaign itself.
+    current: BatchDetail,
+    retries: Vec<CountedBatch>,
+    /// Whether the figures of `campaign` include its retries.
+    is_merged: bool,
+    first_id: u64,
     is_simulated: bool,
-    /// Those of a draft. They read rows, so a poll leaves them as they are.
-    warnings: Vec<Cause>,
-    /// Its rows with the best outcome among its attempts. A poll leaves these as they are, too.
-    combined: Option<Counts>,
+    /// `None` in a poll, which leaves these parts as they are.
+    about: Option<About>,
+}
+
+/// A count that opens its people.
+struct Figure<'a> {
+    /// A code of the list `figure`.
+    code: &'a str,
+    count: u64,
+    /// Its share of the messages that were sent or have failed. Empty for those that were not.
+    share: String,
 }
 
 pub(crate) async fn show(visit: &Visit) -> Outcome {
-    let campaign = visit.api().get(GetBatch::call(&visit.id)).await?;
-    let mut page = CampaignPage {
-        visit,
-        campaign,
-        preview: Preview::default(),
-        is_simulated: false,
-        warnings: Vec::new(),
-        combined: None,
-    };
-    if !visit.is_poll() {
-        let content = visit.api().call(GetBatchContent::call(&visit.id)).await?;
-        page.warnings = content.causes;
-        page.preview = page.read_preview(content.data).await?;
-        page.is_simulated = transport_of(visit, page.sender()).await? == SIMULATOR;
-        if !page.campaign.attempts.is_empty() && page.campaign.taken <= COMBINED_ROWS {
-            let call = GetBatch::call(&visit.id).with_attempts(true);
-            page.combined = Some(visit.api().get(call).await?.by_status);
-        }
+    let found = visit.api().get(GetCampaign::call(&visit.id)).await?;
+    let batch = &found.batch.batch;
+    let is_discarded = batch.ended_at.is_some() && batch.started_at.is_none();
+    if found.first_id.to_string() != visit.id && (found.is_merged || is_discarded) {
+        let (retry, done) = (&visit.id, encoded(visit.form.text("done")));
+        return visit.redirect(&format!(
+            "/console/campaigns/{}?retry={retry}&done={done}",
+            found.first_id
+        ));
     }
-    visit.render(&page)
+    if let Some(id) = batch.replaced_by {
+        return visit.redirect(&format!("/console/campaigns/{id}"));
+    }
+    let is_chosen = |retry: &&CountedBatch| {
+        retry.batch.ended_at.is_none() && visit.form.number("retry") == retry.batch.id
+    };
+    let chosen = found
+        .retries
+        .iter()
+        .find(is_chosen)
+        .map(|retry| retry.batch.id);
+    let current = match chosen.or(found.open_retry_id).filter(|_| found.is_merged) {
+        Some(id) => visit.api().get(GetBatch::call(id)).await?,
+        None => found.batch.clone(),
+    };
+    let mut about = None;
+    if !visit.is_poll() {
+        let read = Box::pin(About::read(visit, &found.batch, &current)).await?;
+        if let Some(id) = open_draft(visit, &read).await?.filter(|_| is_discarded) {
+            return visit.redirect(&format!("/console/drafts/{id}"));
+        }
+        about = Some(read);
+    }
+    visit.render(&CampaignPage {
+        visit,
+        campaign: found.batch,
+        current,
+        retries: found.retries,
+        is_merged: found.is_merged,
+        first_id: found.first_id,
+        is_simulated: found.is_simulated,
+        about,
+    })
+}
+
+/// Returns the draft in which a campaign is being edited, if the user may open it.
+async fn open_draft(visit: &Visit, about: &About) -> Result<Option<u64>, Failure> {
+    let Some(id) = about.content.reopened_as.filter(|_| visit.may_send()) else {
+        return Ok(None);
+    };
+    Ok(visit.api().find(GetDraft::call(id)).await?.map(|_| id))
 }
 
 impl CampaignPage<'_> {
@@ -68,58 +107,106 @@ impl CampaignPage<'_> {
         instances.first().map_or("", |instance| &instance.name)
     }
 
-    /// The message of one of its rows, or its text with the placeholders if it has no row.
-    async fn read_preview(&self, content: BatchContent) -> Result<Preview, Failure> {
-        let (api, id) = (self.visit.api(), self.campaign.batch.id);
-        let components = content.components.as_ref();
-        let number = self.parts().first().map_or(0, |part| part.instance.id);
-        let call = ListMessages::call().instance(number).batch_id(id);
-        let rows = api.find(call.per_page(1)).await?;
-        let Some(row) = rows.and_then(|mut page| page.data.pop()) else {
-            return Ok(
-                components.map_or_else(|| Preview::of_text(&content.content), Preview::of_template)
-            );
-        };
-        let message = api.get(GetMessage::call(row.id)).await?;
-        let kind = message.message_type.as_str();
-        Ok(Preview::of_message(kind, &message.payload, components).with_picture_of(&message))
-    }
-
     /// The page of its people, ready for a query.
     fn people(&self) -> String {
         format!("{}/people?", self.visit.path())
     }
 
-    fn has_ended(&self) -> bool {
-        self.campaign.batch.ended_at.is_some()
+    /// The path below which the commands are.
+    fn target(&self) -> String {
+        format!("/console/campaigns/{}", self.current.batch.id)
+    }
+
+    const fn is_retrying(&self) -> bool {
+        self.current.batch.retry_of.is_some()
+    }
+
+    fn is_draft(&self) -> bool {
+        self.current.batch.state == BatchState::Draft
+    }
+
+    fn cancel_label(&self) -> &'static str {
+        if self.is_retrying() {
+            self.visit.translate("Cancel retry")
+        } else {
+            self.visit.translate("Cancel campaign")
+        }
+    }
+
+    fn has_groups(&self) -> bool {
+        let audience = self.current.batch.audience.as_ref();
+        !self.is_retrying() && audience.is_some_and(|audience| !audience.group_ids.is_empty())
+    }
+
+    const fn has_ended(&self) -> bool {
+        self.current.batch.ended_at.is_some()
+    }
+
+    /// The end of its last retry, or else its own.
+    fn ended_at(&self) -> Option<ApiTime> {
+        let retries = self.retries.iter().filter(|_| self.is_merged);
+        let ends = retries.map(|retry| retry.batch.ended_at);
+        ends.fold(self.campaign.batch.ended_at, Option::max)
+    }
+
+    /// The results that every campaign has, and then the other endings that this one has.
+    fn figures(&self) -> Vec<Figure<'_>> {
+        let (campaign, counts) = (&self.campaign, &self.campaign.by_status);
+        let results = [
+            ("reached", counts.delivered()),
+            ("read", counts.read()),
+            ("not_read", counts.not_read()),
+            ("replied", campaign.replies),
+            ("opted_out", campaign.opt_outs),
+            ("failed", counts.failed()),
+        ];
+        let others = [
+            ("waiting", counts.waiting()),
+            ("unknown", counts.of(&Status::Unknown)),
+            ("expired", counts.of(&Status::Expired)),
+            ("suppressed", counts.of(&Status::Suppressed)),
+            ("cancelled", counts.of(&Status::Cancelled)),
+        ];
+        let results = results.map(|(code, count)| Figure {
+            code,
+            count,
+            share: count.share_of(counts.tried()),
+        });
+        let others = others.into_iter().filter(|(_, count)| *count > 0);
+        let others = others.map(|(code, count)| Figure {
+            code,
+            count,
+            share: String::new(),
+        });
+        results.into_iter().chain(others).collect()
     }
 
     /// A campaign that is too slow ends when its rows expire.
-    fn expected_end(&self) -> Option<zajil_contract::time::ApiTime> {
+    fn expected_end(&self) -> Option<ApiTime> {
         if self.may_expire() {
-            self.campaign.expires_at
+            self.current.expires_at
         } else {
-            self.campaign.eta
+            self.current.eta
         }
     }
 
     fn may_expire(&self) -> bool {
-        let times = self.campaign.eta.zip(self.campaign.expires_at);
+        let times = self.current.eta.zip(self.current.expires_at);
         times.is_some_and(|(end, expiry)| end > expiry)
     }
 
     fn per_minute(&self) -> u64 {
-        (self.campaign.rate_now * 60.0).round() as u64
+        (self.current.rate_now * 60.0).round() as u64
     }
 
     /// Rows that only wait for their turn need no explanation.
     fn waits(&self) -> Vec<&BatchWait> {
-        let is_running = self.campaign.batch.state == BatchState::Running;
+        let is_running = self.current.batch.state == BatchState::Running;
         let is_unusual = |BatchWait { wait, .. }: &&BatchWait| {
             let is_queued = matches!(wait.reason, WaitReason::Pace | WaitReason::Order);
             is_running && (wait.stalled || !is_queued)
         };
-        let waits = self.campaign.waiting.iter().filter(is_unusual);
+        let waits = self.current.waiting.iter().filter(is_unusual);
         waits.take(SHOWN_NUMBERS).collect()
     }
 
@@ -127,7 +214,7 @@ impl CampaignPage<'_> {
     fn holds(&self) -> Vec<&BatchWait> {
         let is_held =
             |part: &&BatchWait| part.wait.hold.is_some() || part.wait.reason == WaitReason::Offline;
-        let waits = self.campaign.waiting.iter().filter(is_held);
+        let waits = self.current.waiting.iter().filter(is_held);
         waits.take(SHOWN_NUMBERS).collect()
     }
 

@@ -1,8 +1,8 @@
 //! The people behind a figure of a campaign, and the next step with them.
 
 use askama::Template;
-use zajil_contract::batches::{BatchDetail, GetBatch};
-use zajil_contract::overview::{ListSentMessages, SentMessages};
+use zajil_contract::batches::BatchDetail;
+use zajil_contract::overview::{GetCampaign, ListSentMessages, SentMessages};
 use zajil_contract::words::RowOutcome;
 
 use crate::failure::Outcome;
@@ -20,38 +20,46 @@ const OTHER_BUTTON: &str = "other";
 struct PeoplePage<'a> {
     visit: &'a Visit,
     campaign: BatchDetail,
+    is_simulated: bool,
     page: SentMessages,
 }
 
 pub(crate) async fn show(visit: &Visit) -> Outcome {
     let (api, form) = (visit.api(), &visit.form);
+    let found = api.get(GetCampaign::call(&visit.id)).await?;
+    let (campaign, is_simulated) = (found.batch, found.is_simulated);
     let call = ListSentMessages::call()
-        .batch_id(&visit.id)
+        .batch_id(campaign.batch.id)
+        .with_retries(true)
         .status(form.optional("status"))
         .button(form.optional("button"))
         .reason(form.optional("reason"))
         .code(form.optional("code"))
         .instance(form.optional("instance"))
         .cursor(form.optional("cursor"));
-    let campaign = api.get(GetBatch::call(&visit.id)).await?;
     let page = api.get(call.per_page(ROWS)).await?;
     visit.render(&PeoplePage {
         visit,
         campaign,
+        is_simulated,
         page,
     })
 }
 
-pub(super) fn tapped(visit: &Visit, button: &str) -> String {
+pub(super) fn button_label<'a>(visit: &Visit, button: &'a str) -> &'a str {
+    if button == OTHER_BUTTON {
+        visit.translate("Another button")
+    } else {
+        button
+    }
+}
+
+fn tapped(visit: &Visit, button: &str) -> String {
     if button == OTHER_BUTTON {
         visit.translate("Tapped another button").to_owned()
     } else {
         visit.translate_with("Tapped “{}”", button)
     }
-}
-
-pub(super) fn last_tapped(visit: &Visit, button: &str) -> String {
-    visit.translate_with("{}, as the last answer", tapped(visit, button))
 }
 
 impl PeoplePage<'_> {
@@ -63,8 +71,10 @@ impl PeoplePage<'_> {
         let visit = self.visit;
         match (self.figure(), visit.form.optional("button")) {
             ("", _) => visit.translate("Recipients").to_owned(),
-            ("tapped", Some(button)) => tapped(visit, button),
-            ("last_tapped", Some(button)) => last_tapped(visit, button),
+            ("tapped", Some(button)) => {
+                visit.translate_with("First tapped “{}”", button_label(visit, button))
+            }
+            ("last_tapped", Some(button)) => tapped(visit, button),
             (figure, _) => visit.word("figure", figure).to_owned(),
         }
     }
@@ -73,11 +83,7 @@ impl PeoplePage<'_> {
         let visit = self.visit;
         Field::new("status", visit.translate("Status"))
             .option("", visit.translate("All"))
-            .words(
-                visit,
-                "figure",
-                &["replied", "tapped", "last_tapped", "opted_out"],
-            )
+            .words(visit, "figure", &["replied", "last_tapped", "opted_out"])
             .words(visit, "figure", FIGURES)
             .kept(visit)
     }

@@ -2,10 +2,9 @@
 
 use askama::Template;
 use zajil_client::Client;
-use zajil_contract::batches::{
-    BatchDetail, FailedRows, GetBatch, NewRetry, PreviewBatchRetry, RetryBatch,
-};
+use zajil_contract::batches::{BatchDetail, FailedRows, NewRetry, PreviewBatchRetry, RetryBatch};
 use zajil_contract::causes::{Cause, code};
+use zajil_contract::overview::GetCampaign;
 use zajil_contract::words::{ErrorCode, Status};
 
 use crate::failure::{Failure, Outcome};
@@ -41,7 +40,7 @@ struct Ending {
 }
 
 pub(crate) async fn form(visit: &Visit) -> Outcome {
-    let campaign = visit.api().get(GetBatch::call(&visit.id)).await?;
+    let campaign = visit.api().get(GetCampaign::call(&visit.id)).await?.batch;
     let mut numbers = NumberChoice::read(visit).await?;
     numbers.keep_channels_of(&campaign.batch.instances);
     let mut page = RetryPage {
@@ -59,7 +58,13 @@ pub(crate) async fn form(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn create(visit: &Visit) -> Outcome {
-    let id = visit.api().get(GetBatch::call(&visit.id)).await?.batch.id;
+    let id = visit
+        .api()
+        .get(GetCampaign::call(&visit.id))
+        .await?
+        .batch
+        .batch
+        .id;
     if !visit.form.has("reasons") {
         return Err(Failure::field(
             "reasons",

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use zajil_contract::accounts::GetAccount;
-use zajil_contract::batches::{BatchContent, BatchSummary, GetBatch, GetBatchContent};
+use zajil_contract::batches::{BatchContent, BatchSummary, Exclusion, GetBatch, GetBatchContent};
+use zajil_contract::overview::GetCampaign;
 
-use super::plan::exclusion_prefixes;
+use super::plan::{KEPT_LIST, exclusion_prefixes};
 use super::{Step, schedule};
 use crate::failure::Failure;
 use crate::form::Form;
@@ -25,25 +26,25 @@ pub(super) async fn forms(visit: &Visit, link: &Form) -> Result<BTreeMap<String,
     ] {
         people.set(name, visit.remembered(name).unwrap_or(usual.or_empty()));
     }
-    if let Some(id) = link.optional("copy").or(link.optional("batch_id")) {
+    if let Some(id) = link.optional("copy") {
+        let found = api.get(GetCampaign::call(id)).await?;
+        let batch = found.batch.batch;
+        let content = api.get(GetBatchContent::call(batch.id)).await?;
+        copy(&batch, &content, &mut message, &mut people);
+        message.set("name", name_of_copy(visit, &batch.name));
+        // The copy of a rehearsal is usually the real campaign, so it gets the usual proposal.
+        if !found.is_simulated {
+            take_numbers(&batch, &mut message);
+        }
+        rules = schedule::copied(&Rules::of_batch(&batch));
+    } else if let Some(id) = link.optional("batch_id") {
         let batch = api.get(GetBatch::call(id)).await?.batch;
         people.set("source", "campaign");
-        // With the same numbers, people get the message in the same chat.
-        if let [first, others @ ..] = &batch.instances[..] {
-            message.set("instance", &first.name);
-            message.set("instances", joined(others.iter().map(|number| number.id)));
-        }
-        if link.has("copy") {
-            let content = api.get(GetBatchContent::call(id)).await?;
-            message.set("name", name_of_copy(visit, &batch.name));
-            copy(&batch, &content, &mut message, &mut people);
-            rules = schedule::copied(&Rules::of_batch(&batch));
-        } else {
-            message.set(
-                "name",
-                visit.translate("Follow-up: {}").replace("{}", &batch.name),
-            );
-        }
+        take_numbers(&batch, &mut message);
+        message.set(
+            "name",
+            visit.translate("Follow-up: {}").replace("{}", &batch.name),
+        );
     } else if link.has("group_ids") {
         people.set("source", "groups");
     }
@@ -53,6 +54,25 @@ pub(super) async fn forms(visit: &Visit, link: &Form) -> Result<BTreeMap<String,
         rules,
     ]
     .into())
+}
+
+/// Returns the forms that describe a batch exactly, with its times and the rows of its list.
+pub(super) fn of_edited(batch: &BatchSummary, content: &BatchContent) -> BTreeMap<String, String> {
+    let (mut message, mut people) = (Form::default(), Form::default());
+    copy(batch, content, &mut message, &mut people);
+    take_numbers(batch, &mut message);
+    message.set("name", &batch.name);
+    people.set("country", batch.country.or_empty());
+    people.set("list_language", batch.list_language.or_empty());
+    if content.list_name.is_some() {
+        people.set("source", KEPT_LIST);
+    }
+    [
+        Step::Message.entry(&message),
+        Step::Recipients.entry(&people),
+        schedule::of_batch(batch),
+    ]
+    .into()
 }
 
 pub(super) fn name_of_copy(visit: &Visit, name: &str) -> String {
@@ -68,8 +88,22 @@ fn copy(batch: &BatchSummary, content: &BatchContent, message: &mut Form, people
             format!("{name} ({})", content.language.or_empty()),
         );
     }
-    people.set("batch_id", batch.id);
-    people.set("outcome", "all");
+    // The definition of the audience, and not its people: a group has changed since, and a list of
+    // appointments is out of date.
+    match batch
+        .audience
+        .as_ref()
+        .filter(|_| content.list_name.is_none())
+    {
+        Some(audience) => take_audience(audience, people),
+        None => people.set("source", "file"),
+    }
+    if content.skip_identical {
+        people.set("duplicates", "keep");
+    }
+    for condition in &batch.only {
+        people.add("only", condition);
+    }
     if let Some(excluded) = &batch.exclude {
         people.set("exclude_group_ids", joined(&excluded.group_ids));
         for (rows, prefix) in excluded.batches.iter().zip(exclusion_prefixes()) {
@@ -88,6 +122,27 @@ fn copy(batch: &BatchSummary, content: &BatchContent, message: &mut Form, people
         };
         people.set(&format!("column.{name}"), column);
         people.set(&format!("parameters.{name}"), text);
+    }
+}
+
+/// The steps offer either groups or one earlier campaign. Only the API can combine them.
+fn take_audience(audience: &Exclusion, people: &mut Form) {
+    if let ([], [rows, ..]) = (&audience.group_ids[..], &audience.batches[..]) {
+        people.set("source", "campaign");
+        people.set("batch_id", rows.batch_id);
+        people.set("outcome", &rows.outcome);
+        people.set("button", rows.button.or_empty());
+    } else {
+        people.set("source", "groups");
+        people.set("group_ids", joined(&audience.group_ids));
+    }
+}
+
+/// With the same numbers, people get the message in the same chat.
+fn take_numbers(batch: &BatchSummary, message: &mut Form) {
+    if let [first, others @ ..] = &batch.instances[..] {
+        message.set("instance", &first.name);
+        message.set("instances", joined(others.iter().map(|number| number.id)));
     }
 }
 

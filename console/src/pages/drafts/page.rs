@@ -8,9 +8,10 @@ use zajil_contract::contacts::ListContactGroups;
 use zajil_contract::instances::{GetInstance, InstanceDetail};
 use zajil_contract::words::RowOutcome;
 
-use super::Step;
-use super::plan::Plan;
+use super::plan::{KEPT_LIST, Plan};
+use super::{Step, tabs};
 use crate::failure::{Failure, Outcome};
+use crate::pages::campaigns::shown_cost;
 use crate::pages::composer::Composer;
 use crate::view::OrEmpty;
 use crate::view::counts::Quantity;
@@ -207,6 +208,34 @@ impl StepPage<'_> {
             .unwrap_or_default()
     }
 
+    fn version(&self) -> &str {
+        tabs::version(&self.plan.draft, self.step)
+    }
+
+    fn source_field(&self) -> Field {
+        let visit = self.visit;
+        let mut field = Field::new("source", visit.translate("Send to"));
+        if let Some(name) = self
+            .plan
+            .edited
+            .as_ref()
+            .and_then(|edited| edited.list_name.as_ref())
+        {
+            field = field.option(
+                KEPT_LIST,
+                visit.translate_with("The current list: {}", name),
+            );
+        }
+        field
+            .option("file", visit.translate("A list from a file"))
+            .option("groups", visit.translate("Groups of contacts"))
+            .option(
+                "campaign",
+                visit.translate("Recipients of an earlier campaign"),
+            )
+            .value(self.plan.source())
+    }
+
     fn column_field(&self) -> Field {
         let visit = self.visit;
         let automatic = match &self.tried {
@@ -245,6 +274,18 @@ impl StepPage<'_> {
         let label = form.optional(&name)?;
         let outcome = form.text(&format!("{prefix}outcome"));
         outcome.ends_with("tapped").then_some((name, label))
+    }
+
+    /// A form may still have the fields of a source that was chosen before.
+    fn chosen_audience(&self) -> Vec<String> {
+        let mut all = self.chosen("");
+        if self.visit.form.has("batch_id") {
+            let campaign = all.split_off(all.len() - 1);
+            if self.plan.source() == "campaign" {
+                return campaign;
+            }
+        }
+        all
     }
 
     fn excluded(&self) -> Vec<String> {

@@ -12,6 +12,7 @@ use zajil_contract::channel_templates::BatchTemplate;
 use zajil_contract::media::{GetMedia, MediaChoice};
 use zajil_contract::route::Fields;
 
+use super::edit::Edited;
 use super::schedule::Schedule;
 use super::{Step, saved_text};
 use crate::failure::Failure;
@@ -22,12 +23,16 @@ use crate::visit::Visit;
 /// Stands for a link that is not chosen yet. A preview does not open it.
 const NO_LINK: &str = "https://link.invalid/";
 
+/// The source of a campaign that is being edited, and keeps the rows of its file.
+pub(super) const KEPT_LIST: &str = "kept";
+
 pub(super) struct Plan {
     /// Has the stored forms in place of the fields of the request.
     pub(super) visit: Visit,
     pub(super) draft: Draft,
     pub(super) composer: Composer,
     pub(super) schedule: Schedule,
+    pub(super) edited: Option<Edited>,
     pub(super) names: DraftColumns,
     /// `None` with a file, or if nobody is chosen.
     pub(super) audience: Option<Fields<Audience>>,
@@ -48,6 +53,7 @@ impl Plan {
         let composer = Composer::read(&visit, file).await?;
         let mut plan = Self {
             schedule: Schedule::of(&draft),
+            edited: Edited::of(&draft),
             names: DraftColumns::default(),
             audience: None,
             exclude: None,
@@ -60,7 +66,14 @@ impl Plan {
             return Ok(plan);
         }
         plan.exclude = plan.read_audience(&plan.exclusions(), "").await?;
-        if plan.source() != "file" {
+        if plan.source() == KEPT_LIST {
+            plan.audience = plan.edited.as_ref().map(|edited| {
+                let rows = EarlierRows::fields()
+                    .batch_id(edited.batch_id)
+                    .outcome("all");
+                Audience::fields().batches([rows])
+            });
+        } else if plan.source() != "file" {
             plan.audience = plan.read_audience(&[String::new()], plan.source()).await?;
         }
         if plan.has_people() && !request.form.has("typing") {
@@ -70,9 +83,23 @@ impl Plan {
         Ok(plan)
     }
 
-    /// `file`, `groups` or `campaign`.
+    /// `file`, `groups`, `campaign` or [`KEPT_LIST`].
     pub(super) fn source(&self) -> &str {
         self.visit.form.optional("source").unwrap_or("file")
+    }
+
+    /// The name of the file from which the rows come.
+    pub(super) fn list_name(&self) -> Option<&str> {
+        let name = match self.source() {
+            "file" => self.draft.list.as_ref()?.filename.trim(),
+            KEPT_LIST => self.edited.as_ref()?.list_name.as_deref()?,
+            _ => return None,
+        };
+        Some(if name.is_empty() {
+            self.visit.translate("An uploaded list")
+        } else {
+            name
+        })
     }
 
     pub(super) fn has_people(&self) -> bool {
@@ -165,6 +192,7 @@ impl Plan {
             .recipient_column(form.optional("recipient_column"))
             .only(form.all("only"))
             .duplicates(form.optional("duplicates"))
+            .skip_identical(form.has("duplicates"))
             .exclude(&self.exclude)
             .instances([vec![&*composer.numbers.chosen], form.list("instances")].concat())
             .media(file.map(|file| MediaChoice::fields().media_id(file.id)));

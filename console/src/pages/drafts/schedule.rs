@@ -5,7 +5,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use zajil_contract::batches::drafts::Draft;
-use zajil_contract::batches::{AutoPauseRules, NewBatch, SendingHours};
+use zajil_contract::batches::{AutoPauseRules, BatchSummary, NewBatch, SendingHours};
 use zajil_contract::instances::Rate;
 use zajil_contract::route::Fields;
 use zajil_contract::time::ApiTime;
@@ -43,13 +43,28 @@ pub(super) fn entered(visit: &Visit) -> (String, String) {
     })
 }
 
+/// Has no times, because those of an earlier campaign have passed.
 pub(super) fn copied(rules: &Rules<'_>) -> (String, String) {
+    entry(&Entered::of(rules))
+}
+
+pub(super) fn of_batch(batch: &BatchSummary) -> (String, String) {
     entry(&Entered {
-        sending_hours: json!(rules.sending_hours),
-        rate: json!(rules.rate),
-        auto_pause: json!(rules.auto_pause),
-        ..Entered::default()
+        start_at: json!(batch.start_at),
+        end_at: json!(batch.end_at),
+        ..Entered::of(&Rules::of_batch(batch))
     })
+}
+
+impl Entered {
+    fn of(rules: &Rules<'_>) -> Self {
+        Self {
+            sending_hours: json!(rules.sending_hours),
+            rate: json!(rules.rate),
+            auto_pause: json!(rules.auto_pause),
+            ..Self::default()
+        }
+    }
 }
 
 impl Schedule {

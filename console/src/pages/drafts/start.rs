@@ -11,6 +11,7 @@ use zajil_contract::batches::{
 use zajil_contract::words::{BatchState, ErrorCode};
 
 use super::Step;
+use super::edit::withdraw;
 use super::plan::Plan;
 use crate::api::Api;
 use crate::failure::{Failure, Outcome};
@@ -63,12 +64,18 @@ pub(crate) async fn start(visit: &Visit) -> Outcome {
             Step::Review.address(&plan.draft)
         ));
     }
+    if let Some(edited) = &plan.edited {
+        Box::pin(withdraw(visit, edited.batch_id)).await?;
+    }
     let batch = Box::pin(create(&plan)).await?;
     let id = batch.id;
     if !batch.sealed {
         Box::pin(fill(&plan, id)).await?;
     }
-    let close = UpdateDraft::call(&visit.id, DraftChange::fields().batch_id(id));
+    let close = DraftChange::fields()
+        .batch_id(id)
+        .list_name(plan.list_name());
+    let close = UpdateDraft::call(&visit.id, close);
     let taken = api.get(close).await?.batch_id.unwrap_or(id);
     let done = if taken != id {
         api.call(CancelBatch::call(id)).await?;
@@ -79,7 +86,7 @@ pub(crate) async fn start(visit: &Visit) -> Outcome {
     } else if let Some(at) = plan.schedule.start_at {
         let change = BatchChange::fields().start_at(at).max_people(shown);
         api.call(UpdateBatch::call(id, change)).await?;
-        "change"
+        "schedule"
     } else {
         api.call(StartBatch::call(id, BatchStart::fields().max_people(shown)))
             .await?;

@@ -22,7 +22,7 @@ use crate::visit::Visit;
 
 /// Names and examples that Arabic writes in Latin letters, too.
 const LATIN: &str = "Meta Cloud API QR CSV UTF Excel JSON JPEG PNG MP PDF IP USD START http https \
-    Asia Riyadh city";
+    Asia Riyadh city Webhook URL";
 
 #[derive(Template)]
 #[template(path = "causes.html")]

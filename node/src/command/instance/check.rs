@@ -2,6 +2,7 @@
 
 use anyhow::{Result, ensure};
 use zajil_contract::instances::{CheckInstance, InstanceCheck};
+use zajil_contract::words::CheckState;
 
 use crate::client::{Client, NodeClient};
 use crate::output::{self, shown};
@@ -21,9 +22,10 @@ pub(super) async fn run(client: &NodeClient, instance: &str, json: bool) -> Resu
 
 /// Formats a check, with its remedy on a line of its own.
 fn describe(check: &InstanceCheck) -> String {
-    let state = match (check.ok, &check.remedy) {
-        (true, None) => "ok     ",
-        (true, Some(_)) => "warning",
+    let is_doubtful = check.state == Some(CheckState::Doubtful) || check.remedy.is_some();
+    let state = match (check.ok, is_doubtful) {
+        (true, false) => "ok     ",
+        (true, true) => "warning",
         (false, _) => "MISSING",
     };
     let (name, message) = (shown(&check.name), shown(&check.message));

@@ -234,12 +234,12 @@ async fn review_names_a_column_of_answers_and_the_sender_chooses() -> Result<()>
     let list = "phone,Offers\n+966501110001,\"Yes, please\"\n+966501110002,No\n";
     let draft = prepare(&user, &format!("step=recipients\n{list}")).await;
     let review = async || user.get(&format!("{draft}?step=review")).await.text();
-    assert_has(&review().await, "looks like yes and no");
+    assert_has(&review().await, "seems to contain yes/no answers");
 
     let choice = "step=recipients&only=Offers%3DYes%2C+please";
     let page = user.post(&draft, choice).await.text();
 
     assert_has(&page, "value=\"Offers=Yes, please\" checked");
-    assert_has(&review().await, "Send to 1 person");
+    assert_has(&review().await, "sending to 1 person");
     Ok(())
 }

@@ -4,6 +4,7 @@ use anyhow::Result;
 use http::Method;
 use serde_json::json;
 use zajil_tests::cloud_api::CloudScenario;
+use zajil_tests::http::RequestOptions;
 use zajil_tests::operator::Pace;
 use zajil_tests::wait::{eventually, seconds};
 
@@ -82,8 +83,40 @@ async fn person_is_not_answered_through_a_simulated_number() -> Result<()> {
     let page = user.get(&format!("/console/people/{PERSON}")).await.text();
 
     assert!(
-        page.contains("Offer") && !page.contains("/answer\""),
+        !page.contains("Offer") && !page.contains("/answer\""),
         "{page}"
     );
+    let asked = user
+        .get(&format!("/console/people/{PERSON}?simulated=on"))
+        .await
+        .text();
+    assert!(
+        asked.contains("Offer") && asked.contains("(simulated)"),
+        "{asked}"
+    );
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn simulated_number_is_not_proposed_or_listed_beside_a_real_one() -> Result<()> {
+    let (scenario, simulated) = start().await?;
+    let user = Browser::at_node(&scenario.node)
+        .sign_in(&scenario.operator, scenario.account.id, "sender")
+        .await;
+    offer(&scenario, simulated).await;
+    let remembering = RequestOptions::empty().with("cookie", "zajil_last_instance=rehearsal");
+
+    let form = user
+        .call("GET", "/console/campaigns/new", remembering)
+        .await
+        .text();
+
+    assert!(form.contains(r#"<option value="rehearsal">"#), "{form}");
+    assert!(!user.get("/console/messages").await.text().contains("Offer"));
+    let filtered = user
+        .get("/console/messages?instance=rehearsal")
+        .await
+        .text();
+    assert!(filtered.contains("Offer"), "{filtered}");
     Ok(())
 }

@@ -64,12 +64,17 @@ async fn figures_open_their_people_and_a_follow_up() -> Result<()> {
         api(&scenario, "GET", &format!("/batches/{id}"), json!({})).await["state"].take()
     })
     .await;
+    eventually(seconds(60), json!(1), async || {
+        api(&scenario, "GET", &format!("/batches/{id}"), json!({})).await["by_status"]["read"]
+            .take()
+    })
+    .await;
     let has = |page: &str| people.map(|person| page.contains(person));
 
     let overview = user.get("/console/").await.text();
     let campaign = follow(&user, &overview, &id).await;
     let failed = follow(&user, &campaign, "reason=not_allowed").await;
-    let sent = follow(&user, &campaign, "status=accepted").await;
+    let sent = follow(&user, &campaign, "status=reached").await;
 
     assert!(overview.contains(">66.6%</a>"), "{overview}");
     assert_eq!(

@@ -25,7 +25,10 @@ async fn follow_up_leaves_out_rows_that_a_retry_holds() -> Result<()> {
             .await;
     };
     shop.save(&format!("/campaigns/{id}/start"), "").await;
-    assert_has(&review("all").await, "sent or still wait: \u{2068}3");
+    assert_has(
+        &review("all").await,
+        "was sent or is still queued: \u{2068}3",
+    );
     cancel(&id).await;
 
     for is_started in [false, true] {
@@ -39,7 +42,7 @@ async fn follow_up_leaves_out_rows_that_a_retry_holds() -> Result<()> {
         let dialog = shop.page(&format!("/campaigns/{id}/retry")).await;
         assert!(!dialog.contains("name=\"reasons\""), "{dialog}");
         cancel(&retry).await;
-        assert_has(&review("cancelled").await, "Send to 3 people");
+        assert_has(&review("cancelled").await, "sending to 3 people");
     }
     Ok(())
 }
@@ -75,15 +78,26 @@ async fn campaign_shows_that_its_retry_has_mended_it() -> Result<()> {
 
     shop.save(&format!("{page}/retry"), "reasons=131000").await;
     let retry = shop.read(&route).await["attempts"][0].take();
+    assert_eq!(figure(&shop.page(&page).await, "failed"), 3);
     shop.save(&format!("/campaigns/{retry}/start"), "").await;
     shop.await_value(&format!("/batches/{retry}"), "/by_status/read", json!(3))
         .await;
 
-    let shown = shop.page(&page).await;
-    assert_has(&shown, "Delivered with all attempts: \u{2068}3");
-    assert_has(&shown, &format!("/console/campaigns/{retry}"));
-    assert!(!shown.contains(&format!("{page}/retry")), "{shown}");
-    assert!(!is_shown().await);
+    let figures = async || {
+        let shown = shop.page(&page).await;
+        [figure(&shown, "reached"), figure(&shown, "failed")]
+    };
+    eventually(seconds(20), [3, 0], figures).await;
+    let people = async |status| {
+        let listed = shop.page(&format!("{page}/people?status={status}")).await;
+        listed.matches("/console/people/").count()
+    };
+    assert_eq!([people("reached").await, people("failed").await], [3, 0]);
+    let own_page = shop.admin.get(&format!("/console/campaigns/{retry}")).await;
+    assert_eq!(target(own_page), format!("/console{page}"));
+    assert_eq!(shop.page("/campaigns").await.matches("Autumn").count(), 1);
+    assert!(!shop.page(&page).await.contains(&format!("{page}/retry")));
+    eventually(seconds(20), false, is_shown).await;
     Ok(())
 }
 
@@ -99,19 +113,26 @@ async fn retry_offers_no_other_channel_and_no_copied_failures() -> Result<()> {
         .await;
     shop.await_value(&route, "/state", json!("finished")).await;
     let dialog = shop.page(&retry).await;
-    assert_has(&dialog, "Create draft");
+    assert_has(&dialog, "Prepare the retry");
     assert!(!dialog.contains("number-0"), "{dialog}");
 
-    start(&shop.admin, &copy(&shop, &id).await, 0).await;
+    let same_people = format!("&source=campaign&batch_id={id}&outcome=all");
+    let draft = copy(&shop, &id).await;
+    let form = format!("step=recipients&parameters.1=Sara&parameters.2=20%25{same_people}");
+    shop.admin.post(&draft, &form).await;
+    start(&shop.admin, &draft, 1).await;
 
     let dialog = shop.page(&retry).await;
-    assert_has(&dialog, "a copy or a follow-up has their people");
+    assert_has(&dialog, "already in a copy or a follow-up campaign");
     assert_has(&dialog, "No message is left");
     let refusal = shop
         .admin
         .post(&format!("/console{retry}"), "reasons=131000")
         .await;
-    assert_has(&refusal.expect_status(409).text(), "has their people");
+    assert_has(
+        &refusal.expect_status(409).text(),
+        "already in a copy or a follow-up campaign",
+    );
     Ok(())
 }
 
@@ -153,6 +174,16 @@ async fn empty_follow_up_asks_for_other_people() -> Result<()> {
 
     assert_has(&refusal.expect_status(422).text(), "Nobody on this list");
     Ok(())
+}
+
+/// Returns the count that the page of a campaign shows for a figure.
+fn figure(page: &str, code: &str) -> u64 {
+    let (_, rest) = page.split_once(&format!("status={code}\"")).expect(code);
+    let count = rest
+        .split("<bdi>")
+        .nth(1)
+        .and_then(|rest| rest.split('<').next());
+    count.and_then(|text| text.parse().ok()).expect("a count")
 }
 
 /// Returns the path of a draft that copies a campaign with a template.

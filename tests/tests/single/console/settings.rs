@@ -113,7 +113,7 @@ pub(super) fn assert_has(page: &str, text: &str) {
 }
 
 /// The first value after the name of a control.
-fn value_of<'p>(page: &'p str, name: &str) -> &'p str {
+pub(super) fn value_of<'p>(page: &'p str, name: &str) -> &'p str {
     let control = page.split_once(&format!("name=\"{name}\"")).expect(name).1;
     let value = control.split_once("value=\"").expect("a value").1;
     value.split('"').next().unwrap_or_default()

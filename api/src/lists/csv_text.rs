@@ -16,18 +16,18 @@ pub(crate) enum CsvText {
 
 impl CsvText {
     /// Begins a text in the format that the query names.
-    pub(super) fn new(format: Option<ForExcel>) -> Self {
+    pub(crate) fn new(format: Option<ForExcel>) -> Self {
         match format {
             None => Self::Plain(plain()),
             Some(ForExcel) => Self::Excel(ExcelCsv::new()),
         }
     }
 
-    pub(super) const fn is_excel(&self) -> bool {
+    pub(crate) const fn is_excel(&self) -> bool {
         matches!(self, Self::Excel(_))
     }
 
-    pub(super) fn write<T: AsRef<str>>(
+    pub(crate) fn write<T: AsRef<str>>(
         &mut self,
         cells: impl IntoIterator<Item = T>,
     ) -> Result<(), StreamError> {
@@ -46,7 +46,7 @@ impl CsvText {
     }
 
     /// Returns what was written since the last call.
-    pub(super) fn take(&mut self) -> Result<Bytes, StreamError> {
+    pub(crate) fn take(&mut self) -> Result<Bytes, StreamError> {
         match self {
             Self::Plain(csv) => {
                 let written = std::mem::replace(csv, plain()).into_inner();
@@ -61,6 +61,6 @@ fn plain() -> Box<csv::Writer<Vec<u8>>> {
     Box::new(csv::Writer::from_writer(Vec::new()))
 }
 
-pub(super) fn broken(error: impl std::fmt::Display) -> StreamError {
+pub(crate) fn broken(error: impl std::fmt::Display) -> StreamError {
     StreamError(error.to_string())
 }

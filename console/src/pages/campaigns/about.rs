@@ -1,0 +1,130 @@
+//! What a campaign sends, to whom, and who made it. This does not change while its page is open.
+
+use zajil_client::Client;
+use zajil_contract::batches::{BatchContent, BatchDetail, Exclusion, GetBatch, GetBatchContent};
+use zajil_contract::causes::Cause;
+use zajil_contract::contacts::{ContactGroup, ListContactGroups};
+use zajil_contract::messages::{GetMessage, ListMessages};
+
+use crate::failure::Failure;
+use crate::pages::contacts::group_name;
+use crate::view::OrEmpty;
+use crate::view::preview::Preview;
+use crate::visit::Visit;
+
+/// Number of groups, and of earlier campaigns, that an audience is described with. The API allows
+/// up to 1,000, and each campaign needs a request for its name.
+const SHOWN_SOURCES: usize = 20;
+
+pub(super) struct About {
+    pub(super) content: BatchContent,
+    pub(super) preview: Preview,
+    pub(super) audience: Vec<Source>,
+    pub(super) excluded: Vec<Source>,
+    /// What to know before the start of the campaign, or of its retry.
+    pub(super) warnings: Vec<Cause>,
+}
+
+/// A group, a file or a part of an earlier campaign.
+pub(super) struct Source {
+    pub(super) name: String,
+    /// Empty if there is no page to show.
+    pub(super) link: String,
+}
+
+impl About {
+    /// `current` is the campaign itself, or its open retry.
+    pub(super) async fn read(
+        visit: &Visit,
+        campaign: &BatchDetail,
+        current: &BatchDetail,
+    ) -> Result<Self, Failure> {
+        let (api, batch) = (visit.api(), &campaign.batch);
+        let reply = api.call(GetBatchContent::call(batch.id)).await?;
+        let (mut content, mut warnings) = (reply.data, reply.causes);
+        if current.batch.id != batch.id {
+            let retry = api.call(GetBatchContent::call(current.batch.id)).await?;
+            (content.expected_cost, warnings) = (retry.data.expected_cost, retry.causes);
+        }
+        let groups = api.get(ListContactGroups::call()).await?;
+        let audience = match (&content.list_name, &batch.audience) {
+            (None, Some(audience)) => sources(visit, audience, &groups).await?,
+            (name, _) => vec![Source {
+                name: name
+                    .as_deref()
+                    .unwrap_or(visit.translate("An uploaded list"))
+                    .to_owned(),
+                link: String::new(),
+            }],
+        };
+        let excluded = match &batch.exclude {
+            Some(excluded) => sources(visit, excluded, &groups).await?,
+            None => Vec::new(),
+        };
+        Ok(Self {
+            preview: read_preview(visit, campaign, &content).await?,
+            content,
+            audience,
+            excluded,
+            warnings,
+        })
+    }
+}
+
+async fn sources(
+    visit: &Visit,
+    audience: &Exclusion,
+    groups: &[ContactGroup],
+) -> Result<Vec<Source>, Failure> {
+    let group = |id: &i64| Source {
+        name: group_name(id, groups),
+        link: format!("/console/contacts?group_id={id}"),
+    };
+    let mut all = Vec::from_iter(audience.group_ids.iter().take(SHOWN_SOURCES).map(group));
+    for rows in audience.batches.iter().take(SHOWN_SOURCES) {
+        let earlier = visit.api().find(GetBatch::call(rows.batch_id)).await?;
+        let name = earlier.map_or_else(|| rows.batch_id.to_string(), |found| found.batch.name);
+        let outcome = visit.word("outcome", rows.outcome.as_str());
+        all.push(Source {
+            name: format!(
+                "\u{2068}{name}\u{2069}: {outcome} {}",
+                rows.button.or_empty()
+            ),
+            link: format!("/console/campaigns/{}", rows.batch_id),
+        });
+    }
+    let others = audience.group_ids.len() + audience.batches.len() - all.len();
+    all.extend((others > 0).then(|| Source {
+        name: visit.translate_with("and {} more", others),
+        link: String::new(),
+    }));
+    Ok(all)
+}
+
+/// The message of one of its rows, or its text with the placeholders if it has no row.
+async fn read_preview(
+    visit: &Visit,
+    campaign: &BatchDetail,
+    content: &BatchContent,
+) -> Result<Preview, Failure> {
+    let (api, components) = (visit.api(), content.components.as_ref());
+    // After a retry through another number, the figures may name only that one.
+    let own = &campaign.batch.instances;
+    let mut used = campaign.per_instance.iter().map(|part| part.instance.id);
+    let used = used.find(|id| own.iter().any(|number| number.id == *id));
+    let number = used
+        .or(own.first().map(|number| number.id))
+        .unwrap_or_default();
+    let call = ListMessages::call()
+        .instance(number)
+        .batch_id(campaign.batch.id);
+    let rows = api.find(call.per_page(1)).await?;
+    let Some(row) = rows.and_then(|mut page| page.data.pop()) else {
+        return Ok(
+            components.map_or_else(|| Preview::of_text(&content.content), Preview::of_template)
+        );
+    };
+    let message = api.get(GetMessage::call(row.id)).await?;
+    let kind = message.message_type.as_str();
+    Ok(Preview::of_message(kind, &message.payload, components).with_file_of(&message))
+}

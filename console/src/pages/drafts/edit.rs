@@ -1,0 +1,104 @@
+//! Turns a campaign that has not begun into a draft again, so that all its steps can be changed.
+//!
+//! The rows of a batch are stored with their texts, so the batch is cancelled, and the draft later
+//! becomes a new one. The list of campaigns does not show the cancelled batch.
+
+use zajil_contract::batches::drafts::{CreateDraft, Draft, GetDraft, NewDraft};
+use zajil_contract::batches::{BatchChange, CancelBatch, GetBatch, GetBatchContent, UpdateBatch};
+use zajil_contract::words::BatchState;
+
+use super::{Step, origin, saved_text};
+use crate::api::Api;
+use crate::failure::{Failure, Outcome};
+use crate::form::Form;
+use crate::visit::Visit;
+
+/// The entry in which such a draft names its batch, and the file from which that took its rows.
+const EDITED: &str = "edited";
+
+/// The batch whose place a draft has taken.
+pub(super) struct Edited {
+    pub(super) batch_id: u64,
+    /// `None` if the batch had an audience and no list.
+    pub(super) list_name: Option<String>,
+}
+
+pub(crate) async fn reopen(visit: &Visit) -> Outcome {
+    // One key cannot serve several requests.
+    let api = Api {
+        idempotency_key: None,
+        ..visit.api()
+    };
+    let batch = api.get(GetBatch::call(&visit.id)).await?.batch;
+    let content = api.get(GetBatchContent::call(batch.id)).await?;
+    if batch.started_at.is_some() {
+        return Err(has_begun(visit));
+    }
+    if batch.state != BatchState::Draft || !content.is_from_console {
+        return visit.redirect(&format!("/console/campaigns/{}", batch.id));
+    }
+    let mut edited = Form::default();
+    edited.set("batch_id", batch.id);
+    edited.set(
+        "list_name",
+        content.list_name.as_deref().unwrap_or_default(),
+    );
+    let mut forms = origin::of_edited(&batch, &content);
+    forms.insert(EDITED.to_owned(), edited.encoded_without(&[]));
+    // The draft comes first, so that a campaign stays scheduled if the account has too many drafts.
+    let draft = match content.reopened_as {
+        Some(id) if api.find(GetDraft::call(id)).await?.is_some() => id,
+        _ => {
+            api.get(CreateDraft::call(
+                NewDraft::fields().forms(forms).reopens(batch.id),
+            ))
+            .await?
+            .id
+        }
+    };
+    withdraw(visit, batch.id).await?;
+    visit.redirect(&format!(
+        "/console/drafts/{draft}?step={}&done=reopened",
+        Step::Message.word()
+    ))
+}
+
+/// Makes sure that a batch never sends. A draft repeats this at its start, in case the request that
+/// created the draft was interrupted.
+pub(super) async fn withdraw(visit: &Visit, id: u64) -> Result<(), Failure> {
+    let api = Api {
+        idempotency_key: None,
+        ..visit.api()
+    };
+    let Some(mut found) = api.find(GetBatch::call(id)).await? else {
+        return Ok(());
+    };
+    if found.batch.state == BatchState::Draft {
+        // This is refused if the batch has just begun, whereas a cancellation would stop it halfway.
+        let change = BatchChange::fields().start_at(None::<&str>);
+        found = api.get(UpdateBatch::call(id, change)).await?;
+    }
+    if found.batch.state == BatchState::Draft {
+        found = api.get(CancelBatch::call(id)).await?;
+    }
+    match found.batch.started_at {
+        Some(_) => Err(has_begun(visit)),
+        None => Ok(()),
+    }
+}
+
+impl Edited {
+    pub(super) fn of(draft: &Draft) -> Option<Self> {
+        let entry = Form::parse(saved_text(draft, EDITED).as_bytes());
+        Some(Self {
+            batch_id: entry.number("batch_id").as_u64()?,
+            list_name: entry.optional("list_name").map(str::to_owned),
+        })
+    }
+}
+
+fn has_begun(visit: &Visit) -> Failure {
+    Failure::conflict(visit.translate(
+        "This campaign has already started, so it can no longer be edited. You can pause or cancel it.",
+    ))
+}

@@ -125,7 +125,7 @@ pub(crate) async fn start(visit: &Visit) -> Outcome {
     {
         return Err(Failure::field(
             "start_at",
-            visit.translate("This time has passed."),
+            visit.translate("Choose a time in the future."),
         ));
     }
     let change = BatchChange::fields().start_at(at);

@@ -82,7 +82,7 @@ impl Composer {
     /// A template that is gone must not turn into a plain text.
     pub(crate) fn check_template(&self, visit: &Visit) -> Result<(), Failure> {
         if visit.form.has("template") && self.template.is_none() {
-            let text = visit.translate("This number has no such approved template.");
+            let text = visit.translate("This template is not among this number’s approved templates.");
             return Err(Failure::field("template", text));
         }
         Ok(())
@@ -103,9 +103,9 @@ impl Composer {
             .strip_prefix("button.")
             .and_then(|index| index.parse::<usize>().ok());
         match index.and_then(|index| shown.buttons.get(index)) {
-            Some(label) => visit.translate_with("Value for the button “{}”", label),
+            Some(label) => visit.translate_with("Value for the “{}” button", label),
             None if self.is_link(name) => visit
-                .translate("Link to the picture, video or document")
+                .translate("Link to the image, video or document")
                 .to_owned(),
             None if crate::texts::word("variable", name).is_some() => {
                 visit.word("variable", name).to_owned()
@@ -119,10 +119,10 @@ impl Composer {
         if self.approved.len() > MAX_CHOICES {
             return field
                 .kind("code")
-                .hint(visit.translate("Name and language, such as autumn_offer (en_US)."));
+                .hint(visit.translate("Enter the name and language, like autumn_offer (en_US)."));
         }
         field
-            .option("", visit.translate("None: write a text"))
+            .option("", visit.translate("No template (write your own text)"))
             .options(&self.approved)
             .value(
                 self.template

@@ -159,17 +159,17 @@ fn choice<'v>(visit: &'v Visit, name: &str) -> Option<&'v str> {
 fn figures(visit: &Visit, rows: &Imported) -> Vec<(&'static str, String)> {
     let contacts = rows.contacts.unwrap_or_default();
     let others = [
-        (visit.translate("There already"), rows.existing),
+        (visit.translate("Existing"), rows.existing),
         (
-            visit.translate("Of these, new in the group"),
+            visit.translate("Existing, added to group"),
             contacts.joined,
         ),
         (
-            visit.translate("Of these, with a new name"),
+            visit.translate("Existing, name updated"),
             contacts.renamed,
         ),
-        (visit.translate("Left out"), rows.left_out + rows.hidden),
-        (visit.translate("Refused rows"), rows.refused),
+        (visit.translate("Filtered out"), rows.left_out + rows.hidden),
+        (visit.translate("Invalid rows"), rows.refused),
     ];
     let others = others.into_iter().filter(|(_, count)| *count > 0);
     let all = [(visit.translate("New"), rows.added)]

@@ -39,7 +39,7 @@ pub(crate) async fn create(visit: &Visit) -> Outcome {
     let curl = format!("curl {url} -H 'X-API-Key: {key}'");
     Notice::new(visit, &reply, "create", LIST)
         .secret(visit.translate("API key"), key)
-        .secret(visit.translate("Try it"), &curl)
+        .secret(visit.translate("Example request"), &curl)
         .answer()
 }
 

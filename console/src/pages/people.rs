@@ -54,7 +54,7 @@ pub(crate) async fn answer(visit: &Visit) -> Outcome {
         });
     }
     if !form.has("content") {
-        let why = visit.translate("Write a message, or choose a file.");
+        let why = visit.translate("Write a message or attach a file.");
         return Err(Failure::field("content", why));
     }
     let message = TextRequest::fields()

@@ -73,7 +73,7 @@ pub(crate) async fn dismiss(visit: &Visit) -> Outcome {
     if !(1..=ROWS).contains(&ids.len()) {
         return Err(Failure::field(
             "id",
-            visit.translate("Select at least one row first."),
+            visit.translate("Select at least one row."),
         ));
     }
     for id in ids {

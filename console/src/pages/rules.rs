@@ -133,7 +133,7 @@ impl<'a> Rules<'a> {
             .into_iter()
             .chain(others)
             .fold(field, |field, zone| match zone {
-                RECIPIENT_ZONE => field.option(zone, visit.translate("That of each recipient")),
+                RECIPIENT_ZONE => field.option(zone, visit.translate("Each recipient’s local time")),
                 _ => field.option(zone, zone),
             })
     }

@@ -72,7 +72,7 @@ pub(super) fn new_password<'v>(visit: &'v Visit, email: &str) -> Result<Option<&
         "" => Ok(None),
         password if is_easy_to_guess(password, email) => Err(Failure::field(
             "password",
-            visit.translate("This password is easy to guess. Use several unrelated words."),
+            visit.translate("This password is too easy to guess. Try several unrelated words."),
         )),
         password => Ok(Some(password)),
     }

@@ -47,7 +47,7 @@ impl<'a> Notice<'a> {
     pub(crate) fn unconfirmed(self, missing: &[String]) -> Self {
         let visit = self.visit;
         let text = visit.translate(
-            "Stored, but not every number has confirmed it. A few messages may still leave.",
+            "Saved, but not all numbers have confirmed the change. A few messages may still be sent.",
         );
         self.lines((!missing.is_empty()).then(|| text.to_owned()))
     }

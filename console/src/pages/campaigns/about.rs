@@ -52,7 +52,7 @@ impl About {
             (name, _) => vec![Source {
                 name: name
                     .as_deref()
-                    .unwrap_or(visit.translate("An uploaded list"))
+                    .unwrap_or(visit.translate("Uploaded list"))
                     .to_owned(),
                 link: String::new(),
             }],

@@ -48,7 +48,7 @@ pub(crate) async fn show(visit: &Visit) -> Outcome {
 
 pub(super) fn button_label<'a>(visit: &Visit, button: &'a str) -> &'a str {
     if button == OTHER_BUTTON {
-        visit.translate("Another button")
+        visit.translate("Other button")
     } else {
         button
     }
@@ -72,7 +72,7 @@ impl PeoplePage<'_> {
         match (self.figure(), visit.form.optional("button")) {
             ("", _) => visit.translate("Recipients").to_owned(),
             ("tapped", Some(button)) => {
-                visit.translate_with("First tapped “{}”", button_label(visit, button))
+                visit.translate_with("Tapped “{}” first", button_label(visit, button))
             }
             ("last_tapped", Some(button)) => tapped(visit, button),
             (figure, _) => visit.word("figure", figure).to_owned(),

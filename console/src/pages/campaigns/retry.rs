@@ -68,7 +68,7 @@ pub(crate) async fn create(visit: &Visit) -> Outcome {
     if !visit.form.has("reasons") {
         return Err(Failure::field(
             "reasons",
-            visit.translate("Choose which messages to send again."),
+            visit.translate("Choose which messages to retry."),
         ));
     }
     let retry = NewRetry::fields()

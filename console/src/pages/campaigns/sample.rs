@@ -13,7 +13,7 @@ const ROWS: usize = 100;
 pub(crate) async fn create(visit: &Visit) -> Outcome {
     let (api, number) = (visit.api(), visit.form.text("instance"));
     if transport_of(visit, number).await? != SIMULATOR {
-        let text = visit.translate("A sample needs a simulated number.");
+        let text = visit.translate("A sample campaign needs a simulated number.");
         return Err(Failure::field("instance", text));
     }
     let names = [visit.translate("Sara"), visit.translate("Omar")];
@@ -23,7 +23,7 @@ pub(crate) async fn create(visit: &Visit) -> Outcome {
     let batch = NewBatch::fields()
         .name(visit.translate("Sample campaign"))
         .instance(number)
-        .content(visit.translate("Hello {{name}}, everything is *20% off* this week."))
+        .content(visit.translate("Hi {{name}}, everything is *20% off* this week."))
         .account_rules(false);
     let id = api.get(CreateBatch::call(batch)).await?.batch.id;
     // A repeated request gets the first response again, in which the batch is still open.

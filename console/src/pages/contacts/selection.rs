@@ -58,7 +58,7 @@ async fn selected(visit: &Visit) -> Result<Vec<u64>, Failure> {
         let found = visit.api().list(matching(visit), limit).await?.data;
         if found.len() as u64 != shown || shown > MAX_SELECTED {
             return Err(Failure::conflict(visit.translate(
-                "The list has changed since you opened it. Reload the page, and select the contacts again.",
+                "The list has changed since you opened it. Reload the page and select the contacts again.",
             )));
         }
         return Ok(found.iter().map(|contact| contact.id).collect());
@@ -68,7 +68,7 @@ async fn selected(visit: &Visit) -> Result<Vec<u64>, Failure> {
     if ids.is_empty() {
         return Err(Failure::field(
             "id",
-            visit.translate("Select at least one row first."),
+            visit.translate("Select at least one row."),
         ));
     }
     Ok(ids)

@@ -178,8 +178,8 @@ impl StepPage<'_> {
         let labelled = |condition: String| {
             let (column, value) = condition.rsplit_once('=').unwrap_or_default();
             let value = match value {
-                "" => visit.translate("Empty cells"),
-                "*" => visit.translate("All rows, whatever it says"),
+                "" => visit.translate("(empty)"),
+                "*" => visit.translate("Any value"),
                 value => value,
             };
             let label = format!("\u{2068}{column}\u{2069}: \u{2068}{value}\u{2069}");
@@ -223,15 +223,15 @@ impl StepPage<'_> {
         {
             field = field.option(
                 KEPT_LIST,
-                visit.translate_with("The current list: {}", name),
+                visit.translate_with("Current list: {}", name),
             );
         }
         field
             .option("file", visit.translate("A list from a file"))
-            .option("groups", visit.translate("Groups of contacts"))
+            .option("groups", visit.translate("Contact groups"))
             .option(
                 "campaign",
-                visit.translate("Recipients of an earlier campaign"),
+                visit.translate("Recipients of a previous campaign"),
             )
             .value(self.plan.source())
     }
@@ -244,7 +244,7 @@ impl StepPage<'_> {
             }
             _ => visit.translate("Automatic").to_owned(),
         };
-        let label = visit.translate("Column with the phone numbers");
+        let label = visit.translate("Phone number column");
         let field = Field::new("recipient_column", label).option("", automatic);
         field.options(&self.plan.names.columns).kept(visit)
     }
@@ -264,7 +264,7 @@ impl StepPage<'_> {
 
     fn outcome_field(&self, prefix: &str) -> Field {
         let (visit, name) = (self.visit, format!("{prefix}outcome"));
-        let field = Field::new(name, visit.translate("Which people"));
+        let field = Field::new(name, visit.translate("Which recipients"));
         field.words(visit, "outcome", RowOutcome::WORDS).kept(visit)
     }
 
@@ -326,11 +326,11 @@ impl StepPage<'_> {
             let Some(cause) = &equal.cause else { continue };
             let remedy = match (&*cause.code, cause.values.get("name")) {
                 (code::PHONE_NEEDS_COUNTRY | code::PHONE_OTHER_COUNTRY, _) => {
-                    Some(("country".to_owned(), visit.translate("Choose the country")))
+                    Some(("country".to_owned(), visit.translate("Choose country")))
                 }
                 (code::VALUE_MISSING, Some(name)) if self.composer.template.is_some() => Some((
                     format!("parameters.{name}"),
-                    visit.translate("Write a text for empty cells"),
+                    visit.translate("Set a default value"),
                 )),
                 _ => None,
             };

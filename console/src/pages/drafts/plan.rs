@@ -96,7 +96,7 @@ impl Plan {
             _ => return None,
         };
         Some(if name.is_empty() {
-            self.visit.translate("An uploaded list")
+            self.visit.translate("Uploaded list")
         } else {
             name
         })
@@ -124,15 +124,15 @@ impl Plan {
         let has_passed = self.schedule.start_at.is_some_and(|at| at <= visit.now());
         let (field, text) = match (step, unfilled.as_deref()) {
             (Step::Message, _) if !form.has("name") => {
-                ("name", visit.translate("Give the campaign a name."))
+                ("name", visit.translate("Enter a campaign name."))
             }
             (Step::Message, _) if has_lost_file => (
                 "media_id",
-                visit.translate("The file of the message is no longer stored. Choose it again."),
+                visit.translate("The attached file is no longer stored. Upload it again."),
             ),
             (Step::Message, _) if !has_message => (
                 "content",
-                visit.translate("Choose a template, or write a text."),
+                visit.translate("Choose a template or write a message."),
             ),
             (Step::Message, _) => return composer.check_template(visit),
             (Step::Recipients, _) if !self.has_people() => (
@@ -141,13 +141,13 @@ impl Plan {
             ),
             (Step::Recipients, _) if self.finds_nobody => (
                 "outcome",
-                visit.translate("Nobody on this list can get the message."),
+                visit.translate("No one on this list can receive the message."),
             ),
             (Step::Recipients, Some(field)) => {
-                (field, visit.translate("Choose a column, or write a text."))
+                (field, visit.translate("Choose a column or enter a default value."))
             }
             (Step::Schedule, _) if has_passed => {
-                ("start_at", visit.translate("This time has passed."))
+                ("start_at", visit.translate("Choose a time in the future."))
             }
             _ => return Ok(()),
         };

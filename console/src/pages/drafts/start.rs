@@ -46,7 +46,7 @@ pub(crate) async fn start(visit: &Visit) -> Outcome {
     }
     if draft.is_restored && !visit.form.has("unsent") {
         let why = visit.translate(
-            "This draft comes from a backup. Confirm in its review that it was not sent.",
+            "This draft was restored from a backup. In the Review step, confirm that it was not already sent.",
         );
         return Err(Failure::field("unsent", why));
     }

@@ -112,15 +112,15 @@ impl<'a> EditorPage<'a> {
         let is_declared = self.declared.iter().any(is_this);
         match button.kind {
             ButtonKind::Link | ButtonKind::Call => "",
-            ButtonKind::OptOut => visit.translate("A tap opts the person out."),
+            ButtonKind::OptOut => visit.translate("Tapping this button opts the person out."),
             ButtonKind::Reply if label.is_empty() => "",
             ButtonKind::Reply if is_declared => {
-                visit.translate("A tap still opts out. See “Stop buttons”.")
+                visit.translate("Tapping this button still opts the person out. Change this under “Opt-out buttons”.")
             }
             ButtonKind::Reply if self.account.is_stop_label(label) => {
-                visit.translate("A tap opts out, because the label is a stop word.")
+                visit.translate("Tapping this button opts the person out, because its text is a stop word.")
             }
-            ButtonKind::Reply => visit.translate("A tap opts nobody out."),
+            ButtonKind::Reply => visit.translate("Tapping this button does not opt the person out."),
         }
     }
 

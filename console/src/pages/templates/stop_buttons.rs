@@ -77,9 +77,9 @@ impl ButtonsPage<'_> {
         let field = if !scope.is_empty() && !visit.is_admin() {
             field
         } else if self.account.is_stop_label(label) {
-            field.option("none", visit.translate("Opts out by its label"))
+            field.option("none", visit.translate("Opts out (text is a stop word)"))
         } else {
-            field.option("none", visit.translate("Opts nobody out"))
+            field.option("none", visit.translate("Does not opt out"))
         };
         field.words(visit, "stops", &["marketing", "all"])
     }

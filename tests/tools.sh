@@ -92,6 +92,7 @@ missing_packages() {
       # The CQL server needs Java 17. Later versions do not work.
       tests/cql/server java >/dev/null 2>&1 || echo openjdk-17-jre-headless
       ;;
+    manual) missing_commands curl=curl jq=jq python3=python3 ;;
     web) missing_commands node=nodejs npm=npm ;;
     console)
       missing_commands node=nodejs npm=npm

@@ -85,6 +85,13 @@ group_clients() {
   PROGRAM=$(program_under_test) step "Python, TypeScript and PHP" clients/check
 }
 
+# The FILTER is a page, such as docs/TUTORIAL.md.
+group_manual() {
+  provide_tools manual
+  build_package zajil-tests --test=single
+  step "shell examples" python3 -B docs/tools/run_examples.py "$(program_under_test)" "${filter[@]}"
+}
+
 group_web() {
   provide_tools web
   step "types of the Baileys programs" npm run --silent --prefix transport/web/server/baileys check

@@ -22,6 +22,9 @@ GENERATED = {"target", "node_modules", "zajil-data"}
 # The target of `[text](target)`, or that of a line `[name]: target`.
 MARKDOWN_LINK = re.compile(r"\]\(([^)]*)\)|^\[.*?\]: (.*)")
 
+# The former anchor of a renamed heading, which keeps published links working.
+HTML_ANCHOR = re.compile(r'<a id="([^"]+)">')
+
 
 @dataclass
 class Page:
@@ -50,6 +53,7 @@ def read_markdown(file: Path) -> Page:
             # This is how GitHub forms the anchor of a heading.
             heading = re.sub(r"[^\w -]", "", line.lstrip("#").strip())
             page.anchors.add(heading.replace(" ", "-").lower())
+        page.anchors.update(HTML_ANCHOR.findall(line))
         for inline, defined in MARKDOWN_LINK.findall(line):
             page.add_link(inline or defined)
     return page

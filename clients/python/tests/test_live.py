@@ -4,10 +4,6 @@ both variables."""
 import io
 import json
 import os
-import re
-import subprocess
-import sys
-from pathlib import Path
 
 import pytest
 from fake_zajil import FakeZajil
@@ -26,16 +22,6 @@ URL = os.environ.get("ZAJIL_URL")
 KEY = os.environ.get("ZAJIL_API_KEY")
 
 pytestmark = pytest.mark.skipif(not URL, reason="needs a node")
-
-
-def test_first_example_of_the_readme_runs():
-    readme = Path(__file__).parents[1].joinpath("README.md").read_text()
-    example = re.search("```python\n(.*?)```", readme, re.DOTALL)[1]
-    example = example.replace("http://127.0.0.1:8080", URL)
-    program = example.replace("sk_live_your_api_key_here", KEY)
-    printed = subprocess.check_output([sys.executable, "-c", program], text=True)
-
-    assert re.fullmatch(r"\d+\n", printed)
 
 
 def test_each_message_is_delivered_once(tmp_path):

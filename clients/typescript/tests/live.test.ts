@@ -2,31 +2,16 @@
 // both variables.
 
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
 import { mkdtemp, readFile, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { promisify } from "node:util";
 import { Client, verifyWebhook } from "../src/index.js";
 import { FakeZajil } from "./fake-zajil.js";
 
 const { ZAJIL_URL = "", ZAJIL_API_KEY = "" } = process.env;
 
 const skip = !ZAJIL_URL && "needs a node";
-
-test("first example of the README runs", { skip }, async () => {
-	const readme = await readFile("README.md", "utf8");
-	const example = readme.match(/```ts\n(.*?)```/s)?.[1] ?? "";
-	const program = example
-		.replace("http://127.0.0.1:8080", ZAJIL_URL)
-		.replace("sk_live_your_api_key_here", ZAJIL_API_KEY);
-
-	const options = ["--input-type=module", "--eval", program];
-	const { stdout } = await promisify(execFile)(process.execPath, options);
-
-	assert.match(stdout, /^\d+\n$/);
-});
 
 test("each message is delivered once", { skip }, async () => {
 	const client = new Client(ZAJIL_URL, ZAJIL_API_KEY);

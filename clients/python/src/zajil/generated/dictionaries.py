@@ -87,6 +87,7 @@ NewBatchDict = TypedDict('NewBatchDict', {
     'rate': NotRequired[Optional[Union[Rate, RateDict]]],
     'recipient_column': NotRequired[Optional[str]],
     'sending_hours': NotRequired[Optional[Union[SendingHours, SendingHoursDict]]],
+    'skip_identical': NotRequired[Optional[bool]],
     'start_at': NotRequired[Optional[datetime]],
     'template_id': NotRequired[Optional[int]],
     'template_variables': NotRequired[Optional[Dict[str, str]]],

@@ -659,7 +659,7 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
-     * The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label` and `group_id`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated.
+     * The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated.
      * Adds all people of a list as contacts, and to a group.
      */
     async importContactsRaw(requestParameters: ImportContactsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ImportedResponse>> {
@@ -670,7 +670,7 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
-     * The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label` and `group_id`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated.
+     * The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated.
      * Adds all people of a list as contacts, and to a group.
      */
     async importContacts(requestParameters: ImportContactsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ImportedResponse> {

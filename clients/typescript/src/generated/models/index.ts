@@ -4585,6 +4585,11 @@ export interface NewBatch {
      */
     sending_hours?: SendingHours | null;
     /**
+     * With `duplicates` set to `keep`: whether a row is skipped if its recipient has an earlier
+     * row with exactly the same message. Default: false.
+     */
+    skip_identical?: boolean | null;
+    /**
      * Time at which the batch starts automatically (RFC 3339), at most 30 days ahead.
      */
     start_at?: string | null;
@@ -5410,6 +5415,10 @@ export interface PossibleOptOut {
      * Type of the inbound message, such as `text` or `undecryptable`. `null` like `message_id`.
      */
     message_type?: string | null;
+    /**
+     * In the list: the name of their contact, or else the one that they have chosen in WhatsApp.
+     */
+    name?: string | null;
     /**
      * Phone number or user id.
      */

@@ -2166,7 +2166,7 @@ class ContactsApi:
     ) -> ImportedResponse:
         """Adds all people of a list as contacts, and to a group.
 
-        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label` and `group_id`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated.
+        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated.
 
         :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods) (required)
         :type body: bytes
@@ -2272,7 +2272,7 @@ class ContactsApi:
     ) -> ApiResponse[ImportedResponse]:
         """Adds all people of a list as contacts, and to a group.
 
-        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label` and `group_id`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated.
+        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated.
 
         :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods) (required)
         :type body: bytes
@@ -2378,7 +2378,7 @@ class ContactsApi:
     ) -> RESTResponseType:
         """Adds all people of a list as contacts, and to a group.
 
-        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label` and `group_id`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated.
+        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated.
 
         :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods) (required)
         :type body: bytes

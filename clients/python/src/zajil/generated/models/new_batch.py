@@ -52,12 +52,13 @@ class NewBatch(BaseModel):
     rate: Optional[Rate] = Field(default=None, description="Highest rate of all its instances together.")
     recipient_column: Optional[StrictStr] = Field(default=None, description="Column of the uploaded lists that contains the phone numbers. Default: `recipient`, `phone`, or the only column with a usual name.", json_schema_extra={"examples": ["Mobile"]})
     sending_hours: Optional[SendingHours] = Field(default=None, description="Local times at which rows are sent.")
+    skip_identical: Optional[StrictBool] = Field(default=None, description="With `duplicates` set to `keep`: whether a row is skipped if its recipient has an earlier row with exactly the same message. Default: false.")
     start_at: Optional[datetime] = Field(default=None, description="Time at which the batch starts automatically (RFC 3339), at most 30 days ahead.")
     template_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of a template, in place of `content`.")
     template_variables: Optional[Dict[str, StrictStr]] = Field(default=None, description="Default values for the template variables. A row can override them.")
     ttl: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Time to live of each message in seconds, counted from the start of the batch. 60 to 604,800 (default).")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["account_rules", "audience_mode", "auto_pause", "channel_template", "content", "country", "deadline", "duplicates", "end_at", "exclude", "instance", "instances", "list_language", "max_people", "media", "name", "on_ambiguous", "only", "purpose", "rate", "recipient_column", "sending_hours", "start_at", "template_id", "template_variables", "ttl"]
+    __properties: ClassVar[List[str]] = ["account_rules", "audience_mode", "auto_pause", "channel_template", "content", "country", "deadline", "duplicates", "end_at", "exclude", "instance", "instances", "list_language", "max_people", "media", "name", "on_ambiguous", "only", "purpose", "rate", "recipient_column", "sending_hours", "skip_identical", "start_at", "template_id", "template_variables", "ttl"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -229,6 +230,11 @@ class NewBatch(BaseModel):
         if self.sending_hours is None and "sending_hours" in self.model_fields_set:
             _dict['sending_hours'] = None
 
+        # set to None if skip_identical (nullable) is None
+        # and model_fields_set contains the field
+        if self.skip_identical is None and "skip_identical" in self.model_fields_set:
+            _dict['skip_identical'] = None
+
         # set to None if start_at (nullable) is None
         # and model_fields_set contains the field
         if self.start_at is None and "start_at" in self.model_fields_set:
@@ -283,6 +289,7 @@ class NewBatch(BaseModel):
             "rate": Rate.from_dict(obj["rate"]) if obj.get("rate") is not None else None,
             "recipient_column": obj.get("recipient_column"),
             "sending_hours": SendingHours.from_dict(obj["sending_hours"]) if obj.get("sending_hours") is not None else None,
+            "skip_identical": obj.get("skip_identical"),
             "start_at": obj.get("start_at"),
             "template_id": obj.get("template_id"),
             "template_variables": obj.get("template_variables"),

@@ -22,12 +22,13 @@ class PossibleOptOut(BaseModel):
     """ # noqa: E501
     message_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the inbound message. `null` if it is deleted, or you may not use its instance.")
     message_type: Optional[StrictStr] = Field(default=None, description="Type of the inbound message, such as `text` or `undecryptable`. `null` like `message_id`.")
+    name: Optional[StrictStr] = Field(default=None, description="In the list: the name of their contact, or else the one that they have chosen in WhatsApp.")
     phone_number: StrictStr = Field(description="Phone number or user id.")
     stops_marketing: StrictBool = Field(description="Whether the person gets no marketing at present.")
     text: Optional[StrictStr] = Field(default=None, description="What the person wrote or tapped. `null` like `message_id`, or if it could not be decrypted.")
     written_at: datetime = Field(description="Time of the reply.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["message_id", "message_type", "phone_number", "stops_marketing", "text", "written_at"]
+    __properties: ClassVar[List[str]] = ["message_id", "message_type", "name", "phone_number", "stops_marketing", "text", "written_at"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -86,6 +87,11 @@ class PossibleOptOut(BaseModel):
         if self.message_type is None and "message_type" in self.model_fields_set:
             _dict['message_type'] = None
 
+        # set to None if name (nullable) is None
+        # and model_fields_set contains the field
+        if self.name is None and "name" in self.model_fields_set:
+            _dict['name'] = None
+
         # set to None if text (nullable) is None
         # and model_fields_set contains the field
         if self.text is None and "text" in self.model_fields_set:
@@ -105,6 +111,7 @@ class PossibleOptOut(BaseModel):
         _obj = cls.model_validate({
             "message_id": obj.get("message_id"),
             "message_type": obj.get("message_type"),
+            "name": obj.get("name"),
             "phone_number": obj.get("phone_number"),
             "stops_marketing": obj.get("stops_marketing"),
             "text": obj.get("text"),

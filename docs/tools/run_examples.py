@@ -36,6 +36,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
+from typing import IO
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = [ROOT / "README.md", ROOT / "docs/TUTORIAL.md", *sorted(ROOT.glob("docs/how-to/*.md"))]
@@ -61,6 +62,9 @@ BLOCK = re.compile(
     re.MULTILINE | re.DOTALL,
 )
 DIRECTIVE = re.compile(r"|repeat|fails|starts a node|(not run|save as): .+")
+END_OF_BLOCK = re.compile(rb"END_OF_BLOCK ([01])\r\n")
+# Colours, movements of the cursor, and the carriage returns before a line feed.
+TERMINAL_CODES = re.compile(r"\x1b\[[\d;?]*[A-Za-z]|\r+(?=\n)")
 
 # The parts of an output that differ between runs.
 VARIABLE_PARTS = [
@@ -103,36 +107,44 @@ class Result:
     output: str
 
 
+@dataclass
 class Shell:
-    """One bash process, which keeps variables and background jobs from one block to the next."""
+    """One bash process, which keeps variables and background jobs from one block to the next.
 
-    def __init__(self, process: subprocess.Popen[str], folder: Path, ports: dict[str, str]) -> None:
-        assert process.stdin and process.stdout
-        self.commands, self.statuses = process.stdin, process.stdout
-        self.folder, self.ports = folder, ports
-        self.blocks_run = 0
+    The shell prints to a pseudo-terminal, because the program uses other titles for a pipe, and the
+    manual shows what a reader sees.
+    """
+
+    commands: IO[str]
+    terminal: int
+    folder: Path
+    ports: dict[str, str]
+
+    def __post_init__(self) -> None:
         # The second trap ends the background jobs even if this script is killed.
         self.commands.write("set -o pipefail; trap 'has_failed=1' ERR; trap 'kill -KILL 0' EXIT\n")
 
     def run(self, code: str) -> Result:
-        self.blocks_run += 1
-        script = self.folder / f"block-{self.blocks_run}.sh"
-        output = script.with_suffix(".out")
+        script = self.folder / "block.sh"
         script.write_text(self.adapt(code))
-        redirections = f"</dev/null >{shlex.quote(str(output))} 2>&1"
-        self.commands.write(
-            f"has_failed=0; . {shlex.quote(str(script))} {redirections}; echo $has_failed\n"
-        )
+        source = f". {shlex.quote(str(script))} </dev/null"
+        self.commands.write(f"has_failed=0; {source}; echo END_OF_BLOCK $has_failed\n")
         self.commands.flush()
-        has_ended = select.select([self.statuses], [], [], TIMEOUT_SECONDS)[0]
-        if not has_ended:
-            raise TimeoutError(output.read_text())
-        succeeded = self.statuses.readline() == "0\n"
-        text = replace_ports(output.read_text(), {new: old for old, new in self.ports.items()})
+        printed = b""
+        deadline = time.monotonic() + TIMEOUT_SECONDS
+        while not (end := END_OF_BLOCK.search(printed)):
+            if not select.select([self.terminal], [], [], max(0, deadline - time.monotonic()))[0]:
+                raise TimeoutError(printed.decode(errors="replace"))
+            printed += os.read(self.terminal, 65536)
+        return Result(end[1] == b"0", self.as_in_manual(printed[: end.start()].decode()))
+
+    def as_in_manual(self, printed: str) -> str:
+        text = TERMINAL_CODES.sub("", printed)
+        text = replace_ports(text, {new: old for old, new in self.ports.items()})
         text = re.sub(rf"{re.escape(str(self.folder))}/tmp\.\w+", "/tmp/practice", text)
         # A whole key in the manual would alarm the scanners that look for leaked secrets.
         text = re.sub(r"(sk_live_|whsec_)[\w=+/]+", rf"\1{ELLIPSIS}", text)
-        return Result(succeeded, "".join(f"{line.rstrip()}\n" for line in text.splitlines()))
+        return "".join(f"{line.rstrip()}\n" for line in text.splitlines())
 
     def adapt(self, code: str) -> str:
         """Fills in the API key, as a reader does, and uses the built program and free ports."""
@@ -232,23 +244,30 @@ def open_shell(program: Path) -> Iterator[Shell]:
             "PATH": f"{folder / 'bin'}:{os.environ['PATH']}",
             "HOME": str(folder),
             "TMPDIR": str(folder),
+            # A dumb terminal gets no progress bars.
+            "TERM": "dumb",
             "LC_ALL": "C.UTF-8",
             "ZAJIL__API__LISTEN": f"127.0.0.1:{ports[API_PORT]}",
             "ZAJIL__OPERATIONS__LISTEN": f"127.0.0.1:{ports[OPERATIONS_PORT]}",
             "ZAJIL__STORAGE__ZERO_FILL": "false",
         }
+        terminal, shell_side = os.openpty()
+        stack.callback(os.close, terminal)
+        stack.callback(os.close, shell_side)
         process = subprocess.Popen(
             ["bash"],
             cwd=folder,
             env=environment,
             stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
+            stdout=shell_side,
+            stderr=shell_side,
             text=True,
             start_new_session=True,
         )
         stack.enter_context(process)
+        assert process.stdin
         try:
-            yield Shell(process, folder, ports)
+            yield Shell(process.stdin, terminal, folder, ports)
         finally:
             # The group contains the shell and every process that the page has started.
             with suppress(ProcessLookupError):
@@ -289,7 +308,7 @@ def run_block(shell: Shell, block: Block, update: bool) -> str:
     if block.directive == "starts a node":
         code = f"{{\n{code}}} >node.log 2>&1 &\nzajil ready --wait 100s\n"
     elif block.directive.startswith("save as"):
-        code = f"cat >{block.directive.partition(': ')[2]} <<'END_OF_BLOCK'\n{code}END_OF_BLOCK\n"
+        code = f"cat >{block.directive.partition(': ')[2]} <<'END_OF_FILE'\n{code}END_OF_FILE\n"
 
     deadline = time.monotonic() + (UPDATE_TIMEOUT_SECONDS if update else TIMEOUT_SECONDS)
     try:

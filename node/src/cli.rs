@@ -7,8 +7,8 @@ use clap::{Args, Parser, Subcommand};
 
 use crate::command::{
     OperatorArgs, SharedArgs, account, audit, backup, batch, check, cluster, completions, contact,
-    export, import, instance, key, log_level, manual, media, message, person, ready, restore,
-    serve, simulator, status, suppression, template, user, version, webhook,
+    examples, export, import, instance, key, log_level, manual, media, message, person, ready,
+    restore, serve, simulator, status, suppression, template, user, version, webhook,
 };
 use crate::config::{Config, ConfigErrors, DEFAULT_FILE, Layers, PACKAGE_FILE, ValueSource};
 use crate::{exit, input};
@@ -56,82 +56,106 @@ pub struct Cli {
 /// Commands of `zajil`.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Run a node (default command).
+    /// Run a node. This is the default command.
+    #[command(after_help = examples(&[
+        "zajil serve --data-dir /var/lib/zajil --listen 0.0.0.0:8080",
+    ]))]
     Serve(serve::ServeArgs),
     /// Check whether a node is ready for requests.
     ///
-    /// Exits with 0 if it is, else with 1, as health checks of containers require. Needs no token.
-    #[command(after_help = "Examples:\n  \
-        zajil ready --data-dir /var/lib/zajil\n  \
-        zajil ready --operations-url http://10.0.0.7:8081 --wait 60s")]
+    /// The exit code is 0 if the node is ready and 1 if it is not, which suits the health check of
+    /// a container. The command needs no token.
+    #[command(after_help = examples(&[
+        "zajil ready --data-dir /var/lib/zajil",
+        "zajil ready --operations-url http://10.0.0.7:8081 --wait 60s",
+    ]))]
     Ready(ready::ReadyArgs),
-    /// Show the instances, the backlog, the pace and the problems of a node on one screen.
+    /// Show a node's numbers, waiting messages, sending rate and problems on one screen.
     ///
-    /// The instances are those of all accounts, or of the one that --account names. Those with the
-    /// most waiting messages come first. Webhooks are shown if they fail.
+    /// The screen covers all accounts, unless you choose one with --account. The numbers with the
+    /// most waiting messages are listed first. A webhook is listed only if it is failing.
+    #[command(after_help = examples(&["zajil status"]))]
     Status(status::StatusArgs),
     /// Run a simulated WhatsApp, for tests and demos.
     ///
-    /// Instances connect to it if they are created with
-    /// `zajil instance create NAME --address HOST:PORT`.
+    /// To connect a number to this simulator, create the number with `zajil number create NAME
+    /// --address HOST:PORT`.
+    #[command(after_help = examples(&["zajil simulator --graph 127.0.0.1:9091"]))]
     Simulator(simulator::SimulatorArgs),
-    /// Create, list and change accounts. An account owns instances, API keys and batches.
+    /// Manage accounts. Each account has its own numbers, API keys and campaigns.
     Account(OperatorArgs<account::AccountAction>),
-    /// Create, change, disable and remove users. They sign in to the Dashboard API.
+    /// Manage users: the people who sign in to the console or the Dashboard API.
     User(OperatorArgs<user::UserAction>),
     /// Show the audit log of an account: who did what, newest first.
+    #[command(after_help = examples(&[
+        "zajil audit --since 7d",
+        "zajil audit --action user.login_failed",
+    ]))]
     Audit(audit::AuditArgs),
-    /// Create, list, revoke and rotate API keys.
+    /// Manage API keys, which programs use to call Zajil.
     Key(OperatorArgs<key::KeyAction>),
-    /// Create and manage instances: the WhatsApp numbers that send messages.
+    /// Manage the WhatsApp numbers that send your messages.
+    #[command(name = "number", alias = "instance")]
     Instance(instance::InstanceArgs),
-    /// Send, list and cancel single messages, show their status, and read replies.
+    /// Send single messages, check their status, and read replies.
     Message(SharedArgs<message::MessageAction>),
-    /// Upload, show, download and delete files of messages.
+    /// Manage the pictures, videos and other files that messages contain.
     Media(SharedArgs<media::MediaAction>),
-    /// Send a message to every recipient in a file, and manage batches.
+    /// Send a message to many recipients as a campaign, and manage campaigns.
+    #[command(name = "campaign", alias = "batch")]
     Batch(SharedArgs<batch::BatchAction>),
-    /// Manage contacts: names and labels for phone numbers.
+    /// Manage contacts and their groups. A contact is a phone number with a name and a label.
     Contact(SharedArgs<contact::ContactAction>),
-    /// Manage suppressions: recipients who opted out of messages.
+    /// Manage opt-outs: the people who do not want your messages.
+    #[command(name = "opt-out", alias = "suppression")]
     Suppression(SharedArgs<suppression::SuppressionAction>),
-    /// Show, export or erase everything about one person.
+    /// Show, export or erase all data that Zajil has about one person.
     Person(SharedArgs<person::PersonAction>),
-    /// Manage texts with variables, and the templates that WhatsApp approves.
+    /// Manage templates, which Meta approves, and saved texts, which only Zajil stores.
     Template(SharedArgs<template::TemplateAction>),
-    /// Create and manage webhooks: URLs that get the events of an account.
+    /// Manage webhooks: the URLs to which Zajil posts events, such as replies and deliveries.
     Webhook(SharedArgs<webhook::WebhookAction>),
-    /// Write a consistent copy of a running node's data to a new file.
+    /// Write a backup of a running node's data to a new file.
+    #[command(after_help = examples(&["zajil backup /var/backups/zajil-monday"]))]
     Backup(backup::BackupArgs),
     /// Restore a backup into an empty data folder, or allow sending after a restore.
     ///
-    /// No node may use the folder. A node that starts on restored data sends nothing until
-    /// `zajil restore release`, because the backup does not show what was sent after it was made.
+    /// Stop any node that uses the folder first. A node that starts on restored data sends nothing
+    /// until you run `zajil restore release`, because the backup does not show which messages were
+    /// sent after it was made.
+    #[command(after_help = examples(&[
+        "zajil restore /var/backups/zajil-monday --data-dir restored",
+        "zajil restore release --dry-run --data-dir restored",
+    ]))]
     Restore(restore::RestoreArgs),
-    /// Export all data of a stopped store to a file, for `zajil import` into any kind of store.
+    /// Export all data to a file, in order to move it to another kind of store with `zajil import`.
     ///
-    /// The settings select the store, as for `zajil serve`. Stop all nodes that use it first.
+    /// The command reads the store that `zajil serve` would use with the same settings. Stop all
+    /// nodes that use this store first.
     Export(export::ExportArgs),
-    /// Import an export into an empty store of any kind.
+    /// Import a file from `zajil export` into an empty store.
     ///
-    /// The settings select the store, as for `zajil serve`: a data folder that does not exist yet,
-    /// or an unused keyspace. A node that starts on it sends nothing until `zajil restore release`,
-    /// because the exported store may still be in use.
+    /// The command writes to the store that `zajil serve` would use with the same settings. That
+    /// must be a data folder that does not exist yet, or an unused keyspace. A node that starts on
+    /// the imported data sends nothing until you run `zajil restore release`, because the old store
+    /// may still be in use.
     Import(import::ImportArgs),
     /// Show the log level of a running node, or change it until the node restarts.
     LogLevel(log_level::LogLevelArgs),
-    /// Check the settings, and print each value with its source.
+    /// Check the settings, and print each value and where it comes from.
+    #[command(after_help = examples(&["zajil check --config zajil.toml"]))]
     Check(check::CheckArgs),
     /// Create the keys of a cluster, and show or drain its nodes.
     Cluster(cluster::ClusterArgs),
     /// Print a completion script for a shell.
-    #[command(after_help = "Examples:\n  \
-        zajil completions bash > ~/.local/share/bash-completion/completions/zajil\n  \
-        zajil completions fish > ~/.config/fish/completions/zajil.fish\n  \
-        zajil completions zsh > ~/.zfunc/_zajil   # with ~/.zfunc in fpath")]
+    #[command(after_help = examples(&[
+        "zajil completions bash > ~/.local/share/bash-completion/completions/zajil",
+        "zajil completions fish > ~/.config/fish/completions/zajil.fish",
+        "zajil completions zsh > ~/.zfunc/_zajil   # with ~/.zfunc in fpath",
+    ]))]
     Completions(completions::CompletionsArgs),
     /// Write a manual page for each command to a folder.
-    #[command(after_help = "Example:\n  zajil manual /usr/local/share/man/man1; man zajil-message")]
+    #[command(after_help = examples(&["zajil manual /usr/local/share/man/man1"]))]
     Manual(manual::ManualArgs),
     /// Print the version and the commit of this program.
     Version(version::VersionArgs),
@@ -146,10 +170,11 @@ pub struct Settings {
     /// Data folder [default: ./zajil-data].
     #[arg(long, global = true, value_name = "FOLDER", help_heading = "Settings")]
     pub data_dir: Option<String>,
-    /// Log level: error, warn, info, debug or trace, or a list of target=level.
+    /// Log level: error, warn, info, debug or trace. To set the level for one part of Zajil, add
+    /// target=level, as in info,access=info.
     #[arg(long, global = true, value_name = "LEVEL", help_heading = "Settings")]
     pub log_level: Option<String>,
-    /// Value for any setting. Can be repeated.
+    /// Override any setting, such as log.level=debug. Can be repeated.
     #[arg(
         long,
         global = true,

@@ -33,6 +33,7 @@ pub mod instance;
 pub mod key;
 mod list_file;
 pub mod log_level;
+mod lookup;
 pub mod manual;
 pub mod media;
 pub mod message;
@@ -168,11 +169,17 @@ fn explain_instances(error: RequestError, field: &str, option: &str) -> anyhow::
     let error = anyhow::Error::from(error);
     if is_unknown {
         error.context(format!(
-            "wrong value for {option}; `zajil instance list` shows the valid ones"
+            "wrong value for {option}; `zajil number list` shows the valid ones"
         ))
     } else {
         error
     }
+}
+
+/// Formats the examples at the end of a help page.
+pub(crate) fn examples(commands: &[&str]) -> String {
+    let lines = commands.iter().flat_map(|command| command.lines());
+    lines.fold("Examples:".to_owned(), |text, line| text + "\n  " + line)
 }
 
 /// Returns the number of messages whose status is not final.

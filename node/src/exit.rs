@@ -39,12 +39,19 @@ pub enum Failure {
 #[error("{0}")]
 pub struct UsageError(pub String);
 
+/// The command has searched a list of the node for a name, and found no match.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct NotFound(pub String);
+
 impl Failure {
     pub fn of(error: &anyhow::Error) -> Self {
         if error.is::<Unfinished>() {
             Self::Other
         } else if let Some(error) = error.downcast_ref::<RequestError>() {
             error.failure()
+        } else if error.is::<NotFound>() {
+            Self::NotFound
         } else if error.is::<NoNode>() {
             Self::Unavailable
         } else if error.is::<UsageError>() || error.is::<ConfigErrors>() {
@@ -143,7 +150,8 @@ pub fn code(error: &anyhow::Error) -> ErrorCode {
     match Failure::of(error) {
         Failure::Usage => "usage".into(),
         Failure::Unavailable => ErrorCode::Unavailable,
-        Failure::Other | Failure::NotFound | Failure::Refused => "failed".into(),
+        Failure::NotFound => ErrorCode::NotFound,
+        Failure::Other | Failure::Refused => "failed".into(),
     }
 }
 

@@ -19,9 +19,9 @@ pub async fn log_missing_account(directory: &Directory) {
     // If the accounts cannot be read now, the node still starts.
     if matches!(directory.accounts().await, Ok(accounts) if accounts.is_empty()) {
         tracing::warn!(
-            "the store has no account yet; create one with `zajil account create --name NAME`, \
-             then a WhatsApp number with `zajil instance create NAME` \
-             and an API key with `zajil key create --name NAME`"
+            "the store has no account yet; create one with `zajil account create NAME`, \
+             then a WhatsApp number with `zajil number create NAME` \
+             and an API key with `zajil key create NAME`"
         );
     }
 }

@@ -60,7 +60,7 @@ pub(crate) async fn check_data(store: &dyn RowStore) -> Result<()> {
         for instance in stored_instances(store, account.id).await? {
             ensure!(
                 instance.transport != WEB,
-                "the instance {} is a linked phone: {}",
+                "the number {} is a linked phone: {}",
                 instance.name,
                 LeftOut::LinkedPhones
             );

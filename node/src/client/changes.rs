@@ -1,7 +1,7 @@
 //! Remembers what a command has changed, so that a later error does not invite a repetition.
 //!
-//! Exit code 5 tells a script that nothing was done. A script that repeats `zajil batch send` after
-//! its batch has started would send the campaign twice.
+//! Exit code 5 tells a script that nothing was done. A script that repeats `zajil campaign send`
+//! after its batch has started would send the campaign twice.
 
 use std::sync::Arc;
 

@@ -22,13 +22,14 @@ const KEY_VARIABLE: &str = "ZAJIL_API_KEY";
 #[derive(Args, Clone, Debug, Default)]
 #[command(next_help_heading = "Node")]
 pub struct NodeOptions {
-    /// URL of the node's API [default: the node of the data folder].
+    /// URL of the node's API [default: that of the node that runs on the data folder].
     #[arg(long, global = true, value_name = "URL", env = "ZAJIL_URL")]
     pub url: Option<String>,
-    /// URL of the node's operations API [default: the node of the data folder].
+    /// URL of the node's operations API [default: that of the node that runs on the data folder].
     #[arg(long, global = true, value_name = "URL", env = "ZAJIL_OPERATIONS_URL")]
     pub operations_url: Option<String>,
-    /// PEM file of a private authority to trust for https, beside those of the system.
+    /// PEM file of a private certificate authority to trust for https, in addition to the system's
+    /// authorities.
     #[arg(long, global = true, value_name = "FILE", env = "ZAJIL_CA_FILE")]
     pub ca_file: Option<PathBuf>,
     /// Operator token [default: the token in the data folder].
@@ -40,10 +41,10 @@ pub struct NodeOptions {
         hide_env_values = true
     )]
     pub token: Option<String>,
-    /// Account to act for, by id or name. Required if there are several.
+    /// Name or id of the account to use. Required if the node has several accounts.
     #[arg(long, global = true, value_name = "ACCOUNT", env = "ZAJIL_ACCOUNT")]
     pub account: Option<String>,
-    /// Print the response of the node as JSON, and errors as JSON to standard error.
+    /// Print the result as JSON. Errors are printed as JSON to standard error.
     #[arg(long, global = true)]
     pub json: bool,
 }

@@ -9,7 +9,7 @@ use zajil_contract::operations::{
 };
 use zajil_contract::words::OptOutScope;
 
-use super::{OperatorArgs, connect};
+use super::{OperatorArgs, connect, examples};
 use crate::cli::Settings;
 use crate::client::{Client, NodeClient};
 use crate::output::{self, Column, shown};
@@ -53,11 +53,16 @@ const OTHER_SETTINGS: [&str; 11] = [
 #[derive(Debug, Subcommand)]
 pub enum AccountAction {
     /// Create an account and print its id.
+    #[command(after_help = examples(&["zajil account create bakery --country SA"]))]
     Create {
         /// Name of the account.
-        #[arg(long)]
-        name: String,
-        /// Default for messages whose send outcome is unknown. A message can override it.
+        #[arg(value_name = "NAME", required_unless_present = "name_option")]
+        name: Option<String>,
+        /// The spelling of 0.4 and earlier.
+        #[arg(long = "name", hide = true, conflicts_with = "name")]
+        name_option: Option<String>,
+        /// What to do when Zajil cannot tell whether WhatsApp has accepted a message. A single
+        /// message can override this choice.
         #[arg(long, value_enum)]
         on_ambiguous: Option<OnAmbiguous>,
         /// Country of phone numbers without a country code, such as SA.
@@ -66,51 +71,64 @@ pub enum AccountAction {
     },
     /// List all accounts, oldest first.
     List,
-    /// Show an account, with its rules for new batches and its prices.
+    /// Show an account, with its default rules for campaigns and its prices.
+    #[command(after_help = examples(&["zajil account show"]))]
     Show {
-        /// Id or name of the account. Optional if there is only one.
+        /// Name or id of the account. Optional if there is only one.
         account: Option<String>,
     },
-    /// Refuse the keys and users of an account, and stop its sending. Replies are still stored.
+    /// Suspend an account: stop its sending, and block its API keys and users. Incoming replies are
+    /// still stored.
     Suspend {
-        /// Id or name of the account.
+        /// Name or id of the account.
         #[arg(id = "name", value_name = "ACCOUNT")]
         account: String,
     },
     /// End the suspension of an account.
     Resume {
-        /// Id or name of the account.
+        /// Name or id of the account.
         #[arg(id = "name", value_name = "ACCOUNT")]
         account: String,
     },
-    /// Change an account, its rules for new batches, or its prices.
+    /// Change an account's settings, its default rules for campaigns, or its prices.
+    #[command(after_help = examples(&[
+        "zajil account update --country SA --marketing-cap 2/7d",
+        "zajil account update --hours 'sun-thu 09:00-21:00'",
+    ]))]
+    #[command(name = "update", alias = "set")]
     Set {
-        /// Id or name of the account. Optional if there is only one.
+        /// Name or id of the account. Optional if there is only one.
         account: Option<String>,
-        /// Default for messages whose send outcome is unknown. A message can override it.
+        /// What to do when Zajil cannot tell whether WhatsApp has accepted a message. A single
+        /// message can override this choice.
         #[arg(long, value_enum, required_unless_present_any = OTHER_SETTINGS)]
         on_ambiguous: Option<OnAmbiguous>,
-        /// Replies that opt people out, in addition to the built-in ones, separated by commas. They
-        /// replace the previous list; an empty text clears it. Stored replies count, too.
+        /// Your own words that opt a person out, separated by commas. They apply in addition to the
+        /// built-in words such as STOP, and also to replies that have already arrived. The list
+        /// replaces your previous list, and an empty text clears it.
         #[arg(long, value_name = "WORDS")]
         stop_words: Option<String>,
-        /// What replies such as "cancel" stop, which may be meant for an order. With `marketing`,
-        /// the default, they are possible opt-outs that you decide.
+        /// Which messages a reply such as "cancel" stops. Such a reply may refer to an order
+        /// instead. With `marketing`, the default, it becomes a possible opt-out that you confirm
+        /// or dismiss.
         #[arg(long, value_parser = OptOutScope::WORDS.to_vec(), value_name = "SCOPE")]
         ambiguous_words_stop: Option<String>,
-        /// What a reply that probably asks to stop does, until you confirm or dismiss it.
+        /// Which messages a possible opt-out stops until you confirm or dismiss it.
         #[arg(long, value_parser = ["marketing", "nothing"], value_name = "WHAT")]
         possible_opt_outs_stop: Option<String>,
-        /// Text that a person gets once, after a reply that opts them out. An empty text clears it.
+        /// Confirmation that Zajil sends once to a person whose reply has opted them out. An empty
+        /// text turns it off.
         #[arg(long, value_name = "TEXT")]
         opt_out_confirmation: Option<String>,
-        /// Country of phone numbers without a country code, such as SA. An empty text clears it.
+        /// Country to assume for phone numbers without a country code, such as SA. An empty text
+        /// clears it.
         #[arg(long)]
         country: Option<String>,
-        /// Most requests per hour that each API key may make, also an existing one. 0 removes it.
+        /// Maximum number of requests per hour for each API key of the account, including existing
+        /// keys. 0 removes this limit.
         #[arg(long, value_name = "REQUESTS")]
         max_key_limit: Option<u64>,
-        /// Rules for new batches, and prices.
+        /// Rules for new campaigns, and prices.
         #[command(flatten)]
         campaigns: Box<campaigns::CampaignOptions>,
     },
@@ -120,9 +138,9 @@ pub enum AccountAction {
 #[derive(Clone, Copy, Debug, Serialize, ValueEnum)]
 #[serde(rename_all = "snake_case")]
 pub enum OnAmbiguous {
-    /// Settle it as `unknown`. It is not sent again.
+    /// Give the message the status `unknown`, and do not send it again.
     Unknown,
-    /// Send it again. The recipient may get it twice.
+    /// Send the message again. The recipient may get it twice.
     Resend,
 }
 
@@ -155,11 +173,12 @@ pub async fn run(settings: &Settings, args: OperatorArgs<AccountAction>) -> Resu
         }
         AccountAction::Create {
             name,
+            name_option,
             on_ambiguous,
             country,
         } => {
             let body = NewAccount::fields()
-                .name(name)
+                .name(name.or(name_option))
                 .on_ambiguous(on_ambiguous)
                 .country(country);
             client.call(CreateAccount::call(body)).await?

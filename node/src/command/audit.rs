@@ -1,12 +1,16 @@
 //! `zajil audit`: shows the audit log of an account.
 
+use std::time::Duration;
+
 use anyhow::Result;
 use clap::Args;
 use zajil_contract::audit::{AuditLine, ListAudit};
+use zajil_model::time::Clock;
 
 use crate::cli::Settings;
 use crate::client::{Client, NodeOptions};
-use crate::command::connect;
+use crate::clock::SystemClock;
+use crate::command::{connect, duration};
 use crate::output::{self, Column, shown, shown_time};
 
 const COLUMNS: &[Column<AuditLine>] = &[
@@ -22,16 +26,20 @@ const COLUMNS: &[Column<AuditLine>] = &[
 /// Options of `zajil audit`.
 #[derive(Args, Debug)]
 pub struct AuditArgs {
-    /// Show only this action, such as user.login_failed, or this kind, such as user.
+    /// Show only this action, such as user.login_failed, or this group of actions, such as user.
     #[arg(long)]
     pub action: Option<String>,
-    /// Show only what this actor did: an email address, the name of a key, key:ID or operator.
+    /// Show only what this user or key did. Give an email address, the name of an API key, key:ID,
+    /// or `operator`.
     #[arg(long)]
     pub actor: Option<String>,
-    /// Show only entries about this id or name.
+    /// Show only entries about the object with this id or name.
     #[arg(long)]
     pub subject: Option<String>,
-    /// Show only entries from this UTC day or time (RFC 3339) on.
+    /// Show only entries that were made within this time, such as 2h or 7d.
+    #[arg(long, value_name = "TIME", value_parser = duration, conflicts_with_all = ["from", "to"])]
+    pub since: Option<Duration>,
+    /// Show only entries made at or after this UTC day or time (RFC 3339).
     #[arg(long, value_name = "DAY|TIME")]
     pub from: Option<String>,
     /// Show only entries before this UTC day or time.
@@ -47,11 +55,14 @@ pub struct AuditArgs {
 
 pub async fn run(settings: &Settings, args: AuditArgs) -> Result<()> {
     let client = connect(settings, &args.target)?;
+    let begin = args.since.map(|time| SystemClock::new().now() - time);
+    let begin = begin.map(|time| jiff::Timestamp::from_microsecond(time.as_micros()));
+    let from = begin.transpose()?.map(|time| time.to_string());
     let call = ListAudit::call()
         .action(args.action)
         .actor(args.actor)
         .subject(args.subject)
-        .from(args.from)
+        .from(from.or(args.from))
         .to(args.to);
     let lines = client.list(call, args.limit as usize).await?;
     output::print_table(&lines, COLUMNS, args.target.json)?;

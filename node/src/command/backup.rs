@@ -17,7 +17,8 @@ pub struct BackupArgs {
     /// Node to connect to.
     #[command(flatten)]
     pub target: NodeOptions,
-    /// File to create on the node's machine, also with --url. It must not exist yet.
+    /// File to create. It must not exist yet. The file is written on the node's machine, even if
+    /// you call the node with --url.
     #[arg(help_heading = "Arguments", value_parser = input::named_file())]
     pub file: PathBuf,
 }

@@ -1,4 +1,4 @@
-//! `zajil batch`: sends messages to the recipients in a file, and manages batches.
+//! `zajil campaign`: sends messages to the recipients in a file, and manages batches.
 
 use std::path::PathBuf;
 
@@ -12,7 +12,7 @@ use zajil_contract::route::{Call, JsonRoute};
 use zajil_contract::words::BatchState;
 
 use super::download::{Readers, download};
-use super::{SharedArgs, connect_with_key, id};
+use super::{SharedArgs, connect_with_key, examples, lookup};
 use crate::cli::Settings;
 use crate::client::{Client, NodeClient};
 use crate::output::{self, Column, shown, shown_time};
@@ -67,72 +67,107 @@ struct Listed {
     detail: Option<BatchDetail>,
 }
 
-/// Subcommands of `zajil batch`.
+/// Subcommands of `zajil campaign`.
 #[derive(Debug, Subcommand)]
 pub enum BatchAction {
-    /// Send a message to every recipient in a file, and wait until all messages are settled.
+    /// Send a message to every recipient in a file, and show the progress until the campaign ends.
     ///
-    /// The file is CSV, a workbook (.xlsx, .xls, .ods) or JSON. Its first row names the columns:
-    /// one holds the phone numbers, the others are variables of the text. To continue an
-    /// interrupted upload, use --resume.
+    /// The file can be CSV, a workbook (.xlsx, .xls, .ods) or JSON. Its first row has the column
+    /// names. One column contains the phone numbers, and you can insert the other columns into the
+    /// message as {{column}}. To continue an interrupted upload, use --resume.
+    #[command(after_help = examples(&[
+        r#"zajil campaign send guests.csv --number shop --content "Dear {{name}}, welcome""#,
+        "zajil campaign send customers.xlsx --number shop --template autumn_offer \\\n  \
+         --parameter '1={{name}}' --dry-run",
+        "zajil campaign send --group Regulars --number shop --template opening_hours --draft",
+    ]))]
     Send(Box<send::SendArgs>),
-    /// List batches, newest first, with the counts of the first ten.
+    /// List the latest campaigns, newest first. The first ten are shown with their message counts.
+    #[command(after_help = examples(&["zajil campaign list"]))]
     List,
-    /// Show the progress of a batch, what it waits for, why rows have failed, and what to do.
+    /// Show a campaign's progress, why messages are waiting or have failed, and what you can do.
+    #[command(after_help = examples(&[
+        "zajil campaign show guests",
+        "zajil campaign show 4711 --follow",
+    ]))]
     Show {
-        /// Id of the batch.
-        #[arg(value_parser = id)]
-        id: u64,
-        /// Wait until the batch has ended. If it pauses by itself, the exit code is 1.
+        /// Name or id of the campaign.
+        #[arg(value_name = "CAMPAIGN")]
+        campaign: String,
+        /// Keep showing the progress until the campaign ends. If Zajil pauses the campaign
+        /// automatically, the exit code is 1.
         #[arg(long)]
         follow: bool,
-        /// Include its retries and follow-ups. Each row counts once, with its best outcome.
+        /// Include the campaign's retries and follow-up campaigns. Each row of the list is counted
+        /// once, with its best result.
         #[arg(long, conflicts_with = "follow")]
         with_attempts: bool,
     },
-    /// Change a draft, or the rules of a batch while it runs.
+    /// Change a draft, or change the sending rules of a running campaign.
     ///
-    /// With another text, audience or exclusion, a new batch takes the place of the draft. It has
-    /// another id, which the command prints.
+    /// If you change the text, the audience or the exclusions of a draft, Zajil replaces the draft
+    /// with a new one, and the command prints the new id.
+    #[command(after_help = examples(&[
+        "zajil campaign update guests --rate 600/min",
+        "zajil campaign update guests --start-at 2027-03-12T09:00:00+03:00",
+    ]))]
+    #[command(name = "update", alias = "set")]
     Set(Box<set::SetArgs>),
-    /// Send the message of one row to up to five people, such as yourself.
+    /// Send a test message to up to five people, such as yourself. The message is filled in with
+    /// the values from one row of the list.
+    #[command(after_help = examples(&["zajil campaign test guests +966501234567"]))]
     Test(test_send::TestArgs),
-    /// Start a draft, such as a retry.
+    /// Start sending a campaign that is still a draft.
+    #[command(after_help = examples(&["zajil campaign start guests"]))]
     Start {
-        /// Id of the batch.
-        #[arg(value_parser = id)]
-        id: u64,
-        /// Do not start if the batch would send to more people [default: the limit of the batch].
-        #[arg(long, value_name = "NUMBER")]
+        /// Name or id of the campaign.
+        #[arg(value_name = "CAMPAIGN")]
+        campaign: String,
+        /// Refuse to start if the campaign has more recipients than this [default: the limit that
+        /// is set on the campaign].
+        #[arg(long, value_name = "COUNT")]
         max_people: Option<u64>,
     },
-    /// Make a new draft of the rows of an ended batch that can be sent again.
+    /// Prepare a new campaign that sends the failed and expired messages of an ended campaign
+    /// again.
     ///
-    /// No row is taken twice, and none that the person may have got.
+    /// The new campaign is a draft until you start it. It never includes a message that may have
+    /// been delivered, or a message that another retry already includes.
+    #[command(after_help = examples(&[
+        "zajil campaign retry guests --dry-run",
+        "zajil campaign retry guests --reason cancelled",
+    ]))]
     Retry(retry::RetryArgs),
-    /// Pause a batch.
+    /// Pause a campaign. Its messages wait until you resume it.
+    #[command(after_help = examples(&["zajil campaign pause guests"]))]
     Pause {
-        /// Id of the batch.
-        #[arg(value_parser = id)]
-        id: u64,
+        /// Name or id of the campaign.
+        #[arg(value_name = "CAMPAIGN")]
+        campaign: String,
     },
-    /// Resume a paused batch.
+    /// Resume a paused campaign.
+    #[command(after_help = examples(&["zajil campaign resume guests"]))]
     Resume {
-        /// Id of the batch.
-        #[arg(value_parser = id)]
-        id: u64,
+        /// Name or id of the campaign.
+        #[arg(value_name = "CAMPAIGN")]
+        campaign: String,
     },
-    /// Cancel all waiting messages of a batch.
+    /// Cancel all waiting messages of a campaign.
+    #[command(after_help = examples(&["zajil campaign cancel guests"]))]
     Cancel {
-        /// Id of the batch.
-        #[arg(value_parser = id)]
-        id: u64,
+        /// Name or id of the campaign.
+        #[arg(value_name = "CAMPAIGN")]
+        campaign: String,
     },
-    /// Write the outcome of each row as CSV.
+    /// Write a CSV report with the result for each recipient of a campaign.
+    #[command(after_help = examples(&[
+        "zajil campaign report guests report.csv --excel",
+        "zajil campaign report guests --status failed",
+    ]))]
     Report {
-        /// Id of the batch.
-        #[arg(value_parser = id)]
-        id: u64,
+        /// Name or id of the campaign.
+        #[arg(value_name = "CAMPAIGN")]
+        campaign: String,
         /// File to create, or `-` for standard output [default: -].
         file: Option<PathBuf>,
         /// Write only the rows that were refused during the upload, with the reasons.
@@ -147,13 +182,15 @@ pub enum BatchAction {
         /// Write the rows in the order of the list [default: newest first].
         #[arg(long, conflicts_with = "refused")]
         list_order: bool,
-        /// Add the columns of the list, and use its order.
+        /// Add the columns of the uploaded list, and write the rows in the order of that list.
         #[arg(long, conflicts_with = "refused")]
         list_columns: bool,
-        /// Write times as spreadsheets understand them, in this zone, such as Asia/Riyadh.
+        /// Write times in this time zone, such as Asia/Riyadh, and in a format that spreadsheets
+        /// understand.
         #[arg(long, value_name = "ZONE", conflicts_with = "refused")]
         time_zone: Option<String>,
-        /// Write for each row the best outcome among the batch, its retries and its follow-ups.
+        /// Include the campaign's retries and follow-up campaigns, and write the best result for
+        /// each row.
         #[arg(long, conflicts_with = "refused")]
         with_attempts: bool,
     },
@@ -162,27 +199,42 @@ pub enum BatchAction {
 pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<()> {
     let client = connect_with_key(settings, &args.target, args.access)?;
     let json = args.target.json;
+    let find = async |campaign: String| lookup::campaign(&client, &campaign).await;
     match args.action {
         BatchAction::Send(args) => send::send(&client, *args, json).await,
         BatchAction::List => list(&client, json).await,
         BatchAction::Show {
-            id, follow: true, ..
-        } => progress::follow(&client, id, json).await,
+            campaign,
+            follow: true,
+            ..
+        } => progress::follow(&client, find(campaign).await?, json).await,
         BatchAction::Show {
-            id, with_attempts, ..
+            campaign,
+            with_attempts,
+            ..
         } => {
+            let id = find(campaign).await?;
             let call = GetBatch::call(id).with_attempts(with_attempts.then_some(true));
             show(&client, call, json).await
         }
-        BatchAction::Start { id, max_people } => start::run(&client, id, max_people, json).await,
+        BatchAction::Start {
+            campaign,
+            max_people,
+        } => start::run(&client, find(campaign).await?, max_people, json).await,
         BatchAction::Set(args) => set::run(&client, *args, json).await,
         BatchAction::Test(args) => test_send::run(&client, args, json).await,
         BatchAction::Retry(args) => retry::run(&client, args, json).await,
-        BatchAction::Pause { id } => show(&client, PauseBatch::call(id), json).await,
-        BatchAction::Resume { id } => show(&client, ResumeBatch::call(id), json).await,
-        BatchAction::Cancel { id } => show(&client, CancelBatch::call(id), json).await,
+        BatchAction::Pause { campaign } => {
+            show(&client, PauseBatch::call(find(campaign).await?), json).await
+        }
+        BatchAction::Resume { campaign } => {
+            show(&client, ResumeBatch::call(find(campaign).await?), json).await
+        }
+        BatchAction::Cancel { campaign } => {
+            show(&client, CancelBatch::call(find(campaign).await?), json).await
+        }
         BatchAction::Report {
-            id,
+            campaign,
             file,
             refused,
             status,
@@ -192,6 +244,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
             time_zone,
             with_attempts,
         } => {
+            let id = find(campaign).await?;
             let (format, file) = (excel.then_some("excel"), file.as_deref());
             if refused {
                 let call = GetBatchRefusals::call(id).format(format);

@@ -8,6 +8,7 @@ use clap::{Args, Subcommand};
 use super::run_client;
 use crate::cli::Settings;
 use crate::client::NodeOptions;
+use crate::command::examples;
 
 mod drain;
 mod init;
@@ -34,30 +35,34 @@ pub enum ClusterAction {
     /// gossip with a shared key. This command writes both to a folder, with a subfolder for each
     /// node. It contacts no node and never overwrites a file. Nodes on one machine need no keys if
     /// they listen on loopback.
-    #[command(after_help = "Examples:\n  \
-        zajil cluster init --dir zajil-cluster --nodes 3\n  \
-        zajil cluster init --dir zajil-cluster --add 4\n  \
-        zajil cluster init --dir zajil-cluster --shared")]
+    #[command(after_help = examples(&[
+        "zajil cluster init --dir zajil-cluster --nodes 3",
+        "zajil cluster init --dir zajil-cluster --add 4",
+        "zajil cluster init --dir zajil-cluster --shared",
+    ]))]
     Init(init::InitArgs),
-    /// Show the nodes as one of them sees them: state, shards, lease, link and version.
+    /// Show the nodes of a cluster, with their state, shards, lease, connection and version.
     ///
-    /// A node is `live`, `draining` (it hands its shards over), `silent` (it holds its lease, but
-    /// gossip does not reach it), `suspended` (it could not renew its lease, and sends nothing),
-    /// `joining`, or `dead` (other nodes own its shards). The lease age is shown only for the node
-    /// that was asked. Below the table are the shards that move or have no owner, the reasons why
-    /// the asked node is not ready, and its last problems.
-    #[command(after_help = "Examples:\n  \
-        zajil cluster status --data-dir /var/lib/zajil\n  \
-        zajil cluster status --operations-url http://10.0.0.7:8081")]
+    /// The table shows the view of the node that you ask. A node is `live`, `draining` (it is
+    /// handing its shards over), `silent` (it still has its lease, but the other nodes do not hear
+    /// from it), `suspended` (it could not renew its lease, and sends nothing), `joining`, or
+    /// `dead` (other nodes have taken over its shards). The age of the lease is shown only for the
+    /// node that you ask. Below the table are the shards that are moving or have no owner, the
+    /// reasons why the asked node is not ready, and its latest problems.
+    #[command(after_help = examples(&[
+        "zajil cluster status --data-dir /var/lib/zajil",
+        "zajil cluster status --operations-url http://10.0.0.7:8081",
+    ]))]
     Status(NodeOptions),
-    /// Drain a node, and wait until it has stopped.
+    /// Shut a node down gracefully, and wait until it has stopped.
     ///
-    /// This does the same as SIGTERM: the node finishes the messages in flight and hands its shards
-    /// over to other nodes. Then it exits with code 0, after `node.drain_timeout` at the latest.
-    /// A supervisor that always restarts processes starts it again.
-    #[command(after_help = "Examples:\n  \
-        zajil cluster drain --data-dir /var/lib/zajil\n  \
-        zajil cluster drain --operations-url http://10.0.0.7:8081 --token TOKEN")]
+    /// This does the same as SIGTERM. The node finishes the messages that it is sending, and hands
+    /// its shards over to other nodes. Then it exits with code 0, after `node.drain_timeout` at the
+    /// latest. If a supervisor restarts the process whenever it exits, the node starts again.
+    #[command(after_help = examples(&[
+        "zajil cluster drain --data-dir /var/lib/zajil",
+        "zajil cluster drain --operations-url http://10.0.0.7:8081 --token TOKEN",
+    ]))]
     Drain(NodeOptions),
 }
 

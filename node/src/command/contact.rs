@@ -9,7 +9,7 @@ use zajil_contract::contacts::{
 use zajil_contract::route;
 
 use super::list_file::import::ImportFile;
-use super::{SharedArgs, connect_with_key, id};
+use super::{SharedArgs, connect_with_key, examples, lookup};
 use crate::cli::Settings;
 use crate::client::Client;
 use crate::output::{self, Column, shown, shown_time};
@@ -29,6 +29,7 @@ const COLUMNS: &[Column<Contact>] = &[
 #[derive(Debug, Subcommand)]
 pub enum ContactAction {
     /// List contacts, newest first.
+    #[command(after_help = examples(&["zajil contact list --group Regulars"]))]
     List {
         /// Show only contacts with this text in their name, phone number or label.
         #[arg(long, value_name = "TEXT")]
@@ -41,62 +42,70 @@ pub enum ContactAction {
         limit: u32,
     },
     /// Show a contact.
+    #[command(after_help = examples(&["zajil contact show +966501234567"]))]
     Show {
-        /// Id of the contact.
-        #[arg(value_parser = id)]
-        id: u64,
+        /// Phone number (with + and the country code), name or id of the contact.
+        contact: String,
     },
-    /// Add a contact.
-    #[command(visible_alias = "create")]
+    /// Create a contact.
+    #[command(after_help = examples(&[
+        "zajil contact create +966501234567 --name Sara --group Regulars",
+    ]))]
+    #[command(name = "create", alias = "add")]
     Add {
         /// Phone number, such as +966501234567.
+        #[arg(value_name = "PHONE")]
         number: String,
         /// Other fields of the contact.
         #[command(flatten)]
         fields: Fields,
     },
-    /// Add all people of a list file, with their names and the columns `label` and `group_id`.
+    /// Create a contact for each row of a file, with the person's name and the columns `label` and
+    /// `group_id`.
     ///
-    /// Existing contacts join the group, too. Exits with 1 if rows were refused.
+    /// If a person is a contact already, that contact is added to the group. The exit code is 1 if
+    /// some rows were refused.
+    #[command(after_help = examples(&["zajil contact import customers.xlsx --group Regulars"]))]
     Import {
         /// The list.
         #[command(flatten)]
         list: ImportFile,
-        /// Group of the rows that name none.
+        /// Group for the rows that have no `group_id`.
         #[arg(long, allow_negative_numbers = true)]
         group: Option<String>,
-        /// Country of phone numbers without a country code, such as SA [default: that of the
-        /// account].
+        /// Country to assume for phone numbers without a country code, such as SA [default: the
+        /// account's country].
         #[arg(long)]
         country: Option<String>,
-        /// Give existing contacts the names of the list.
+        /// Replace the names of existing contacts with the names in the file.
         #[arg(long)]
         update_names: bool,
         /// Show what the import would do, and change nothing.
         #[arg(long)]
         dry_run: bool,
     },
-    /// Change the given fields of a contact.
+    /// Change a contact. Fields that you do not give keep their values.
+    #[command(after_help = examples(&["zajil contact update +966501234567 --label VIP"]))]
+    #[command(name = "update", alias = "set")]
     Set {
-        /// Id of the contact.
-        #[arg(value_parser = id)]
-        id: u64,
+        /// Phone number (with + and the country code), name or id of the contact.
+        contact: String,
         /// New phone number.
-        #[arg(long)]
+        #[arg(long, value_name = "PHONE")]
         number: Option<String>,
         /// Other fields of the contact.
         #[command(flatten)]
         fields: Fields,
     },
-    /// Manage groups and their members.
+    /// Manage groups of contacts. You can send a campaign to a group.
     #[command(subcommand)]
     Group(group::GroupAction),
-    /// Remove a contact. Its messages stay.
-    #[command(visible_alias = "delete")]
+    /// Delete a contact. The messages to and from this person are kept.
+    #[command(after_help = examples(&["zajil contact delete +966501234567"]))]
+    #[command(name = "delete", alias = "remove")]
     Remove {
-        /// Id of the contact.
-        #[arg(value_parser = id)]
-        id: u64,
+        /// Phone number (with + and the country code), name or id of the contact.
+        contact: String,
     },
 }
 
@@ -109,10 +118,11 @@ pub struct Fields {
     /// Free-text label. An empty text clears it.
     #[arg(long)]
     pub label: Option<String>,
-    /// Name or id of its first group. An id is a whole number of your choice.
+    /// Name or id of the contact's first group. As an id, you can choose any whole number.
     #[arg(long, allow_negative_numbers = true)]
     pub group: Option<String>,
-    /// Country of a phone number without a country code, such as SA [default: that of the account].
+    /// Country to assume if the phone number has no country code, such as SA [default: the
+    /// account's country].
     #[arg(long)]
     pub country: Option<String>,
 }
@@ -170,13 +180,17 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
                 .import(&client, call.update_names(update_names), json)
                 .await;
         }
-        ContactAction::Remove { id } => {
+        ContactAction::Remove { contact } => {
+            let id = lookup::contact(&client, &contact).await?;
             client.call(DeleteContact::call(id)).await?;
             output::print_done(&format!("contact {id} is removed"), json)?;
             return Ok(());
         }
         ContactAction::Group(action) => return group::run(&client, action, json).await,
-        ContactAction::Show { id } => client.call(GetContact::call(id)).await?,
+        ContactAction::Show { contact } => {
+            let id = lookup::contact(&client, &contact).await?;
+            client.call(GetContact::call(id)).await?
+        }
         ContactAction::Add { number, fields } => {
             let group = group::find(&client, fields.group.as_deref()).await?;
             let body = NewContact::fields()
@@ -187,7 +201,12 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
                 .country(fields.country);
             client.call(CreateContact::call(body)).await?
         }
-        ContactAction::Set { id, number, fields } => {
+        ContactAction::Set {
+            contact,
+            number,
+            fields,
+        } => {
+            let id = lookup::contact(&client, &contact).await?;
             let group = group::find(&client, fields.group.as_deref()).await?;
             let body = fields.change(number, group);
             client.call(UpdateContact::call(id, body)).await?

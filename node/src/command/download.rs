@@ -5,7 +5,7 @@ use std::io::{self, IsTerminal as _, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
 use http_body_util::BodyExt;
 use zajil_contract::route::{Call, Route};
 
@@ -46,7 +46,16 @@ pub(super) async fn download<R: Route>(
         .create_new(true)
         .mode(readers as u32)
         .open(file);
-    let mut output = created.with_context(|| format!("cannot create {}", file.display()))?;
+    let name = file.display();
+    let mut output = match created {
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
+            bail!(
+                "{name} exists already, and Zajil overwrites no file: \
+                 delete it, or choose another name"
+            )
+        }
+        created => created.with_context(|| format!("cannot create {name}"))?,
+    };
     let downloaded = receive(client, call, |part| output.write_all(part)).await;
     if downloaded.is_err() {
         // Return the error of the download, even if the deletion fails, too.

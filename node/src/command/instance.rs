@@ -1,15 +1,15 @@
-//! `zajil instance`: creates and manages instances.
+//! `zajil number`: creates and manages instances.
 
 use anyhow::Result;
 use clap::{Args, Subcommand};
 use zajil_contract::instances::{
-    ConnectInstance, CreateInstance, DeleteInstance, DisconnectInstance, GetInstance,
-    InstanceChange, InstanceDetail, InstanceSummary, ListInstances, PacingFields, PauseInstance,
-    PurgeInstance, Rate, RegisterInstance, Registration, ResumeInstance, SkipWait, UpdateInstance,
+    ConnectInstance, DisconnectInstance, GetInstance, InstanceChange, InstanceDetail,
+    InstanceSummary, ListInstances, PacingFields, PauseInstance, PurgeInstance, Rate,
+    RegisterInstance, Registration, ResumeInstance, SkipWait, UpdateInstance,
 };
 use zajil_contract::route::{Call, JsonRoute};
 
-use super::{connect, rate, secrets};
+use super::{connect, examples, rate, secrets};
 use crate::cli::Settings;
 use crate::client::{Client, NodeClient, NodeOptions};
 use crate::exit::UsageError;
@@ -18,12 +18,14 @@ use linked_phone::PhoneAction;
 
 mod check;
 mod create;
+mod delete;
 mod fields;
 mod linked_phone;
 mod pair;
 mod prove;
 mod screen;
 mod trace;
+mod update;
 
 const LIST_COLUMNS: &[Column<InstanceSummary>] = &[
     ("id", |instance| shown(&instance.id)),
@@ -41,8 +43,8 @@ pub struct InstanceArgs {
     /// Node to connect to.
     #[command(flatten)]
     pub target: NodeOptions,
-    /// API key to use instead of the operator token, to list, show, pause, resume or purge. Without
-    /// a token, ZAJIL_API_KEY is used, too.
+    /// API key to use instead of the operator token. A key can list, show, pause, resume and purge
+    /// numbers. If there is no operator token, the key is also read from ZAJIL_API_KEY.
     #[arg(long, global = true, help_heading = "Node")]
     pub key: Option<String>,
     /// Subcommand to run.
@@ -52,86 +54,126 @@ pub struct InstanceArgs {
 
 #[derive(Args, Debug)]
 pub struct Named {
-    /// Id or name of the instance.
+    /// Name or id of the number.
+    #[arg(value_name = "NAME")]
     instance: String,
 }
 
-/// Subcommands of `zajil instance`.
+/// Subcommands of `zajil number`.
 #[derive(Debug, Subcommand)]
 pub enum InstanceAction {
-    /// Create an instance.
+    /// Create a number. Without --transport, the number is simulated and sends nothing to WhatsApp.
+    #[command(after_help = examples(&[
+        "zajil number create test",
+        "zajil number create shop --transport cloud \\\n  \
+         --option phone_number_id=123 --option waba_id=456 \\\n  \
+         --secret access_token=@token.txt --secret app_secret=@app-secret.txt",
+    ]))]
     Create(create::CreateArgs),
-    /// List the instances of the account.
+    /// List the numbers of the account.
+    #[command(after_help = examples(&["zajil number list"]))]
     List,
-    /// Show the session, the rate and the queue of an instance.
+    /// Show a number's connection, sending rate, waiting messages and problems.
+    #[command(after_help = examples(&["zajil number show shop"]))]
     Show(Named),
-    /// Check whether an instance can send and receive. Exits with 1 if something is missing.
+    /// Change the daily cap or the sending rate of a number.
+    #[command(after_help = examples(&[
+        "zajil number update shop --daily-cap 5000 --time-zone Asia/Riyadh",
+        "zajil number update shop --daily-cap none",
+    ]))]
+    #[command(alias = "set")]
+    Update(update::UpdateArgs),
+    /// Check whether a number is set up to send and receive. Exits with 1 if something is missing.
+    #[command(after_help = examples(&["zajil number check shop"]))]
     Check(Named),
-    /// Try Zajil's assumptions with your own phone, and Meta's test number or a linked phone. Exits
-    /// with 1 unless all hold.
+    /// Test whether the real WhatsApp behaves as Zajil expects, by exchanging messages with your
+    /// own phone.
+    ///
+    /// Use Meta's test number or a linked phone. The exit code is 1 unless every check passes.
     Prove(prove::ProveArgs),
-    /// Print the names and codes of what an instance and WhatsApp exchange, without personal data.
+    /// Print what a number exchanges with WhatsApp, for troubleshooting. The output has only names
+    /// and codes, and no personal data.
     Trace(trace::TraceArgs),
     /// Register a new number for the Cloud API. Meta allows ten attempts in 72 hours.
+    #[command(after_help = examples(&["zajil number register shop --pin @pin.txt"]))]
     Register {
-        /// Id or name of the instance.
+        /// Name or id of the number.
+        #[arg(value_name = "NAME")]
         instance: String,
-        /// Six digits of the two-step verification, from a file (@FILE), or from a prompt or
-        /// standard input (-). A number without a PIN gets this one.
+        /// The six-digit PIN for two-step verification. @FILE reads it from a file, and `-` from a
+        /// prompt or standard input. If the number has no PIN yet, this becomes its PIN.
         #[arg(long, value_name = "@FILE", default_value = "-")]
         pin: String,
     },
-    /// Replace secrets, such as an access token, while the instance sends, and check them. Other
-    /// secrets stay.
+    /// Replace a secret of a number, such as its access token, and check the new value. The number
+    /// keeps sending, and its other secrets do not change.
+    #[command(after_help = examples(&[
+        "zajil number secrets shop --secret access_token=@token.txt",
+    ]))]
     Secrets {
-        /// Id or name of the instance.
+        /// Name or id of the number.
+        #[arg(value_name = "NAME")]
         instance: String,
-        /// Secret from a file (KEY=@FILE), or from a prompt or standard input (KEY=-). Can be
-        /// repeated.
+        /// Secret to replace. KEY=@FILE reads the value from a file, and KEY=- from a prompt or
+        /// standard input. Can be repeated.
         #[arg(long = "secret", value_name = "KEY=@FILE", value_parser = secrets::pair,
               required = true)]
         secrets: Vec<(String, String)>,
     },
-    /// Change settings of the transport. The others stay.
+    /// Change options of a number's connection to WhatsApp. Options that you do not give keep their
+    /// values.
+    #[command(after_help = examples(&["zajil number options shop marketing_messages=true"]))]
     Options {
-        /// Id or name of the instance.
+        /// Name or id of the number.
+        #[arg(value_name = "NAME")]
         instance: String,
-        /// Settings such as first_contacts_per_day=100. An empty value brings back the default.
+        /// Options such as first_contacts_per_day=100. An empty value restores the default.
         #[arg(value_name = "KEY=VALUE", value_parser = pair, required = true)]
         options: Vec<(String, String)>,
     },
     /// Subcommands for linked phones.
     #[command(flatten)]
     Phone(PhoneAction),
-    /// Change the sending rate of an instance. Takes effect within 100 ms.
+    /// Change the sending rate of a number. The change takes effect within 100 ms.
+    #[command(after_help = examples(&["zajil number pace shop 10/s"]))]
     Pace {
-        /// Id or name of the instance.
+        /// Name or id of the number.
+        #[arg(value_name = "NAME")]
         instance: String,
         /// Maximum rate, such as 10/s, 12/min or 500/h.
         #[arg(value_parser = rate::parse, required_unless_present = "singles_percent")]
         rate: Option<Rate>,
-        /// Percent of WhatsApp's daily limit of people that batches leave to single messages.
+        /// Percentage of WhatsApp's daily limit of recipients that is reserved for single messages,
+        /// so that campaigns cannot use it up.
         #[arg(long, value_name = "0..90")]
         singles_percent: Option<u8>,
     },
-    /// Pause an instance. It sends nothing until it is resumed.
+    /// Pause a number. Its messages wait until you resume it.
+    #[command(after_help = examples(&["zajil number pause shop"]))]
     Pause(Named),
-    /// Resume a paused instance.
+    /// Resume a paused number.
+    #[command(after_help = examples(&["zajil number resume shop"]))]
     Resume(Named),
-    /// Let marketing go on without waiting for missed callbacks. People whose STOP has not arrived
-    /// yet may then get marketing.
+    /// Resume marketing messages now, instead of waiting for Meta to resend the callbacks that
+    /// Zajil has missed.
+    ///
+    /// A missed callback may contain a STOP reply, so a person who has opted out may then get
+    /// marketing.
     SkipWait(Named),
-    /// Open the session of an instance again, after a disconnect or a quarantine.
+    /// Connect a number to WhatsApp again, after you have disconnected it or Zajil has stopped it
+    /// because of repeated errors.
     Connect(Named),
-    /// Close the session of an instance until `zajil instance connect`.
+    /// Disconnect a number from WhatsApp until you run `zajil number connect NAME`.
     Disconnect(Named),
-    /// Cancel all waiting messages of an instance.
+    /// Cancel all waiting messages of a number.
+    #[command(after_help = examples(&["zajil number purge shop"]))]
     Purge(Named),
-    /// Delete an instance and cancel its waiting messages.
-    Delete {
-        /// Id or name of the instance.
-        instance: String,
-    },
+    /// Delete a number and cancel its waiting messages.
+    ///
+    /// On a terminal, the command first says how many messages will be cancelled, and asks you to
+    /// confirm.
+    #[command(after_help = examples(&["zajil number delete test"]))]
+    Delete(delete::DeleteArgs),
 }
 
 /// Parses `KEY=VALUE`.
@@ -175,9 +217,7 @@ fn client(settings: &Settings, args: &InstanceArgs) -> Result<NodeClient> {
 pub async fn run(settings: &Settings, args: InstanceArgs) -> Result<()> {
     let (client, json) = (&client(settings, &args)?, args.target.json);
     match args.action {
-        InstanceAction::Create(create) => {
-            show(client, CreateInstance::call(create::request(create)?), json).await
-        }
+        InstanceAction::Create(create) => create::run(client, create, json).await,
         InstanceAction::List => {
             let instances = client.call(ListInstances::call()).await?;
             Ok(output::print_table(&instances, LIST_COLUMNS, json)?)
@@ -230,10 +270,10 @@ pub async fn run(settings: &Settings, args: InstanceArgs) -> Result<()> {
         InstanceAction::Purge(named) => {
             show(client, PurgeInstance::call(named.instance), json).await
         }
-        InstanceAction::Delete { instance } => {
-            output::warnings(&client.call(DeleteInstance::call(&instance)).await?);
-            let done = format!("instance {instance} is deleted");
-            Ok(output::print_done(&done, json)?)
+        InstanceAction::Delete(delete) => delete::run(client, &delete, json).await,
+        InstanceAction::Update(update) => {
+            let call = UpdateInstance::call(&update.instance, update.change());
+            show(client, call, json).await
         }
     }
 }

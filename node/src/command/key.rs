@@ -9,7 +9,7 @@ use zajil_contract::keys::{
 };
 use zajil_contract::words::Permission;
 
-use super::{OperatorArgs, connect, duration, explain_instances, id};
+use super::{OperatorArgs, connect, duration, examples, explain_instances, id};
 use crate::cli::Settings;
 use crate::client::Client;
 use crate::output::{self, Column, shown, shown_time};
@@ -32,15 +32,23 @@ const LIST_COLUMNS: &[Column<ShownKey>] = &[
 /// Subcommands of `zajil key`.
 #[derive(Debug, Subcommand)]
 pub enum KeyAction {
-    /// Create an API key and print it. It is shown only once.
+    /// Create an API key and print it. Save the key, because it cannot be shown again.
+    #[command(after_help = examples(&[
+        "zajil key create shop",
+        "zajil key create orders --permissions send_message,read_messages --allowed-numbers shop",
+    ]))]
     Create {
-        /// Name of the API key.
-        #[arg(long)]
-        name: String,
+        /// Name of the API key, such as the name of the program that will use it.
+        #[arg(value_name = "NAME", required_unless_present = "name_option")]
+        name: Option<String>,
+        /// The spelling of 0.4 and earlier.
+        #[arg(long = "name", hide = true, conflicts_with = "name")]
+        name_option: Option<String>,
         /// Permissions of the API key [default: all].
         #[arg(long, value_delimiter = ',', value_parser = Permission::WORDS.to_vec(), value_name = "PERMISSION,…")]
         permissions: Vec<String>,
-        /// Maximum number of requests per hour [default: 1000, or a lower cap of the account].
+        /// Maximum number of requests per hour [default: 1000, or the account's maximum if that is
+        /// lower].
         #[arg(long)]
         limit: Option<u64>,
         /// Time when the API key expires (RFC 3339) [default: never].
@@ -49,24 +57,30 @@ pub enum KeyAction {
         /// IP addresses or networks that may use the API key [default: all].
         #[arg(long, value_delimiter = ',', value_name = "IP,…")]
         allowed_ips: Vec<String>,
-        /// Instances that the API key may use, by id or name [default: all].
-        #[arg(long, value_delimiter = ',', value_name = "NAME,…")]
+        /// Names or ids of the numbers that the API key may use [default: all].
+        #[arg(long = "allowed-numbers", alias = "allowed-instances")]
+        #[arg(value_delimiter = ',', value_name = "NAME,…")]
         allowed_instances: Vec<String>,
     },
     /// List the API keys of the account.
+    #[command(after_help = examples(&["zajil key list"]))]
     List,
-    /// Revoke an API key. Takes effect within 5 seconds.
+    /// Revoke an API key. The key stops working within 5 seconds.
+    #[command(after_help = examples(&["zajil key revoke 4711"]))]
+    #[command(visible_alias = "delete")]
     Revoke {
         /// Id of the API key.
         #[arg(value_parser = id)]
         id: u64,
     },
-    /// Replace the secret of an API key. The old secret remains valid for a while.
+    /// Replace the secret of an API key. The old secret keeps working for the time in --overlap, so
+    /// that you can update your programs.
+    #[command(after_help = examples(&["zajil key rotate 4711 --overlap 2h"]))]
     Rotate {
         /// Id of the API key.
         #[arg(value_parser = id)]
         id: u64,
-        /// How long the old secret remains valid. Use 0s if somebody must lose access.
+        /// How long the old secret keeps working. Use 0s if the secret has leaked.
         #[arg(long, default_value = "1d", value_parser = duration, value_name = "TIME")]
         overlap: Duration,
     },
@@ -78,6 +92,7 @@ pub async fn run(settings: &Settings, args: OperatorArgs<KeyAction>) -> Result<(
     match args.action {
         KeyAction::Create {
             name,
+            name_option,
             permissions,
             limit,
             expires_at,
@@ -86,7 +101,7 @@ pub async fn run(settings: &Settings, args: OperatorArgs<KeyAction>) -> Result<(
         } => {
             let unless_empty = |list: Vec<String>| (!list.is_empty()).then_some(list);
             let body = NewApiKey::fields()
-                .name(name)
+                .name(name.or(name_option))
                 .permissions(Permission::WORDS)
                 .given(unless_empty(permissions), |body, chosen| {
                     body.permissions(chosen)
@@ -99,7 +114,7 @@ pub async fn run(settings: &Settings, args: OperatorArgs<KeyAction>) -> Result<(
                 .call(CreateApiKey::call(body))
                 .await
                 .map_err(|error| {
-                    explain_instances(error, "allowed_instances", "--allowed-instances")
+                    explain_instances(error, "allowed_instances", "--allowed-numbers")
                 })?;
             output::print_record(&key, SECRET, json)?;
         }

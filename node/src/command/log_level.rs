@@ -14,7 +14,8 @@ const COLUMNS: &[Column<LogLevel>] = &[("level", |log| shown(&log.level))];
 /// Options of `zajil log-level`.
 #[derive(Args, Debug)]
 pub struct LogLevelArgs {
-    /// A value of log.level, such as debug or info,access=info. `default` goes back to the setting.
+    /// New log level, such as debug or info,access=info. `default` returns to the setting
+    /// log.level.
     pub level: Option<String>,
     /// Node to connect to.
     #[command(flatten)]

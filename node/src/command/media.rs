@@ -7,7 +7,7 @@ use clap::Subcommand;
 use zajil_contract::media::{DeleteMedia, GetMedia, GetMediaContent, Media};
 
 use super::download::{Readers, download};
-use super::{SharedArgs, connect_with_key, id};
+use super::{SharedArgs, connect_with_key, examples, id};
 use crate::cli::Settings;
 use crate::client::Client;
 use crate::output::{self, Column, shown, shown_time};
@@ -26,7 +26,8 @@ const COLUMNS: &[Column<Media>] = &[
 /// Subcommands of `zajil media`.
 #[derive(Debug, Subcommand)]
 pub enum MediaAction {
-    /// Upload a file for messages, and print its id.
+    /// Upload a file and print its id, so that you can send it in many messages.
+    #[command(after_help = examples(&["zajil media upload catalogue.pdf"]))]
     Upload {
         /// File to upload, or `-` for standard input.
         file: PathBuf,
@@ -41,6 +42,7 @@ pub enum MediaAction {
         id: u64,
     },
     /// Download a file, such as a picture that a person sent.
+    #[command(after_help = examples(&["zajil media download 4711 photo.jpg"]))]
     Download {
         /// Id of the file.
         #[arg(value_parser = id)]
@@ -48,7 +50,7 @@ pub enum MediaAction {
         /// File to create, or `-` for standard output [default: -].
         file: Option<PathBuf>,
     },
-    /// Delete a file. Messages that were accepted with it are still sent.
+    /// Delete a file. Messages that are already waiting to be sent still include it.
     Delete {
         /// Id of the file.
         #[arg(value_parser = id)]

@@ -5,7 +5,7 @@ use clap::Subcommand;
 use zajil_contract::inbound::{GetMessageVotes, OptionVotes};
 use zajil_contract::sends::{DeleteMessage, EditMessage, MessageEdit, SentShort};
 
-use super::{SharedArgs, connect_with_key, id};
+use super::{SharedArgs, connect_with_key, examples, id};
 use crate::cli::Settings;
 use crate::client::Client;
 use crate::input;
@@ -31,19 +31,31 @@ const VOTES: &[Column<OptionVotes>] = &[
 /// Subcommands of `zajil message`.
 #[derive(Debug, Subcommand)]
 pub enum MessageAction {
-    /// Send a text message, a file or an approved template.
+    /// Send a text, a file or a template to one recipient.
+    #[command(after_help = examples(&[
+        r#"zajil message send --number shop +966501234567 "Your order has shipped""#,
+        "zajil message send --number shop +966501234567 --template order_update --parameter 1=4711",
+        r#"zajil message send --number shop +966501234567 "Your invoice" --media invoice.pdf"#,
+    ]))]
     Send(Box<send::SendArgs>),
-    /// Show the status of a message.
+    /// Show the status of a message, and why it is waiting or has failed.
+    #[command(after_help = examples(&["zajil message show 417295023104"]))]
+    #[command(name = "show", alias = "status")]
     Status {
         /// Id of the message.
         #[arg(value_parser = id)]
         id: u64,
     },
-    /// List messages, newest first.
+    /// List the messages that you have sent, newest first.
+    #[command(after_help = examples(&[
+        "zajil message list --status failed --since 2h",
+        "zajil message list --recipient +966501234567",
+    ]))]
     List(list::ListArgs),
-    /// List what people have written to you, newest first.
+    /// List the messages that people have sent to you, newest first.
+    #[command(after_help = examples(&["zajil message replies --number shop --since 2h"]))]
     Replies(replies::RepliesArgs),
-    /// Replace a text that a linked phone has sent in the last 15 minutes.
+    /// Change the text of a message that a linked phone has sent in the last 15 minutes.
     Edit {
         /// Id of the message.
         #[arg(value_parser = id)]
@@ -51,7 +63,7 @@ pub enum MessageAction {
         /// The new text. `-` reads it from standard input.
         content: String,
     },
-    /// Delete a message of a linked phone for everyone.
+    /// Delete a message that a linked phone has sent, also from the recipient's phone.
     Delete {
         /// Id of the message.
         #[arg(value_parser = id)]
@@ -63,7 +75,8 @@ pub enum MessageAction {
         #[arg(value_parser = id)]
         id: u64,
     },
-    /// Cancel a message that is not being sent yet.
+    /// Cancel a message that is still waiting to be sent.
+    #[command(after_help = examples(&["zajil message cancel 417295023104"]))]
     Cancel {
         /// Id of the message.
         #[arg(value_parser = id)]

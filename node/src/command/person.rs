@@ -15,7 +15,7 @@ use zajil_contract::route::Call;
 use zajil_contract::time::ApiTime;
 
 use super::download::{Readers, download};
-use super::{SharedArgs, connect_with_key};
+use super::{SharedArgs, connect_with_key, examples};
 use crate::cli::Settings;
 use crate::client::{Client, NodeClient};
 use crate::input;
@@ -54,7 +54,8 @@ const ERASED: &[Column<Erasure>] = &[
 /// Subcommands of `zajil person`.
 #[derive(Debug, Subcommand)]
 pub enum PersonAction {
-    /// Show a person's opt-outs, open reply windows and latest messages, in the order of time.
+    /// Show a person's opt-outs, open reply windows and latest messages, oldest message first.
+    #[command(after_help = examples(&["zajil person show +966501234567"]))]
     Show {
         /// The person.
         #[command(flatten)]
@@ -63,7 +64,8 @@ pub enum PersonAction {
         #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
         limit: u32,
     },
-    /// Write all that the account holds about a person, as JSON.
+    /// Export all data that the account has about a person, as JSON.
+    #[command(after_help = examples(&["zajil person export +966501234567 sara.json"]))]
     Export {
         /// The person.
         #[command(flatten)]
@@ -71,12 +73,14 @@ pub enum PersonAction {
         /// File to create, or `-` for standard output [default: -].
         file: Option<PathBuf>,
     },
-    /// Cancel a person's waiting messages, and remove their data. Their opt-out stays.
+    /// Erase a person's data and cancel their waiting messages. If the person has opted out, the
+    /// opt-out is kept.
+    #[command(after_help = examples(&["zajil person erase +966501234567"]))]
     Erase {
         /// The person.
         #[command(flatten)]
         person: Person,
-        /// In a terminal, do not ask first.
+        /// Do not ask for confirmation. Scripts are never asked.
         #[arg(long, short)]
         yes: bool,
     },
@@ -84,9 +88,10 @@ pub enum PersonAction {
 
 #[derive(Args, Debug)]
 pub struct Person {
-    /// Phone number in any notation, or user id.
+    /// Phone number in any notation, or WhatsApp user id.
     pub address: String,
-    /// Country of a phone number without a country code, such as SA [default: that of the account].
+    /// Country to assume if the phone number has no country code, such as SA [default: the
+    /// account's country].
     #[arg(long)]
     pub country: Option<String>,
 }
@@ -126,7 +131,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<PersonAction>) -> Result<
                     "new messages"
                 };
                 output::warning(&format!(
-                    "{reaching} reach this person, unless you run `zajil suppression add`"
+                    "{reaching} reach this person, unless you run `zajil opt-out create PHONE`"
                 ));
             }
         }
@@ -174,7 +179,7 @@ fn describe(person: PersonDetail) -> String {
     let joined = |texts: Vec<String>| Some(texts.join("; ")).filter(|all| !all.is_empty());
     let possible = person.possible_opt_out.as_ref().map(|possible| {
         let at = shown_time(possible.written_at);
-        format!("possibly, by reply at {at} (`zajil suppression confirm` or `dismiss` decides)")
+        format!("possibly, by reply at {at} (`zajil opt-out confirm` or `dismiss` decides)")
     });
     let opt_outs = joined(
         person

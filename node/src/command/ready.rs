@@ -22,7 +22,7 @@ pub struct ReadyArgs {
     /// Node to connect to.
     #[command(flatten)]
     pub target: NodeOptions,
-    /// Time to wait until the node is ready [default: 0s].
+    /// How long to wait for the node to become ready [default: 0s].
     #[arg(long, value_name = "TIME", value_parser = duration)]
     pub wait: Option<Duration>,
 }

@@ -45,16 +45,24 @@ pub struct RestoreArgs {
 /// Subcommands of `zajil restore`.
 #[derive(Debug, Subcommand)]
 pub enum RestoreAction {
-    /// Mark a database or a copied data folder as restored, before any node starts on it. Holds
-    /// sending, and discards the sessions of linked phones.
+    /// Mark a database or a copied data folder as restored. Run this before any node starts on it.
+    ///
+    /// Nodes then send nothing until you run `zajil restore release`. The sessions of linked phones
+    /// are deleted.
     Hold,
-    /// Bring over what came after the backup, on the running restored node: from the old folder
-    /// its messages, replies, limits, settings, opt-outs and erasures, or the last two from lists.
+    /// Copy what happened after the backup to the restored node, which must be running.
+    ///
+    /// If you still have the old data folder, the command copies its messages, replies, limits,
+    /// settings, opt-outs and erasures. Without that folder, you can give lists of opt-outs and
+    /// erasures.
     CarryOver(Box<carry_over::CarryOverArgs>),
-    /// Allow sending after a restore or import. Messages that may have left settle as `unknown`.
+    /// Allow sending after a restore or an import.
+    ///
+    /// Messages that may have been sent after the backup get the status `unknown`, and are not sent
+    /// again.
     Release(release::ReleaseArgs),
-    /// State that batches were not started, resumed, cancelled or retried after the backup, so
-    /// that they may send.
+    /// Allow campaigns to send after a restore. With this command, you confirm that nobody started,
+    /// resumed, cancelled or retried them after the backup was made.
     Confirm(release::ConfirmArgs),
 }
 

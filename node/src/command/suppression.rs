@@ -1,4 +1,4 @@
-//! `zajil suppression`: lists recipients who opted out, opts others out, and removes opt-outs.
+//! `zajil opt-out`: lists recipients who opted out, opts others out, and removes opt-outs.
 
 use anyhow::{Context, Result};
 use clap::{Args, Subcommand};
@@ -10,7 +10,7 @@ use zajil_contract::words::OptOutScope;
 
 use super::list_file::HiddenRows;
 use super::list_file::import::ImportFile;
-use super::{SharedArgs, connect_with_key};
+use super::{SharedArgs, connect_with_key, examples};
 use crate::cli::Settings;
 use crate::client::{Client, NodeClient};
 use crate::input;
@@ -27,19 +27,25 @@ const COLUMNS: &[Column<Suppression>] = &[
     ("created", |opt_out| shown_time(opt_out.created_at)),
 ];
 
-/// Subcommands of `zajil suppression`.
+/// Subcommands of `zajil opt-out`.
 #[derive(Debug, Subcommand)]
 pub enum SuppressionAction {
-    /// List recipients who opted out: user ids, then phone numbers in descending order.
+    /// List the people who have opted out.
     ///
-    /// A person has a row for each of their addresses. `zajil person show` names them all.
+    /// WhatsApp user ids are listed first, and then phone numbers in descending order. A person who
+    /// has both is listed twice. `zajil person show` shows which entries belong to one person.
+    #[command(after_help = examples(&["zajil opt-out list"]))]
     List {
         /// Maximum number of recipients.
         #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
         limit: u32,
     },
-    /// Opt recipients out. Afterwards, nothing is sent to them.
-    #[command(visible_alias = "create")]
+    /// Opt people out, so that Zajil stops sending to them.
+    #[command(after_help = examples(&[
+        r#"zajil opt-out create +966501234567 --reason "Asked by phone""#,
+        "zajil opt-out create +966501234567 --scope marketing",
+    ]))]
+    #[command(name = "create", alias = "add")]
     Add {
         /// Phone numbers or user ids, or `-` to read them from standard input, one on each line.
         #[arg(required = true, value_name = "RECIPIENT")]
@@ -48,7 +54,9 @@ pub enum SuppressionAction {
         #[command(flatten)]
         options: OptOut,
     },
-    /// Opt out all recipients of a list file. Exits with 1 if rows were refused, or all left out.
+    /// Opt out everybody in a file. The exit code is 1 if some rows were refused, or if every row
+    /// was skipped.
+    #[command(after_help = examples(&["zajil opt-out import unsubscribed.csv"]))]
     Import {
         /// The list.
         #[command(flatten)]
@@ -57,13 +65,17 @@ pub enum SuppressionAction {
         #[command(flatten)]
         options: OptOut,
     },
-    /// Remove an opt-out. One that the recipient chose cannot be removed, but see `lift`.
-    #[command(visible_alias = "delete")]
+    /// Delete an opt-out that you have created.
+    ///
+    /// You cannot delete an opt-out that the person chose themselves. If a reply such as "Cancel"
+    /// was mistaken for an opt-out, use `zajil opt-out lift`.
+    #[command(after_help = examples(&["zajil opt-out delete +966501234567"]))]
+    #[command(name = "delete", alias = "remove")]
     Remove {
-        /// Phone number or user id.
+        /// Phone number or WhatsApp user id of the person.
         recipient: String,
-        /// Country of a phone number without a country code, such as SA [default: that of the
-        /// account].
+        /// Country to assume if the phone number has no country code, such as SA [default: the
+        /// account's country].
         #[arg(long)]
         country: Option<String>,
     },
@@ -73,16 +85,17 @@ pub enum SuppressionAction {
     Doubtful(doubtful::DoubtfulAction),
 }
 
-/// Options of `zajil suppression add` and `import`.
+/// Options of `zajil opt-out create` and `import`.
 #[derive(Args, Debug)]
 pub struct OptOut {
-    /// Messages that the recipients opt out of.
+    /// Which messages to stop: all of them, or only marketing.
     #[arg(long, default_value = "all", value_parser = OptOutScope::WORDS.to_vec())]
     pub scope: String,
     /// Reason, for your records.
     #[arg(long)]
     pub reason: Option<String>,
-    /// Country of phone numbers without a country code, such as SA [default: that of the account].
+    /// Country to assume for phone numbers without a country code, such as SA [default: the
+    /// account's country].
     #[arg(long)]
     pub country: Option<String>,
 }

@@ -11,7 +11,7 @@ use zajil_contract::route::Fields;
 use zajil_contract::users::{AccountUser, DeleteUser, ListUsers, UpdateUser, UserChange};
 use zajil_contract::words::Role;
 
-use super::{OperatorArgs, connect};
+use super::{OperatorArgs, connect, examples};
 use crate::cli::Settings;
 use crate::client::{Client, NodeClient};
 use crate::output::{self, Column, shown, shown_time};
@@ -39,25 +39,32 @@ const COLUMNS: &[Column<AccountUser>] = &[
 /// Subcommands of `zajil user`.
 #[derive(Debug, Subcommand)]
 pub enum UserAction {
-    /// Create a user of the account. Prompts for a password; an empty one is replaced by a random
-    /// one.
+    /// Create a user. The command asks for a password. If you enter none, it generates one.
+    #[command(after_help = examples(&["zajil user create sara@example.com --role sender"]))]
     Create {
         /// Email address to sign in with.
-        #[arg(long)]
-        email: String,
-        /// Display name [default: the name part of the email].
+        #[arg(value_name = "EMAIL", required_unless_present = "email_option")]
+        email: Option<String>,
+        /// The spelling of 0.4 and earlier.
+        #[arg(long = "email", hide = true, conflicts_with = "email")]
+        email_option: Option<String>,
+        /// Display name [default: the part of the email address before the @].
         #[arg(long)]
         name: Option<String>,
-        /// A viewer reads, a sender also sends, an admin manages the account [default: admin].
+        /// What the user may do. A viewer can only read, a sender can also send, and an admin can
+        /// also manage the account [default: admin].
         #[arg(long, value_parser = Role::WORDS.to_vec())]
         role: Option<String>,
         /// Read the password from standard input.
         #[arg(long)]
         password_stdin: bool,
     },
-    /// List the users of all accounts, or of the one that --account names.
+    /// List the users of all accounts, or of the account that you choose with --account.
+    #[command(after_help = examples(&["zajil user list"]))]
     List,
-    /// Change the role or the name of a user, or mark them as an operator.
+    /// Change the role or the name of a user, or make the user an operator.
+    #[command(after_help = examples(&["zajil user update sara@example.com --role admin"]))]
+    #[command(name = "update", alias = "set")]
     Set {
         /// Email address or id of the user.
         user: String,
@@ -71,7 +78,9 @@ pub enum UserAction {
         #[arg(long)]
         name: Option<String>,
     },
-    /// Reset the password of a user, and end their sessions. Prompts like `create`.
+    /// Set a new password for a user, and sign the user out everywhere. If you enter no password,
+    /// the command generates one.
+    #[command(after_help = examples(&["zajil user password sara@example.com"]))]
     Password {
         /// Email address or id of the user.
         user: String,
@@ -79,7 +88,7 @@ pub enum UserAction {
         #[arg(long)]
         password_stdin: bool,
     },
-    /// End the sessions of a user, and refuse their logins.
+    /// Sign a user out everywhere, and block them from signing in.
     Disable {
         /// Email address or id of the user.
         user: String,
@@ -89,8 +98,9 @@ pub enum UserAction {
         /// Email address or id of the user.
         user: String,
     },
-    /// Remove a user, and end their sessions.
-    #[command(visible_alias = "delete")]
+    /// Delete a user, and sign them out everywhere.
+    #[command(after_help = examples(&["zajil user delete sara@example.com"]))]
+    #[command(name = "delete", alias = "remove")]
     Remove {
         /// Email address or id of the user.
         user: String,
@@ -116,10 +126,12 @@ pub async fn run(settings: &Settings, args: OperatorArgs<UserAction>) -> Result<
     let user = match args.action {
         UserAction::Create {
             email,
+            email_option,
             name,
             role,
             password_stdin,
         } => {
+            let email = email.or(email_option).unwrap_or_default();
             let body = NewAccountUser::fields()
                 .name(name.as_deref().or_else(|| email.split('@').next()))
                 .email(&email)

@@ -11,7 +11,7 @@ use crate::output;
 /// Print the version and the commit of this program.
 #[derive(Args, Debug)]
 pub struct VersionArgs {
-    /// Print them as JSON.
+    /// Print the version and the commit as JSON.
     #[arg(long)]
     pub json: bool,
 }

@@ -8,7 +8,7 @@ use zajil_contract::webhooks::{
     DeleteWebhook, GetWebhook, ListWebhooks, RotateWebhookSecret, ShownEndpoint,
 };
 
-use super::{SharedArgs, connect_with_key, id};
+use super::{SharedArgs, connect_with_key, examples, id};
 use crate::cli::Settings;
 use crate::client::{Client, NodeClient, RequestError};
 use crate::output::{self, Column, shown, shown_time};
@@ -84,42 +84,55 @@ const DETAIL_COLUMNS: &[Column<ShownEndpoint>] = &[
 /// Subcommands of `zajil webhook`.
 #[derive(Debug, Subcommand)]
 pub enum WebhookAction {
-    /// Create a webhook, and print the secret that signs its events. It is shown only once.
-    #[command(after_help = "Examples:\n  \
-        zajil webhook create https://example.com/hook\n  \
-        zajil webhook create https://example.com/hook --events message.received,message.failed\n  \
-        zajil webhook create https://example.com/hook --header Authorization=@token")]
+    /// Create a webhook, and print the secret that signs its events. Save the secret, because it
+    /// cannot be shown again.
+    #[command(after_help = examples(&[
+        "zajil webhook create https://example.com/hook",
+        "zajil webhook create https://example.com/hook --events message.received,message.failed",
+        "zajil webhook create https://example.com/hook --header Authorization=@token",
+    ]))]
     Create(create::CreateArgs),
     /// List the webhooks of the account.
+    #[command(after_help = examples(&["zajil webhook list"]))]
     List,
-    /// Show a webhook: how many events are undelivered, since when it fails, and why.
+    /// Show a webhook and how many events are waiting for it. If it is failing, also show since
+    /// when and why.
+    #[command(after_help = examples(&["zajil webhook show 12"]))]
     Show {
         /// Id of the webhook.
         #[arg(value_parser = id)]
         id: u64,
     },
-    /// Change, disable or enable a webhook. Other settings stay.
+    /// Change, disable or enable a webhook. Settings that you do not give keep their values.
+    #[command(after_help = examples(&["zajil webhook update 12 --events message.received"]))]
     Update(update::UpdateArgs),
     /// Delete a webhook.
+    #[command(after_help = examples(&["zajil webhook delete 12"]))]
     Delete {
         /// Id of the webhook.
         #[arg(value_parser = id)]
         id: u64,
     },
-    /// Replace the secret of a webhook. For 24 hours, events are signed with the old one, too.
+    /// Replace the secret of a webhook. For the next 24 hours, events are signed with both the old
+    /// and the new secret.
     RotateSecret {
         /// Id of the webhook.
         #[arg(value_parser = id)]
         id: u64,
     },
-    /// Send an event with made-up data, and show the answer. Exits with 1 if it is not accepted.
+    /// Post a test event to a webhook, and show the response. The exit code is 1 if the receiver
+    /// does not accept the event.
+    #[command(after_help = examples(&["zajil webhook test 12"]))]
     Test(test::TestArgs),
     /// Send one event again, or all events since a given time.
-    #[command(after_help = "Examples:\n  \
-        zajil webhook resend 12 65a4e2f1c3b80-1f-0\n  \
-        zajil webhook resend 12 --since 2026-01-15T08:00:00Z")]
+    #[command(after_help = examples(&[
+        "zajil webhook resend 12 65a4e2f1c3b80-1f-0",
+        "zajil webhook resend 12 --since 2026-01-15T08:00:00Z",
+    ]))]
     Resend(resend::ResendArgs),
-    /// List the events that were sent within the last 7 days, newest first. Tests are not listed.
+    /// List the events that were posted to a webhook in the last 7 days, newest first. Test events
+    /// are not listed.
+    #[command(after_help = examples(&["zajil webhook deliveries 12"]))]
     Deliveries(deliveries::DeliveriesArgs),
 }
 

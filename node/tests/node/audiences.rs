@@ -34,7 +34,7 @@ fn rows_of_a_follow_up_are_neither_advised_nor_taken_twice() {
     let send = "batch send --instance my-instance --content Hi";
     let first = result(&format!("{send} --draft list.csv"))["id"].to_string();
     result(&format!("batch cancel {first}"));
-    let is_advised = || zajil(folder.path(), &["batch", "show", &first]).contains("batch retry");
+    let is_advised = || zajil(folder.path(), &["batch", "show", &first]).contains("campaign retry");
     assert!(is_advised());
     let rest = format!("{send} --from-batch {first}:cancelled");
 

@@ -62,7 +62,7 @@ fn following_a_batch_survives_a_restart() {
     }
 
     node.stop();
-    assert!(said.any(|line| line.unwrap().contains("Still following batch")));
+    assert!(said.any(|line| line.unwrap().contains("Still following campaign")));
     let _node = serve(&address);
     zajil(folder, &words("instance resume my-instance"));
 

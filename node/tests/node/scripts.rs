@@ -65,7 +65,7 @@ fn unknown_instance_is_reported_with_its_option() {
     assert!(by_name.status.success(), "{by_name:?}");
     assert_eq!(unknown.status.code(), Some(4), "{unknown:?}");
     let error = stderr(&unknown);
-    for part in ["--allowed-instances", "nobody", "`zajil instance list`"] {
+    for part in ["--allowed-numbers", "nobody", "`zajil number list`"] {
         assert_eq!(error.matches(part).count(), 1, "{part}: {error}");
     }
 }

@@ -233,6 +233,6 @@ async fn slow_closed_and_scheduled_batches_with_late_callbacks_raise_nothing() -
             .await
     );
     let status = watched.scenario.run_command("status", &[]).await?;
-    assert!(!status.contains("batch"), "{status}");
+    assert!(!status.contains("campaign"), "{status}");
     Ok(())
 }

@@ -366,7 +366,7 @@ async fn old_folder_has_follow_ups_replies_and_idempotency_keys() -> Result<()> 
     let advice = scenario
         .run_command(&format!("batch show {first}"), &[])
         .await?;
-    assert!(!advice.contains("zajil batch retry"), "{advice}");
+    assert!(!advice.contains("zajil campaign retry"), "{advice}");
     retry(&scenario, &first).await.expect_status(409);
     let replies = scenario.run_command("message replies", &[]).await?;
     assert!(replies.contains("Monday suits me"), "{replies}");

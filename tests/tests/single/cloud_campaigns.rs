@@ -75,10 +75,10 @@ async fn dropped_list_pauses_and_is_retried() -> Result<()> {
 
     assert_eq!(code, Some(1), "{shown}");
     for words in [
-        "Paused by itself",
+        "Paused automatically",
         "failed as dropped",
         "WhatsApp says",
-        "zajil batch resume",
+        "zajil campaign resume",
     ] {
         assert!(shown.contains(words), "{shown}");
     }

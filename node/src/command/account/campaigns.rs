@@ -46,20 +46,24 @@ const PRICES: &[Column<Price>] = &[
 /// Settings for campaigns.
 #[derive(Args, Debug)]
 pub struct CampaignOptions {
-    /// Rules for new batches.
+    /// Rules for new campaigns.
     #[command(flatten)]
     pub rules: RuleOptions,
-    /// Most marketing messages that one person gets in some days, such as 2/7d, or `none`.
+    /// Maximum number of marketing messages that one person gets in a period. For example, 2/7d
+    /// allows two messages in seven days. `none` removes the cap.
     #[arg(long, value_name = "MESSAGES/DAYSd", value_parser = marketing_cap)]
     pub marketing_cap: Option<CapChoice>,
-    /// Language of amounts and dates in workbooks whose formats name none, such as pt-BR, or `none`.
+    /// Language in which amounts and dates from a workbook are written, such as pt-BR, or `none`.
+    /// It applies to cells whose format has no language.
     #[arg(long, value_name = "LANGUAGE")]
     pub list_language: Option<String>,
-    /// Currency of the prices, such as USD. Another than before removes the earlier prices.
+    /// Currency of the prices, such as USD. If you change the currency, the earlier prices are
+    /// deleted.
     #[arg(long, requires = "prices")]
     pub currency: Option<String>,
-    /// What you pay for a message, such as marketing:SA=0.05, or marketing=0.06 for all other
-    /// countries. The price `none` removes it. Can be repeated.
+    /// What you pay for one message, such as marketing:SA=0.05. Without a country, as in
+    /// marketing=0.06, the price applies to all other countries. `none` in place of the amount
+    /// deletes the price. Can be repeated.
     #[arg(long = "price", value_name = "CATEGORY[:COUNTRY]=PRICE", value_parser = price)]
     pub prices: Vec<Price>,
 }

@@ -1,5 +1,5 @@
-//! The options of `zajil batch send` and `zajil batch set` for groups and earlier batches, and the
-//! copy with its progress.
+//! The options of `zajil campaign send` and `update` for groups and earlier batches, and the copy
+//! with its progress.
 
 use anyhow::Result;
 use clap::Args;
@@ -18,37 +18,42 @@ use crate::progress::Progress;
 /// Whom a batch takes instead of a file, and whom it leaves out.
 #[derive(Args, Debug)]
 pub struct AudienceOptions {
-    /// Send to this group of contacts instead of a file. It has the columns `name` and `label`. Can
-    /// be repeated.
+    /// Send to this group of contacts instead of a file. The message can use {{name}} and
+    /// {{label}}. Can be repeated.
     #[arg(long, value_name = "NAME|ID", allow_negative_numbers = true)]
     group: Vec<String>,
-    /// Send to rows of an earlier batch instead of a file, with their columns. OUTCOME is all,
-    /// delivered, read, not-read, replied, tapped, tapped=LABEL (the first tap), last-tapped=LABEL,
+    /// Send to recipients of an earlier campaign instead of a file, such as 4711:not-read. The
+    /// message can use the columns of the earlier list. OUTCOME is all, delivered, read, not-read,
+    /// replied, tapped, tapped=LABEL (the first button that the person tapped), last-tapped=LABEL,
     /// cancelled, failed or expired. Can be repeated.
-    #[arg(long, value_name = "ID:OUTCOME", value_parser = earlier_rows)]
+    #[arg(long = "from-campaign", alias = "from-batch")]
+    #[arg(value_name = "ID:OUTCOME", value_parser = earlier_rows)]
     from_batch: Vec<NamedRows>,
-    /// Leave out the people of this group, also from a file. Can be repeated. In `batch set`, the
-    /// exclusions that you name replace all earlier ones.
+    /// Skip the members of this group of contacts, even if they are in the file. Can be repeated.
+    /// When you update a campaign, the exclusions that you give replace all earlier ones.
     #[arg(long, value_name = "NAME|ID", allow_negative_numbers = true)]
     exclude_group: Vec<String>,
-    /// Leave out the people of these rows, which are named as in --from-batch. Can be repeated.
-    #[arg(long, value_name = "ID:OUTCOME", value_parser = earlier_rows)]
+    /// Skip these recipients of an earlier campaign. The value has the same form as for
+    /// --from-campaign. Can be repeated.
+    #[arg(long = "exclude-campaign", alias = "exclude-batch")]
+    #[arg(value_name = "ID:OUTCOME", value_parser = earlier_rows)]
     exclude_batch: Vec<NamedRows>,
-    /// Judge the rows of --from-batch and --exclude-batch by the best outcome among all attempts of
-    /// their batch, such as its retries.
+    /// For --from-campaign and --exclude-campaign, also look at the retries and follow-ups of the
+    /// earlier campaign, and use the best result of each recipient.
     #[arg(long)]
     with_attempts: bool,
-    /// Take cancelled, failed or expired rows even if another attempt has sent them, or is going to.
-    /// Their people get both messages.
+    /// Include cancelled, failed or expired messages even if a retry or follow-up has already sent
+    /// them or will send them. Those recipients then get the message twice.
     #[arg(long, requires = "from_batch")]
     again: bool,
-    /// `checked` skips people who leave the audience or become excluded before their turn.
-    /// `growing` also adds those who join its groups before the start. `fixed` does neither
+    /// What happens when groups change after you have created the campaign. `checked` skips people
+    /// who have left the group or become excluded before their message is sent. `growing` does the
+    /// same, and also adds people who join the group before the start. `fixed` ignores all changes
     /// [default: checked].
     #[arg(long, value_name = "MODE", value_parser = ["checked", "growing", "fixed"])]
     pub(super) audience_mode: Option<String>,
-    /// Do not start if the batch would send to more people than this, or `none`.
-    #[arg(long, value_name = "NUMBER", value_parser = |text: &str| or_none(text, number))]
+    /// Refuse to start if the campaign has more recipients than this. `none` removes the limit.
+    #[arg(long, value_name = "COUNT", value_parser = |text: &str| or_none(text, number))]
     pub(super) max_people: Option<OrNone<u64>>,
 }
 
@@ -94,7 +99,7 @@ impl AudienceOptions {
         let batches = self.from_batch.iter().map(|rows| {
             let button = rows.button.as_ref().map(|label| format!("={label}"));
             let (outcome, button) = (rows.outcome.replace('_', "-"), button.unwrap_or_default());
-            format!("--from-batch={}:{outcome}{button}", rows.batch)
+            format!("--from-campaign={}:{outcome}{button}", rows.batch)
         });
         let flags = [
             ("--with-attempts", self.with_attempts),
@@ -175,7 +180,7 @@ fn earlier_rows(text: &str) -> Result<NamedRows, String> {
     let wrong = || {
         let outcomes = RowOutcome::WORDS.join(", ").replace('_', "-");
         format!(
-            "write the id of a batch, a colon, and one of: {outcomes}, tapped=LABEL, \
+            "write the id of a campaign, a colon, and one of: {outcomes}, tapped=LABEL, \
              last-tapped=LABEL"
         )
     };

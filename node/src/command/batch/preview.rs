@@ -1,4 +1,4 @@
-//! `zajil batch send --dry-run`: shows how a list is read and what would be sent. Sends nothing.
+//! `zajil campaign send --dry-run`: shows how a list is read and what would be sent. Sends nothing.
 
 use std::io::Read;
 use std::path::Path;
@@ -83,7 +83,7 @@ pub(super) async fn fetch(
             client.call(PreviewBatchAudience::call(body)).await
         }
     };
-    let preview = preview.map_err(|error| explain_instances(error, "instances", "--instance"))?;
+    let preview = preview.map_err(|error| explain_instances(error, "instances", "--number"))?;
     output::warnings(&preview);
     Ok(preview)
 }

@@ -32,22 +32,23 @@ const AFTER_END: Duration = Duration::from_secs(2);
 /// Shows the progress of a batch until it has ended or paused by itself, and then the batch.
 ///
 /// # Errors
-/// Also if the batch has paused by itself, has not started, or if all its messages have failed.
+/// Also if the batch was paused automatically, has not started, or if all its messages have failed.
 pub(super) async fn follow(client: &NodeClient, id: u64, json: bool) -> Result<()> {
     tokio::select! {
-        ended = watch(client, id, json) => ended,
-        Ok(()) = tokio::signal::ctrl_c() => {
-            eprintln!("\nBatch {id} goes on.\n  To pause it: zajil batch pause {id}");
-            eprintln!("  To follow it: zajil batch show {id} --follow");
-            std::process::exit(EXIT_AT_ONCE)
+            ended = watch(client, id, json) => ended,
+            Ok(()) = tokio::signal::ctrl_c() => {
+                eprintln!("\nCampaign {id} continues to send.");
+    eprintln!("  To pause it: zajil campaign pause {id}");
+                eprintln!("  To follow it: zajil campaign show {id} --follow");
+                std::process::exit(EXIT_AT_ONCE)
+            }
         }
-    }
 }
 
 async fn watch(client: &NodeClient, id: u64, json: bool) -> Result<()> {
     let mut progress = Progress::new(Some(0), "messages settled");
     let (began, mut was_early) = (Instant::now(), false);
-    let follow = format!("zajil batch show {id} --follow");
+    let follow = format!("zajil campaign show {id} --follow");
     client.changes.continue_with(follow);
     let reply = loop {
         let reply = read(client, id).await?;
@@ -74,16 +75,18 @@ async fn watch(client: &NodeClient, id: u64, json: bool) -> Result<()> {
     output::print_reply(&reply, json, screen::text)?;
     ensure!(
         screen::own_pause(&reply.data).is_none(),
-        "batch {id} has paused by itself"
+        "campaign {id} was paused automatically"
     );
     let BatchSummary {
         start_refusal,
         replaced_by,
         ..
     } = &reply.data.batch;
-    ensure!(start_refusal.is_none(), "batch {id} has not started");
+    ensure!(start_refusal.is_none(), "campaign {id} has not started");
     if let Some(new) = replaced_by {
-        bail!("batch {id} was changed: follow `zajil batch show {new} --follow`");
+        bail!(
+            "campaign {id} was replaced by a changed copy: run `zajil campaign show {new} --follow`"
+        );
     }
     // A campaign that everybody has got already, or that nobody needs any more, is no failure.
     let skipped = reply
@@ -98,9 +101,9 @@ async fn watch(client: &NodeClient, id: u64, json: bool) -> Result<()> {
     if failed > 0 {
         ensure!(
             failed < counts.total(),
-            "all messages of batch {id} have failed"
+            "all messages of campaign {id} have failed"
         );
-        eprintln!("{failed} failed. The reasons: zajil batch report {id}");
+        eprintln!("{failed} failed. To see why: zajil campaign report {id}");
     }
     Ok(())
 }
@@ -117,7 +120,8 @@ pub(super) async fn read(client: &NodeClient, id: u64) -> Result<Reply<BatchDeta
         if !std::mem::replace(&mut has_said, true) {
             let why = refusal.map_or("The node does not respond.", |why| &why.failure.message);
             output::warning(&format!(
-                "{why} Still following batch {id}. Ctrl-C ends this command, and not the batch."
+                "{why} Still following campaign {id}. Ctrl-C stops only this command, \
+                 not the campaign."
             ));
         }
         let asked = refusal.and_then(|refusal| refusal.retry_after);

@@ -57,7 +57,7 @@ impl Refusals {
         if refused > 0 {
             eprintln!("warning: {refused} of {rows} rows are refused:");
             eprint!("{}", self.text());
-            eprintln!("All of them: zajil batch report {id} --refused");
+            eprintln!("All of them: zajil campaign report {id} --refused");
         }
     }
 

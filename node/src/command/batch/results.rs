@@ -54,7 +54,8 @@ pub(super) fn cost(cost: &Cost) -> Option<String> {
         let category = shown(&first.category);
         let currency = cost.currency.as_ref().map_or(" --currency USD", |_| "");
         text += &format!(
-            "Without a price: {count}. To add one: zajil account set{currency} --price {category}=PRICE\n"
+            "Without a price: {count}. To add a price: \
+             zajil account update{currency} --price {category}=PRICE\n"
         );
     }
     Some(text)

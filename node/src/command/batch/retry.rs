@@ -1,11 +1,11 @@
-//! `zajil batch retry`: makes a draft of the rows that can be sent again.
+//! `zajil campaign retry`: makes a draft of the rows that can be sent again.
 
 use anyhow::Result;
 use clap::Args;
 use zajil_contract::batches::{NewRetry, PreviewBatchRetry, RetryBatch, RetryPreview};
 
 use crate::client::{Client, NodeClient};
-use crate::command::id;
+use crate::command::lookup;
 use crate::output::{self, Column, shown};
 
 const PREVIEW: &[Column<RetryPreview>] = &[
@@ -13,37 +13,40 @@ const PREVIEW: &[Column<RetryPreview>] = &[
     ("not before", |retry| shown(&retry.not_before)),
 ];
 
-/// Options of `zajil batch retry`.
+/// Options of `zajil campaign retry`.
 #[derive(Args, Debug)]
 pub struct RetryArgs {
-    /// Id of the batch.
-    #[arg(value_parser = id)]
-    pub id: u64,
-    /// Take only rows with this reason or code, or `expired` or `cancelled` ones. Can be repeated
-    /// [default: expired rows, and failures that can pass].
+    /// Name or id of the campaign.
+    #[arg(value_name = "CAMPAIGN")]
+    pub campaign: String,
+    /// Retry only messages that failed with this reason or error code. `expired` and `cancelled`
+    /// select the messages with that status. Can be repeated [default: expired messages and
+    /// temporary failures].
     #[arg(long = "reason", value_name = "REASON|CODE", value_delimiter = ',')]
     pub reasons: Vec<String>,
     /// Start the retry at this time, such as 2027-03-12T09:00:00+03:00.
     #[arg(long, value_name = "TIME")]
     pub start_at: Option<String>,
-    /// Send with this instance. Can be repeated [default: those of the batch that still exist].
-    #[arg(long = "instance", value_name = "NAME")]
+    /// Send the retry from this number. Can be repeated [default: the campaign's numbers that still
+    /// exist].
+    #[arg(long = "number", alias = "instance", value_name = "NAME")]
     pub instances: Vec<String>,
-    /// Show how many rows would be taken. Stores nothing.
+    /// Show how many messages would be retried, without creating the retry.
     #[arg(long)]
     pub dry_run: bool,
 }
 
 pub(super) async fn run(client: &NodeClient, args: RetryArgs, json: bool) -> Result<()> {
+    let campaign = lookup::campaign(client, &args.campaign).await?;
     let reasons = Some(args.reasons).filter(|reasons| !reasons.is_empty());
     let body = NewRetry::fields().reasons(reasons).start_at(args.start_at);
     let instances = Some(args.instances).filter(|named| !named.is_empty());
     let body = body.given(instances, |body, named| body.instances(named));
-    eprintln!("searching the rows of batch {}", args.id);
+    eprintln!("searching the rows of campaign {campaign}");
     if !args.dry_run {
-        return super::show(client, RetryBatch::call(args.id, body), json).await;
+        return super::show(client, RetryBatch::call(campaign, body), json).await;
     }
-    let preview = client.call(PreviewBatchRetry::call(args.id, body)).await?;
+    let preview = client.call(PreviewBatchRetry::call(campaign, body)).await?;
     output::warnings(&preview);
     Ok(output::print_record(&preview, PREVIEW, json)?)
 }

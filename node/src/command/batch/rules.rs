@@ -20,23 +20,28 @@ pub struct OrNone<T>(pub Option<T>);
 /// Rules of a batch.
 #[derive(Args, Clone, Debug)]
 pub struct RuleOptions {
-    /// Local times at which rows are sent, such as 'sun-thu 09:00-21:00', or `none`. Can be repeated.
+    /// Send only on these days and at these local times, such as 'sun-thu 09:00-21:00'. `none`
+    /// removes the restriction. Can be repeated.
     #[arg(long, value_name = "DAYS FROM-TO", value_parser = |text: &str| or_none(text, hours::parse))]
     pub hours: Vec<OrNone<SendingWindow>>,
-    /// Zone of these hours, such as Asia/Riyadh [default: recipient].
+    /// Time zone of --hours, such as Asia/Riyadh. `recipient` uses each recipient's own time zone
+    /// [default: recipient].
     #[arg(long, value_name = "ZONE")]
     pub time_zone: Option<String>,
-    /// Zone of recipients whose own is not known [default: the main one of the country, or UTC].
+    /// Time zone for recipients whose own time zone is unknown [default: the main time zone of
+    /// their country, or UTC].
     #[arg(long, value_name = "ZONE")]
     pub fallback_time_zone: Option<String>,
-    /// Local dates on which nothing is sent, such as 2027-03-10,2027-03-11, or `none`.
+    /// Dates on which nothing is sent, such as 2027-03-10,2027-03-11. `none` removes them.
     #[arg(long, value_name = "DATES", value_delimiter = ',')]
     pub except_dates: Option<Vec<String>>,
-    /// Highest rate of a batch, such as 600/min, or `none`. Its numbers keep their own limits.
+    /// Maximum sending rate of a campaign, such as 600/min, or `none`. The rate limits of its
+    /// numbers apply too.
     #[arg(long, value_parser = |text: &str| or_none(text, rate::parse))]
     pub rate: Option<OrNone<Rate>>,
-    /// Your own rules for pausing, such as failed=25%,limited=50%,opt-out=2%,restriction, or `none`.
-    /// Every batch pauses when nearly all rows fail for one reason.
+    /// When to pause a campaign automatically, such as
+    /// failed=25%,limited=50%,opt-out=2%,restriction, or `none`. Even without these rules, Zajil
+    /// pauses a campaign when nearly all its messages fail for the same reason.
     #[arg(long, value_name = "RULES", value_parser = |text: &str| or_none(text, auto_pause::parse))]
     pub auto_pause: Option<OrNone<AutoPauseRules>>,
 }
@@ -44,10 +49,12 @@ pub struct RuleOptions {
 /// Start and end of a batch.
 #[derive(Args, Clone, Debug)]
 pub struct TimeOptions {
-    /// Start the batch at this time, such as 2027-03-12T09:00:00+03:00, or `none`.
+    /// Start the campaign at this time, such as 2027-03-12T09:00:00+03:00. `none` removes the start
+    /// time.
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub start_at: Option<OrNone<Timestamp>>,
-    /// Let unsent rows expire at this time, or `none`.
+    /// Stop sending at this time. Messages that are still unsent then expire. `none` removes the
+    /// end time.
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub end_at: Option<OrNone<Timestamp>>,
 }
@@ -85,7 +92,7 @@ impl TimeOptions {
     }
 }
 
-pub(super) fn or_none<T>(
+pub(crate) fn or_none<T>(
     text: &str,
     parse: impl Fn(&str) -> Result<T, String>,
 ) -> Result<OrNone<T>, String> {

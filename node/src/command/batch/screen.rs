@@ -70,11 +70,11 @@ pub fn text(detail: &BatchDetail) -> String {
     if detail.expires_at.is_some() && detail.eta > detail.expires_at {
         let expiry = shown_time(detail.expires_at);
         paragraphs.push(format!(
-            "The time is too short: unsent rows expire at {expiry}.\n"
+            "The time is too short to send everything: unsent messages expire at {expiry}.\n"
         ));
     }
     let deleted = detail.deleted_instances.iter();
-    paragraphs.extend(deleted.map(|name| format!("The instance {} was deleted.\n", shown(name))));
+    paragraphs.extend(deleted.map(|name| format!("The number {} was deleted.\n", shown(name))));
     paragraphs.extend(own_pause(detail).map(|pause| paused(pause, instance)));
     paragraphs.extend(detail.audience_check.as_ref().map(|check| {
         let details = lines(&[("The last attempt failed", shown(&check.error))]);
@@ -87,14 +87,15 @@ pub fn text(detail: &BatchDetail) -> String {
     paragraphs.extend(detail.waiting.iter().flat_map(faults));
     if let rows @ 1.. = detail.held_back {
         paragraphs.push(format!(
-            "WhatsApp holds {rows} sent rows back, to see how the first recipients react. It then \
-             delivers or drops them.\n"
+            "WhatsApp holds {rows} sent messages back until it has seen how the first recipients \
+             react. It then delivers or drops them.\n"
         ));
     }
     if let rows @ 1.. = detail.by_status.of(&Status::Unknown) {
         paragraphs.push(format!(
-            "{rows} rows are unknown: WhatsApp's response was lost, or they come from a backup. \
-             They may have arrived, so no retry takes them.\n  To list them: zajil batch report {}\n",
+            "{rows} rows are unknown: WhatsApp's response was lost, or the node was restored from a \
+             backup. These messages may have arrived, so a retry does not send them again.\n  \
+             To list them: zajil campaign report {}\n",
             batch.id
         ));
     }
@@ -127,7 +128,7 @@ pub(super) fn obstacles(detail: &BatchDetail) -> impl Iterator<Item = &BatchWait
 fn paused(pause: &BatchPause, instance: Option<&str>) -> String {
     let (message, code) = (shown(&pause.message), code(pause.channel_code));
     let details = lines(&[to_do(pause.remedy.as_deref(), instance)]);
-    format!("Paused by itself: {message}{code}\n{details}")
+    format!("Paused automatically: {message}{code}\n{details}")
 }
 
 fn waiting(waiting: &BatchWait) -> String {

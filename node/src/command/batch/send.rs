@@ -1,4 +1,4 @@
-//! `zajil batch send`: creates a batch, uploads its rows, starts, seals and follows it.
+//! `zajil campaign send`: creates a batch, uploads its rows, starts, seals and follows it.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -22,108 +22,134 @@ use crate::client::{Client, NodeClient};
 use crate::command::instance::pair;
 use crate::command::list_file::HiddenRows;
 use crate::command::media::choice::{Choice, KINDS};
+use crate::command::template::choice::TemplateChoice;
 use crate::command::{duration, explain_instances};
 use crate::exit::{Failure, UsageError};
 use crate::{input, output};
 
-/// Options of `zajil batch send`.
+/// Options of `zajil campaign send`.
 #[derive(Args, Debug)]
 pub struct SendArgs {
-    /// List of recipients, or `-` for standard input.
+    /// File with the list of recipients, or `-` for standard input.
     #[arg(required_unless_present_any = ["group", "from_batch"], conflicts_with_all = ["group", "from_batch"])]
     pub file: Option<PathBuf>,
-    /// Groups and earlier batches.
+    /// Groups and earlier campaigns.
     #[command(flatten)]
     pub audience: AudienceOptions,
-    /// Column with the phone numbers [default: found by its name].
+    /// Column that contains the phone numbers [default: the column with a usual name, such as
+    /// phone].
     #[arg(long, value_name = "NAME")]
     pub column: Option<String>,
-    /// Worksheet to read. Required if several have phone numbers.
+    /// Worksheet to read. Required if several worksheets contain phone numbers.
     #[arg(long, value_name = "NAME")]
     pub worksheet: Option<String>,
-    /// Hidden and filtered rows of a workbook. With --resume, choose the same as before.
+    /// Whether to send to the hidden and filtered rows of a workbook. With --resume, give the same
+    /// value as in the first command.
     #[arg(long, value_name = "CHOICE", default_value = "skip")]
     pub hidden_rows: HiddenRows,
-    /// Take only the rows that have this value in a column, such as the answer of a form. Can be
-    /// repeated. `COLUMN=*` takes every row, whatever the column says about consent.
+    /// Use only the rows that have this value in this column, such as Consent=yes. Can be repeated.
+    /// `COLUMN=*` uses every row, even if the column says that a person has not consented.
     #[arg(long, value_name = "COLUMN=VALUE", conflicts_with = "resume")]
     pub only: Vec<String>,
-    /// Instances that send, by id or name. A recipient always gets messages from the same one.
-    #[arg(long, required_unless_present = "resume", num_args = 1.., value_name = "NAME")]
+    /// Names or ids of the numbers that send the campaign. If you give several, each recipient
+    /// always gets messages from the same number.
+    #[arg(long = "number", alias = "instance", value_name = "NAME")]
+    #[arg(required_unless_present = "resume", num_args = 1..)]
     pub instance: Vec<String>,
     /// Message text, or `-` for standard input. `{{column}}` inserts the value from the recipient's
     /// row.
-    #[arg(long, conflicts_with = "template")]
+    #[arg(long, conflicts_with_all = ["template", "channel_template"])]
     pub content: Option<String>,
-    /// File for all recipients: a path, `-` for standard input, the id of a stored file, or a URL.
-    /// The text becomes its caption. With --channel-template, it fills the header.
+    /// File to send to all recipients: a path, `-` for standard input, the id of an uploaded file,
+    /// or a URL. The text becomes the file's caption. With a template, the file goes into the
+    /// template's header.
     #[arg(long, value_name = "FILE|ID|URL")]
     pub media: Option<String>,
-    /// How WhatsApp shows the file [default: by its content].
+    /// How WhatsApp shows the file [default: chosen from the file's content].
     #[arg(long, value_name = "TYPE", requires = "media", value_parser = KINDS)]
     pub media_type: Option<String>,
-    /// Id of a template to use instead of --content.
-    #[arg(long, value_name = "ID")]
-    pub template: Option<u64>,
-    /// Name of a template that WhatsApp approved, to use instead of --content.
-    #[arg(long, value_name = "NAME", conflicts_with_all = ["content", "template"])]
-    pub channel_template: Option<String>,
-    /// Language of the approved template, if it has several.
-    #[arg(long, requires = "channel_template")]
+    /// Template or saved text to send.
+    #[command(flatten)]
+    pub template: TemplateChoice,
+    /// Language of the template, such as en_US. Required if the template exists in several
+    /// languages.
+    #[arg(long, requires = "any_template")]
     pub language: Option<String>,
-    /// Parameter of the approved template, such as 1=Monday or 1={{name}}. Can be repeated.
-    #[arg(long = "parameter", value_name = "KEY=VALUE", requires = "channel_template",
+    /// Value for a variable of the template, such as 1=Monday, or 1={{name}} to use a column of the
+    /// list. Can be repeated.
+    #[arg(long = "parameter", value_name = "KEY=VALUE", requires = "any_template",
           value_parser = pair)]
     pub parameters: Vec<(String, String)>,
-    /// JSON file with the parameters in Meta's format, such as cards. Its strings may have {{column}}.
-    #[arg(long, value_name = "FILE", requires = "channel_template", conflicts_with = "parameters", value_parser = input::named_json_file())]
+    /// JSON file with the template's parameters in Meta's format, for example for the cards of a
+    /// carousel. Its strings can contain {{column}}.
+    #[arg(long, value_name = "FILE", requires = "any_template", conflicts_with = "parameters", value_parser = input::named_json_file())]
     pub components: Option<Value>,
-    /// Send spaces instead of line breaks in cells, which approved templates do not allow.
-    #[arg(long, requires = "channel_template")]
+    /// Replace line breaks in the list's cells with spaces. Meta does not allow line breaks in the
+    /// parameters of a template.
+    #[arg(long, requires = "any_template")]
     pub replace_line_breaks: bool,
-    /// Country of phone numbers without a country code, such as SA [default: that of the account].
+    /// Country to assume for phone numbers without a country code, such as SA [default: the
+    /// account's country].
     #[arg(long)]
     pub country: Option<String>,
-    /// Language of amounts and dates in a workbook whose formats name none, such as pt-BR [default:
-    /// that of the account, or English].
+    /// Language in which amounts and dates from a workbook are written, such as pt-BR. It applies
+    /// to cells whose format has no language [default: the account's setting, or English].
     #[arg(long, value_name = "LANGUAGE", conflicts_with = "resume")]
     pub list_language: Option<String>,
-    /// Name of the batch [default: the name of the file].
+    /// Name of the campaign [default: the name of the file].
     #[arg(long)]
     pub name: Option<String>,
-    /// Time to live of each message, counted from the start of the batch [default: 7d].
+    /// How long after the campaign's start a message may still be sent. After that, unsent messages
+    /// expire [default: 7d].
     #[arg(long, value_parser = duration, value_name = "TIME")]
     pub ttl: Option<Duration>,
     /// Send a message for every row, even if a phone number occurs several times.
     #[arg(long)]
     pub keep_duplicates: bool,
+    /// With --keep-duplicates, still skip a row if an earlier row sends exactly the same message to
+    /// the same recipient.
+    #[arg(long, requires = "keep_duplicates", conflicts_with = "resume")]
+    pub skip_identical: bool,
+    /// What the text is for. Service messages, such as delivery updates, also reach people who have
+    /// opted out of marketing only. For a template, its category decides [default: marketing].
+    #[arg(long, value_parser = ["marketing", "service"], conflicts_with = "resume")]
+    pub purpose: Option<String>,
     /// Start and end.
     #[command(flatten)]
     pub times: TimeOptions,
     /// Rules.
     #[command(flatten)]
     pub rules: RuleOptions,
-    /// Take no rules from the account.
+    /// Do not apply the account's default rules for campaigns, such as its sending hours.
     #[arg(long)]
     pub no_account_rules: bool,
-    /// Upload the list, but do not start the batch. Test it, change it, and start it later.
+    /// Upload the list, but do not start the campaign. You can then test it, change it and start it
+    /// later.
     #[arg(long, conflicts_with = "start_at")]
     pub draft: bool,
-    /// In a terminal, do not ask before sending 100 messages or more.
+    /// Do not ask for confirmation. The command asks only on a terminal, before it sends 100
+    /// messages or more.
     #[arg(long, short)]
     pub yes: bool,
-    /// Resume the interrupted upload of this batch.
+    /// Continue the interrupted upload of the campaign with this id.
     #[arg(long, value_name = "ID", conflicts_with_all = ["instance", "content", "media", "template", "channel_template", "ttl", "country", "RuleOptions", "end_at", "no_account_rules", "exclude_group", "exclude_batch", "audience_mode", "max_people"])]
     pub resume: Option<u64>,
-    /// Show how the file is read and what would be sent. Sends nothing.
+    /// Show how Zajil reads the file and what it would send, without sending anything.
     #[arg(long, conflicts_with = "resume")]
     pub dry_run: bool,
-    /// Return when the batch is uploaded and started. The node continues to send.
+    /// Exit as soon as the campaign has started, instead of showing its progress. The node
+    /// continues to send.
     #[arg(long)]
     pub no_follow: bool,
 }
 
 pub(super) async fn send(client: &NodeClient, mut args: SendArgs, json: bool) -> Result<()> {
+    args.template.refuse_for_saved_text(&[
+        ("--language", args.language.is_some()),
+        ("--parameter", !args.parameters.is_empty()),
+        ("--components", args.components.is_some()),
+        ("--replace-line-breaks", args.replace_line_breaks),
+    ])?;
     let inputs = [
         args.file.as_deref().and_then(Path::to_str),
         args.content.as_deref(),
@@ -142,7 +168,7 @@ pub(super) async fn send(client: &NodeClient, mut args: SendArgs, json: bool) ->
     let detail = client.call(GetBatch::call(id)).await?.data;
     ensure!(
         detail.taken > 0,
-        "no row can be sent: batch {id} was not started"
+        "no row can be sent: campaign {id} was not started"
     );
     let batch = &detail.batch;
     let is_due = batch.state == BatchState::Draft && !args.draft && batch.start_at.is_none();
@@ -158,11 +184,12 @@ pub(super) async fn send(client: &NodeClient, mut args: SendArgs, json: bool) ->
     }
     ensure!(
         is_wanted,
-        "nothing was sent: `zajil batch start {id}` sends the draft, `zajil batch cancel {id}` ends it"
+        "nothing was sent. Start the draft with `zajil campaign start {id}`, or discard it with \
+         `zajil campaign cancel {id}`"
     );
     client
         .changes
-        .continue_with(format!("zajil batch show {id}"));
+        .continue_with(format!("zajil campaign show {id}"));
     let reply = if args.no_follow {
         client.call(GetBatch::call(id)).await?
     } else {
@@ -200,7 +227,7 @@ async fn fill(client: &NodeClient, args: &SendArgs) -> Result<(u64, Option<Field
             audience::copy(
                 client,
                 id,
-                taken.context("name a file, a group or a batch")?,
+                taken.context("name a file, a group or a campaign")?,
             )
             .await
         }
@@ -211,7 +238,7 @@ async fn fill(client: &NodeClient, args: &SendArgs) -> Result<(u64, Option<Field
         .is_err_and(|error| Failure::of(error) == Failure::Refused);
     if is_refused && request.is_some() && read(id).await?.rows_received == 0 {
         client.call(CancelBatch::call(id)).await?;
-        eprintln!("cancelled the empty batch {id}");
+        eprintln!("cancelled the empty campaign {id}");
     }
     added?.warn(&read(id).await?);
     Ok((id, request))
@@ -222,7 +249,9 @@ async fn start(client: &NodeClient, id: u64, times: &TimeOptions) -> Result<()> 
         Some(time) => {
             let call = UpdateBatch::call(id, BatchChange::fields().start_at(time));
             client.call(call).await.with_context(|| {
-                format!("the batch stays a draft; try zajil batch set {id} --start-at TIME")
+                format!(
+                    "the campaign stays a draft; try zajil campaign update {id} --start-at TIME"
+                )
             })?
         }
         None => return super::start::after_upload(client, id).await,
@@ -256,7 +285,7 @@ pub(super) fn request(
             .unwrap_or_else(|| "standard input".to_owned()),
     };
     let parameters: BTreeMap<_, _> = args.parameters.iter().cloned().collect();
-    let template = args.channel_template.as_ref().map(|name| {
+    let template = args.template.name().map(|name| {
         BatchTemplate::fields()
             .name(name)
             .language(&args.language)
@@ -276,13 +305,17 @@ pub(super) fn request(
         .instances(&args.instance)
         .content(&args.content)
         .media(media.map(Choice::fields))
-        .template_id(args.template)
+        .template_id(args.template.saved_text())
         .ttl(args.ttl.map(|time| time.as_secs()))
         .country(&args.country)
         .list_language(&args.list_language)
         .account_rules(args.no_account_rules.then_some(false))
         .recipient_column(&args.column)
         .duplicates(duplicates)
+        .given(args.skip_identical.then_some(true), |body, skip| {
+            body.skip_identical(skip)
+        })
+        .given(args.purpose.as_ref(), |body, purpose| body.purpose(purpose))
         .only((!args.only.is_empty()).then_some(&args.only))
         .given(excluded, |body, people| body.exclude(people))
         .given(args.audience.max_people.as_ref(), |body, max| {
@@ -307,7 +340,7 @@ async fn create(client: &NodeClient, args: &SendArgs, body: Fields<NewBatch>) ->
     let created = client
         .call(CreateBatch::call(body.start_at(Value::Null)))
         .await;
-    let created = created.map_err(|error| explain_instances(error, "instances", "--instance"))?;
+    let created = created.map_err(|error| explain_instances(error, "instances", "--number"))?;
     let id = created.data.batch.id;
     args.audience.ensure_applied(&created.data.batch)?;
     if args.audience.excludes() {
@@ -315,13 +348,13 @@ async fn create(client: &NodeClient, args: &SendArgs, body: Fields<NewBatch>) ->
         // A command does not check the version of its node, and one before 0.4 ignores the field.
         ensure!(
             created.data.batch.exclude.is_some(),
-            "this node cannot exclude people: upgrade it, and cancel the empty batch {id}"
+            "this node cannot exclude people: upgrade it, and cancel the empty campaign {id}"
         );
     }
     // A node before 0.5 ignores the field.
     ensure!(
         created.data.batch.only.len() == args.only.len(),
-        "this node does not know --only: upgrade it, and cancel the empty batch {id}"
+        "this node does not know --only: upgrade it, and cancel the empty campaign {id}"
     );
     // Without these options, the rows would have other numbers, or be sent at once.
     let options = [
@@ -335,9 +368,9 @@ async fn create(client: &NodeClient, args: &SendArgs, body: Fields<NewBatch>) ->
     ];
     let options = args.audience.options().chain(options.into_iter().flatten());
     let options = Vec::from_iter(options.map(for_shell)).join(" ");
-    let resume = format!("zajil batch send {options} --resume {id}");
+    let resume = format!("zajil campaign send {options} --resume {id}");
     eprintln!(
-        "created batch {id}; to resume an interrupted upload: {}",
+        "created campaign {id}; to resume an interrupted upload: {}",
         output::escaped_lines(&resume)
     );
     client.changes.continue_with(resume);

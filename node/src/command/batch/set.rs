@@ -1,9 +1,9 @@
-//! `zajil batch set`: changes a draft, or the rules of a running batch.
+//! `zajil campaign update`: changes a draft, or the rules of a running batch.
 
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, ensure};
-use clap::Args;
+use clap::{ArgGroup, Args};
 use serde_json::Value;
 use zajil_contract::batches::{BatchChange, BatchReplacement, ReplaceBatch, UpdateBatch};
 use zajil_contract::channel_templates::BatchTemplate;
@@ -13,44 +13,46 @@ use super::audience::AudienceOptions;
 use super::rules::{RuleOptions, TimeOptions};
 use super::screen;
 use crate::client::{Client, NodeClient};
-use crate::command::id;
 use crate::command::instance::pair;
+use crate::command::lookup;
 use crate::command::media::choice::Choice;
+use crate::command::template::choice::TemplateChoice;
 use crate::exit::UsageError;
 use crate::{input, output};
 
-/// Options of `zajil batch set`.
+/// Options of `zajil campaign update`.
 #[derive(Args, Debug)]
+#[command(group(ArgGroup::new("text").args(["content", "template", "channel_template"])))]
 pub struct SetArgs {
-    /// Id of the batch.
-    #[arg(value_parser = id)]
-    pub id: u64,
+    /// Name or id of the campaign.
+    #[arg(value_name = "CAMPAIGN")]
+    pub campaign: String,
     /// New name.
     #[arg(long)]
     pub name: Option<String>,
     /// New text of a draft, or `-` for standard input.
-    #[arg(long, group = "text")]
+    #[arg(long)]
     pub content: Option<String>,
-    /// Id of a template to use instead of --content.
-    #[arg(long, value_name = "ID", group = "text")]
-    pub template: Option<u64>,
-    /// Name of a template that WhatsApp approved, to use instead of --content.
-    #[arg(long, value_name = "NAME", group = "text")]
-    pub channel_template: Option<String>,
-    /// Language of the approved template, if it has several.
-    #[arg(long, requires = "channel_template")]
+    /// Template or saved text to send.
+    #[command(flatten)]
+    pub template: TemplateChoice,
+    /// Language of the template, such as en_US. Required if the template exists in several
+    /// languages.
+    #[arg(long, requires = "any_template")]
     pub language: Option<String>,
-    /// Parameter of the approved template, such as 1={{name}}. Repeat it for all its parameters.
-    #[arg(long = "parameter", value_name = "KEY=VALUE", requires = "channel_template",
+    /// Value for a variable of the template, such as 1={{name}}. Repeat the option for every
+    /// variable.
+    #[arg(long = "parameter", value_name = "KEY=VALUE", requires = "any_template",
           value_parser = pair)]
     pub parameters: Vec<(String, String)>,
     /// JSON file with the parameters in Meta's format, instead of --parameter.
-    #[arg(long, value_name = "FILE", requires = "channel_template", value_parser = input::named_json_file())]
+    #[arg(long, value_name = "FILE", requires = "any_template", value_parser = input::named_json_file())]
     pub components: Option<Value>,
-    /// Send spaces instead of line breaks in cells, which approved templates do not allow.
-    #[arg(long, requires = "channel_template")]
+    /// Replace line breaks in the list's cells with spaces. Meta does not allow line breaks in the
+    /// parameters of a template.
+    #[arg(long, requires = "any_template")]
     pub replace_line_breaks: bool,
-    /// File for the new text or template: a path, the id of a stored file, or a URL.
+    /// File to send with the new text or template: a path, the id of an uploaded file, or a URL.
     #[arg(long, value_name = "FILE|ID|URL", requires = "text")]
     pub media: Option<String>,
     /// New people and exclusions of a draft, which replace all that it has.
@@ -68,26 +70,33 @@ pub struct SetArgs {
 }
 
 pub(super) async fn run(client: &NodeClient, args: SetArgs, json: bool) -> Result<()> {
+    args.template.refuse_for_saved_text(&[
+        ("--language", args.language.is_some()),
+        ("--parameter", !args.parameters.is_empty()),
+        ("--components", args.components.is_some()),
+        ("--replace-line-breaks", args.replace_line_breaks),
+    ])?;
+    let campaign = lookup::campaign(client, &args.campaign).await?;
     let (change, replacement) = (change(&args), Box::pin(replacement(client, &args)).await?);
     ensure!(
         !change.is_empty() || !replacement.is_empty(),
         UsageError("name what to change, such as --rate 600/min".to_owned())
     );
     if replacement.is_empty() {
-        return super::show(client, UpdateBatch::call(args.id, change), json).await;
+        return super::show(client, UpdateBatch::call(campaign, change), json).await;
     }
     // The replacement comes first: an earlier start time must not send the old text.
     let replaced = client
-        .call(ReplaceBatch::call(args.id, replacement))
+        .call(ReplaceBatch::call(campaign, replacement))
         .await?;
     let id = replaced.data.batch.id;
-    eprintln!("batch {id} has taken the place of batch {}", args.id);
+    eprintln!("campaign {id} replaces campaign {campaign}");
     output::warnings(&replaced);
     if change.is_empty() {
         return Ok(output::print_reply(&replaced, json, screen::text)?);
     }
     let changed = super::show(client, UpdateBatch::call(id, change), json).await;
-    changed.with_context(|| format!("set the other options again: zajil batch set {id}"))
+    changed.with_context(|| format!("set the other options again: zajil campaign update {id}"))
 }
 
 fn change(args: &SetArgs) -> Fields<BatchChange> {
@@ -112,7 +121,7 @@ fn change(args: &SetArgs) -> Fields<BatchChange> {
 }
 
 async fn replacement(client: &NodeClient, args: &SetArgs) -> Result<Fields<BatchReplacement>> {
-    let template = args.channel_template.as_ref().map(|name| {
+    let template = args.template.name().map(|name| {
         BatchTemplate::fields()
             .name(name)
             .language(&args.language)
@@ -126,7 +135,7 @@ async fn replacement(client: &NodeClient, args: &SetArgs) -> Result<Fields<Batch
     };
     let body = BatchReplacement::fields()
         .content(args.content.clone().map(input::text).transpose()?)
-        .template_id(args.template)
+        .template_id(args.template.saved_text())
         .channel_template(template)
         .media(media)
         .audience(args.audience.taken(client).await?)

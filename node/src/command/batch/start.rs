@@ -1,4 +1,4 @@
-//! `zajil batch start`: starts a draft, and waits while the node counts its people.
+//! `zajil campaign start`: starts a draft, and waits while the node counts its people.
 
 use anyhow::{Context, Result, bail, ensure};
 use tokio::time::{Instant, sleep};
@@ -26,7 +26,7 @@ pub(super) async fn run(
     Ok(output::print_reply(&started, json, screen::text)?)
 }
 
-/// Starts the batch of `zajil batch send`. If it has too many people, seals it all the same, so
+/// Starts the batch of `zajil campaign send`. If it has too many people, seals it all the same, so
 /// that it finishes after a later start.
 pub(super) async fn after_upload(client: &NodeClient, id: u64) -> Result<()> {
     let Err(error) = start(client, id, None).await else {
@@ -37,14 +37,17 @@ pub(super) async fn after_upload(client: &NodeClient, id: u64) -> Result<()> {
         return Err(error);
     }
     client.call(SealBatch::call(id)).await?;
-    Err(error).with_context(|| format!("batch {id} stays a draft for `zajil batch start {id}`"))
+    Err(error).with_context(|| {
+        format!("campaign {id} stays a draft. To start it, run `zajil campaign start {id}`")
+    })
 }
 
 /// A command does not check the version of its node, and one of version 0.4 ignores the fields.
 pub(super) fn ensure_new_node(batch: &BatchSummary) -> Result<()> {
     ensure!(
         batch.audience_mode.is_some(),
-        "this node knows neither --max-people nor --audience-mode: upgrade it; batch {} was not started",
+        "this node knows neither --max-people nor --audience-mode: upgrade it; \
+         campaign {} was not started",
         batch.id
     );
     Ok(())
@@ -63,7 +66,7 @@ async fn start(
     }
     client
         .changes
-        .continue_with(format!("zajil batch show {id}"));
+        .continue_with(format!("zajil campaign show {id}"));
     let (mut checked, began) = (Progress::new(None, "rows checked"), Instant::now());
     while reply.data.batch.state == BatchState::Draft
         && let Some(check) = &reply.data.audience_check
@@ -79,6 +82,6 @@ async fn start(
             start_refusal: Some(cause),
             ..
         } => bail!("{}", cause.message),
-        _ => bail!("another request has stopped the start of batch {id}"),
+        _ => bail!("another request has stopped the start of campaign {id}"),
     }
 }

@@ -1,11 +1,11 @@
-//! `zajil batch test`: sends the message of one row to a few people.
+//! `zajil campaign test`: sends the message of one row to a few people.
 
 use anyhow::Result;
 use clap::Args;
 use zajil_contract::batches::{BatchTest, TestBatch, TestMessage};
 
 use crate::client::{Client, NodeClient};
-use crate::command::id;
+use crate::command::lookup;
 use crate::output::{self, Column, shown};
 
 const COLUMNS: &[Column<TestMessage>] = &[
@@ -13,25 +13,27 @@ const COLUMNS: &[Column<TestMessage>] = &[
     ("to", |test| shown(&test.recipient)),
 ];
 
-/// Options of `zajil batch test`.
+/// Options of `zajil campaign test`.
 #[derive(Args, Debug)]
 pub struct TestArgs {
-    /// Id of the batch.
-    #[arg(value_parser = id)]
-    pub id: u64,
+    /// Name or id of the campaign.
+    #[arg(value_name = "CAMPAIGN")]
+    pub campaign: String,
     /// Up to five phone numbers.
     #[arg(required = true, value_name = "PHONE")]
     pub recipients: Vec<String>,
-    /// Number of the row, from 0 [default: the first].
+    /// Row of the list whose values fill in the message. The first row is 0 [default: the first
+    /// row].
     #[arg(long)]
     pub row: Option<u32>,
 }
 
 pub(super) async fn run(client: &NodeClient, args: TestArgs, json: bool) -> Result<()> {
+    let campaign = lookup::campaign(client, &args.campaign).await?;
     let body = BatchTest::fields()
         .recipients(args.recipients)
         .row(args.row);
-    let messages = client.call(TestBatch::call(args.id, body)).await?;
+    let messages = client.call(TestBatch::call(campaign, body)).await?;
     output::print_table(&messages, COLUMNS, json)?;
     if let Some(TestMessage { message_id, .. }) = messages.data.first() {
         eprintln!("To see whether it arrived: zajil message show {message_id}");

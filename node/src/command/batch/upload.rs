@@ -1,4 +1,4 @@
-//! Uploads the list of `zajil batch send` block by block, and prints the warnings of the upload.
+//! Uploads the list of `zajil campaign send` block by block, and prints the warnings of the upload.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -70,7 +70,7 @@ fn progress(cluster: &ClusterReport) -> Option<String> {
     let running = shown(&node.instances_running);
     Some(match (&cluster.store, node.shards_owned) {
         (StoreKind::Cql, shards @ 1..) => format!("{shards} shards to hand over"),
-        _ => format!("finishing messages in flight, {running} instances running"),
+        _ => format!("finishing messages in flight, {running} numbers running"),
     })
 }
 
@@ -98,7 +98,7 @@ mod tests {
         };
 
         assert_eq!(of("cql", 124), "124 shards to hand over");
-        let last = "finishing messages in flight, 4 instances running";
+        let last = "finishing messages in flight, 4 numbers running";
         assert_eq!([of("cql", 0), of("embedded", 1_024)], [last, last]);
     }
 }

@@ -28,12 +28,12 @@ pub struct InitArgs {
     #[arg(long, value_name = "N", conflicts_with_all = ["nodes", "name"],
           value_parser = clap::value_parser!(u64).range(1..))]
     pub add: Option<u64>,
-    /// Create one folder, DIR/shared, with keys for any number of nodes. DIR can be new, or that of
-    /// an existing cluster.
+    /// Create one folder, DIR/shared, with keys that any number of nodes can share. DIR can be a
+    /// new folder, or the folder of an existing cluster.
     #[arg(long, conflicts_with_all = ["nodes", "add", "secrets_key"])]
     pub shared: bool,
-    /// Create the key that encrypts the secrets of instances, for a cluster that has none yet.
-    /// Certificates do not change.
+    /// Create the key that encrypts access tokens and other secrets, for a cluster that has no such
+    /// key yet. The certificates do not change.
     #[arg(long, conflicts_with_all = ["nodes", "name", "add"])]
     pub secrets_key: bool,
     /// Name of the cluster: a-z, 0-9 and - [default: zajil- and a random number].

@@ -53,11 +53,12 @@ pub(super) fn share(dir: &Path) -> Result<Vec<PathBuf>> {
 /// Returns the instructions to print after a key was created.
 pub(super) fn next_steps(dir: &Path, folders: &[PathBuf]) -> String {
     let mut text = format!(
-        "The key for secrets of instances is {dir}/{FILE_NAME}.\nNext:\n  \
+        "The key for secrets of numbers is {dir}/{FILE_NAME}.\nNext:\n  \
           1. Copy it to the folder that `cluster.keys` names on every node. Only the user that runs zajil may \
           read it.\n  \
          2. Restart the nodes one after the other.\n  \
-         3. Keep a copy: backups do not contain it, and without it the access tokens of instances are lost.\n",
+         3. Keep a copy: backups do not contain it, and without it the access tokens \
+         of numbers are lost.\n",
         dir = dir.display()
     );
     if !folders.is_empty() {

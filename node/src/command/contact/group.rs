@@ -11,6 +11,7 @@ use zajil_contract::contacts::{
 use zajil_contract::route::Fields;
 
 use crate::client::{Client, NodeClient};
+use crate::command::examples;
 use crate::output::{self, Column, shown};
 
 const COLUMNS: &[Column<ContactGroup>] = &[
@@ -28,14 +29,16 @@ const CHANGE_COLUMNS: &[Column<MembersChanged>] = &[
 /// Subcommands of `zajil contact group`.
 #[derive(Debug, Subcommand)]
 pub enum GroupAction {
-    /// List the groups that have a name, with their sizes.
+    /// List the named groups, and how many contacts each has.
+    #[command(after_help = examples(&["zajil contact group list"]))]
     List,
     /// Create a group.
+    #[command(after_help = examples(&["zajil contact group create Regulars"]))]
     Create {
-        /// Its name.
+        /// Name of the group.
         name: String,
     },
-    /// Rename a group, or name an id that contacts have already.
+    /// Rename a group, or give a name to a group that has only an id so far.
     Rename {
         /// Name or id of the group.
         #[arg(allow_negative_numbers = true)]
@@ -43,17 +46,22 @@ pub enum GroupAction {
         /// New name.
         name: String,
     },
-    /// Add contacts to a group. They stay in their other groups.
+    /// Add contacts to a group. They also stay in their other groups.
+    #[command(after_help = examples(&[
+        "zajil contact group add Regulars +966501234567 +966507654321",
+    ]))]
     Add(Members),
-    /// Remove contacts from a group. They stay contacts.
+    /// Remove contacts from a group. The contacts themselves are not deleted.
+    #[command(after_help = examples(&["zajil contact group remove Regulars +966501234567"]))]
     Remove(Members),
-    /// Remove all contacts from a group. They stay contacts.
+    /// Remove all contacts from a group. The contacts themselves are not deleted.
     Clear {
         /// Name or id of the group.
         #[arg(allow_negative_numbers = true)]
         group: String,
     },
-    /// Delete the name of a group. Its contacts stay in it, unless you clear it first.
+    /// Delete the name of a group. The group keeps its id and its members, unless you clear it
+    /// first.
     Delete {
         /// Name or id of the group.
         #[arg(allow_negative_numbers = true)]
@@ -68,12 +76,13 @@ pub struct Members {
     #[arg(allow_negative_numbers = true)]
     group: String,
     /// Phone numbers of up to 1,000 contacts.
-    #[arg(required_unless_present = "ids")]
+    #[arg(required_unless_present = "ids", value_name = "PHONE")]
     numbers: Vec<String>,
     /// Id of a contact. Can be repeated.
     #[arg(long = "id", value_name = "ID", value_parser = crate::command::id)]
     ids: Vec<u64>,
-    /// Country of phone numbers without a country code, such as SA [default: that of the account].
+    /// Country to assume for phone numbers without a country code, such as SA [default: the
+    /// account's country].
     #[arg(long)]
     country: Option<String>,
 }
@@ -142,7 +151,7 @@ fn print_change(reply: &Reply<MembersChanged>, json: bool) -> Result<()> {
     let unknown = reply.data.not_found.len();
     ensure!(
         unknown == 0,
-        "ids and numbers that no contact has: {unknown}. See `zajil contact list`"
+        "{unknown} of these ids and phone numbers belong to no contact: see `zajil contact list`"
     );
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! `zajil instance check`: reports what an instance lacks, with remedies.
+//! `zajil number check`: reports what an instance lacks, with remedies.
 
 use anyhow::{Result, ensure};
 use zajil_contract::instances::{CheckInstance, InstanceCheck};

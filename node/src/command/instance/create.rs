@@ -1,48 +1,76 @@
-//! `zajil instance create`: creates an instance.
+//! `zajil number create`: creates an instance.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use anyhow::Result;
 use clap::Args;
-use zajil_contract::instances::{NewInstance, PacingFields, Rate};
+use zajil_contract::instances::{CreateInstance, GetInstance, NewInstance, PacingFields, Rate};
 use zajil_contract::route::Fields;
+use zajil_contract::words::ConnectionStatus;
 
-use super::{fields, pair, secrets};
+use super::{fields, pair, screen, secrets};
+use crate::client::{Client, NodeClient};
 use crate::command::rate;
-use crate::input;
+use crate::{input, output};
 
-/// Options of `zajil instance create`.
+/// Pauses between looks at a new number. They are few, because a number may never connect.
+const CONNECT_PAUSES_MS: [u64; 4] = [50, 200, 500, 1_000];
+
+/// Options of `zajil number create`.
 #[derive(Args, Debug)]
 pub struct CreateArgs {
-    /// Name of the instance. At least one character must not be a digit.
+    /// Name that you choose for the number, such as shop. It cannot consist of digits only.
     pub name: String,
-    /// Connection to WhatsApp: `simulator`, `cloud` for Meta's Cloud API, or `web` for a linked phone.
+    /// How the number connects to WhatsApp: `cloud` for Meta's Cloud API, `web` for a linked phone,
+    /// or `simulator` for tests.
     #[arg(long, default_value = "simulator", value_name = "NAME")]
     pub transport: String,
-    /// Setting of the transport, such as phone_number_id=123. Can be repeated.
+    /// Option of the connection, such as phone_number_id=123. Can be repeated.
     #[arg(long = "option", value_name = "KEY=VALUE", value_parser = pair)]
     pub options: Vec<(String, String)>,
-    /// Secret of the transport, from a file (KEY=@FILE), or from a prompt or standard input
-    /// (KEY=-). Can be repeated.
+    /// Secret of the connection, such as the access token. KEY=@FILE reads the value from a file,
+    /// and KEY=- from a prompt or standard input. Can be repeated.
     #[arg(long = "secret", value_name = "KEY=@FILE", value_parser = secrets::pair)]
     pub secrets: Vec<(String, String)>,
-    /// Maximum rate, such as 10/s, 12/min or 500/h [default: that of the transport].
+    /// Maximum sending rate, such as 10/s, 12/min or 500/h [default: depends on the transport].
     #[arg(long, value_parser = rate::parse)]
     pub rate: Option<Rate>,
     /// Address of a `zajil simulator` [default: a simulator inside the node].
     #[arg(long, value_name = "HOST:PORT")]
     pub address: Option<String>,
-    /// Script file for the simulator inside the node, or `-` for standard input.
+    /// File that defines how the simulator inside the node behaves, or `-` for standard input.
     #[arg(long, value_name = "FILE", conflicts_with = "address")]
     pub script: Option<PathBuf>,
-    /// Accept messages even while the instance is logged out or banned.
+    /// Accept and queue messages even while the number is logged out or banned.
     #[arg(long)]
     pub queue_while_disconnected: bool,
 }
 
+pub(super) async fn run(client: &NodeClient, args: CreateArgs, json: bool) -> Result<()> {
+    let created = client.call(CreateInstance::call(request(args)?)).await?;
+    output::warnings(&created);
+    if json {
+        return Ok(output::print_json(&created.json())?);
+    }
+    // A healthy number connects within moments. Until then, its screen says that it cannot send.
+    let mut number = created.data;
+    for pause in CONNECT_PAUSES_MS {
+        if number.connection_status != ConnectionStatus::Connecting {
+            break;
+        }
+        tokio::time::sleep(Duration::from_millis(pause)).await;
+        let Ok(reply) = client.call(GetInstance::call(number.id.to_string())).await else {
+            break;
+        };
+        number = reply.data;
+    }
+    Ok(output::print(&screen::text(&number))?)
+}
+
 /// Returns the body of the request that creates the instance.
-pub(super) fn request(create: CreateArgs) -> Result<Fields<NewInstance<'static>>> {
+fn request(create: CreateArgs) -> Result<Fields<NewInstance<'static>>> {
     let script = create.script.as_deref().map(input::read_file);
     let mut settings = BTreeMap::from_iter(create.options);
     for (key, value) in [("address", create.address), ("script", script.transpose()?)] {

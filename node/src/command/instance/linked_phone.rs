@@ -1,4 +1,4 @@
-//! Subcommands of `zajil instance` for linked phones.
+//! Subcommands of `zajil number` for linked phones.
 
 use anyhow::Result;
 use clap::Subcommand;
@@ -9,6 +9,7 @@ use zajil_contract::linked_phones::{
 
 use super::{Named, pair, show};
 use crate::client::{Client, NodeClient};
+use crate::command::examples;
 use crate::output::{self, Column, shown};
 
 const GROUPS: &[Column<Group>] = &[
@@ -33,30 +34,37 @@ const NUMBERS: &[Column<CheckedNumber>] = &[
 /// Subcommands for linked phones.
 #[derive(Debug, Subcommand)]
 pub enum PhoneAction {
-    /// Link a phone by QR code. Exits with 0 only if it is linked. With --json, prints a line for
-    /// each code.
+    /// Link a phone to a number by scanning a QR code.
+    ///
+    /// The exit code is 0 only if the phone was linked. With --json, the command prints one line
+    /// for each QR code.
+    #[command(after_help = examples(&["zajil number pair shop"]))]
     Pair {
-        /// Id or name of the instance.
+        /// Name or id of the number.
+        #[arg(value_name = "NAME")]
         instance: String,
-        /// The number that the phone must have.
-        #[arg(long)]
+        /// Accept only a phone that has this phone number.
+        #[arg(long, value_name = "PHONE")]
         number: Option<String>,
     },
     /// Unlink the phone, and delete the keys of its session.
     Logout(Named),
-    /// List the groups of a linked phone, or the members of one.
+    /// List the WhatsApp groups of a linked phone, or the members of one group.
     Groups {
-        /// Id or name of the instance.
+        /// Name or id of the number.
+        #[arg(value_name = "NAME")]
         instance: String,
         /// Id of a group, such as 120363000000000001@g.us.
         group: Option<String>,
     },
-    /// Ask a linked phone whether numbers are on WhatsApp: 50 at once, 500 a day.
+    /// Check through a linked phone whether phone numbers use WhatsApp. You can check 50 at once,
+    /// and 500 a day.
     CheckNumbers {
-        /// Id or name of the instance.
+        /// Name or id of the number.
+        #[arg(value_name = "NAME")]
         instance: String,
         /// Phone numbers, such as +966501234567.
-        #[arg(required = true)]
+        #[arg(required = true, value_name = "PHONE")]
         numbers: Vec<String>,
     },
 }

@@ -1,4 +1,4 @@
-//! `zajil instance pair`: draws the QR codes of a pairing until a phone is linked.
+//! `zajil number pair`: draws the QR codes of a pairing until a phone is linked.
 
 use std::io;
 use std::time::Duration;
@@ -48,7 +48,7 @@ pub(super) async fn run(
         reply = match next {
             Err(error) if error.code() == ErrorCode::NotFound => {
                 bail!(
-                    "the pairing was interrupted by a restart or a move of the instance: pair again"
+                    "the pairing was interrupted by a restart or a move of the number: pair again"
                 )
             }
             next => next?,

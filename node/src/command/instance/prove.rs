@@ -1,4 +1,4 @@
-//! `zajil instance prove`: tries Zajil's assumptions about a channel, with the user's own phone.
+//! `zajil number prove`: tries Zajil's assumptions about a channel, with the user's own phone.
 //!
 //! Messages and templates take the ordinary routes. Meanwhile the nodes record the shapes of Meta's
 //! answers, and each assumption is judged by its own, so that one difference is reported once.
@@ -40,24 +40,27 @@ const WITH_LINKED_PHONE: &str = "
   - ask you for a reply, a photo and a vote, which Zajil stores like any inbound message
   - ask you to send STOP, which opts you out until you send START";
 
-/// Options of `zajil instance prove`.
+/// Options of `zajil number prove`.
 #[derive(Args, Debug)]
 pub struct ProveArgs {
-    /// Id or name of an instance with Meta's test number, or of a linked phone.
+    /// Name or id of the number to test. It must be Meta's test number or a linked phone.
+    #[arg(value_name = "NAME")]
     instance: String,
-    /// Your own phone number, such as +966501234567. Not that of the instance.
+    /// Your own phone number, such as +966501234567. It must differ from the number that is tested.
     #[arg(long, value_name = "PHONE")]
     to: Phone,
-    /// New file for the report. It has no personal data, and is uploaded nowhere.
+    /// File to create for the report. The report contains no personal data, and is not uploaded
+    /// anywhere.
     #[arg(long, value_name = "FILE", value_parser = input::named_file())]
     report: PathBuf,
-    /// Finish the proof in the report, whose template had to wait for Meta.
+    /// Continue the test in the report file, if it had to stop because Meta was still reviewing its
+    /// template.
     #[arg(long = "continue")]
     continues: bool,
-    /// Longest wait for each answer of Meta or of you.
+    /// How long to wait for each answer from Meta or from you.
     #[arg(long, value_name = "TIME", default_value = "2m", value_parser = duration)]
     wait: Duration,
-    /// Longest wait for Meta's review of the template.
+    /// How long to wait for Meta to review the template.
     #[arg(long, value_name = "TIME", default_value = "2m", value_parser = duration)]
     review_wait: Duration,
     /// Start without asking.
@@ -121,7 +124,7 @@ Meta's test number is free. With any other, Meta may bill these messages."
         )
     };
     session.say(&format!(
-        "With the instance {instance} and your phone {to}, this proof will{plan}\n"
+        "With the number {instance} and your phone {to}, this proof will{plan}\n"
     ));
     if !args.yes {
         ensure!(
@@ -160,7 +163,7 @@ fn summarize(session: &Session<'_>) {
         let (name, instance) = (session.report.template(), &session.args.instance);
         session.say(&format!(
             "The template is not deleted. Repeat the command with --continue in ten minutes, or run
-  zajil template channel delete {name} --instance {instance}"
+  zajil template channel delete {name} --number {instance}"
         ));
     }
 }

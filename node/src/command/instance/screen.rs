@@ -37,7 +37,7 @@ const COLUMNS: &[Column<InstanceDetail>] = &[
     ("pacing", |instance| pacing(&instance.pacing)),
     ("waiting", |instance| match instance.depth.bulk {
         0 => shown(&instance.depth),
-        _ => shown(&instance.depth) + " (bulk includes batches that have not started)",
+        _ => shown(&instance.depth) + " (bulk includes campaigns that have not started)",
     }),
     ("in flight", |instance| shown(&instance.in_flight)),
     ("rate now", |instance| output::pace(instance.rate_now)),
@@ -125,6 +125,11 @@ const COLUMNS: &[Column<InstanceDetail>] = &[
 
 pub(super) fn text(instance: &InstanceDetail) -> String {
     let mut fields = output::fields(instance, COLUMNS);
+    if output::is_terminal() {
+        // Meta posts to this URL. It is not one of the account's webhooks.
+        let titles = fields.iter_mut().filter(|(title, _)| *title == "webhook");
+        titles.for_each(|(title, _)| *title = "callback URL");
+    }
     let earlier = instance.channel_warnings.iter().flatten().skip(1);
     fields.extend(earlier.map(|warning| ("warning before", shown(&warning.message))));
     output::aligned(&fields)

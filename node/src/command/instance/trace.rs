@@ -1,4 +1,4 @@
-//! `zajil instance trace`: prints what an instance and its channel exchange, without personal data.
+//! `zajil number trace`: prints what an instance and its channel exchange, without personal data.
 
 use std::time::Duration;
 
@@ -17,10 +17,11 @@ use crate::output;
 /// Lines have the time of their poll, in seconds.
 const POLL: Duration = Duration::from_millis(500);
 
-/// Options of `zajil instance trace`.
+/// Options of `zajil number trace`.
 #[derive(Args, Debug)]
 pub struct TraceArgs {
-    /// Id or name of the instance.
+    /// Name or id of the number.
+    #[arg(value_name = "NAME")]
     instance: String,
     /// How long to trace.
     #[arg(long = "for", value_name = "TIME", default_value = "10m", value_parser = duration)]

@@ -47,17 +47,19 @@ const SHOWN_REFUSALS: usize = 100;
 pub struct ImportFile {
     /// List with a header row: CSV, JSON lines or a workbook, or `-` for standard input.
     pub file: PathBuf,
-    /// Column with the phone numbers [default: the only one with a usual name].
+    /// Column that contains the phone numbers [default: the column with a usual name, such as
+    /// phone].
     #[arg(long = "column", value_name = "NAME")]
     pub recipient_column: Option<String>,
-    /// Worksheet to read. Required if several have phone numbers.
+    /// Worksheet to read. Required if several worksheets contain phone numbers.
     #[arg(long, value_name = "NAME")]
     pub worksheet: Option<String>,
-    /// Hidden and filtered rows of a workbook [default: include for opt-outs, skip for contacts].
+    /// Whether to import the hidden and filtered rows of a workbook [default: include for opt-outs,
+    /// skip for contacts].
     #[arg(long, value_name = "CHOICE")]
     pub hidden_rows: Option<HiddenRows>,
-    /// Take only the rows that have this value in a column. Can be repeated. `COLUMN=*` takes every
-    /// row, whatever the column says about consent.
+    /// Use only the rows that have this value in this column, such as Consent=yes. Can be repeated.
+    /// `COLUMN=*` uses every row, even if the column says that a person has not consented.
     #[arg(long, value_name = "COLUMN=VALUE")]
     pub only: Vec<String>,
 }

@@ -9,7 +9,7 @@ use zajil_model::time::{Clock, Timestamp};
 
 use crate::client::{Client, NodeClient, entries};
 use crate::clock::SystemClock;
-use crate::command::{duration, explain_instances, id, utc_day};
+use crate::command::{duration, explain_instances, lookup, utc_day};
 use crate::output::{self, Column, shown, shown_time};
 
 const COLUMNS: &[Column<MessageSummary>] = &[
@@ -27,24 +27,25 @@ const COLUMNS: &[Column<MessageSummary>] = &[
 /// Options of `zajil message list`.
 #[derive(Args, Debug)]
 pub struct ListArgs {
-    /// Show only messages of this instance, by id or name.
-    #[arg(long)]
+    /// Show only messages from this number. Give its name or id.
+    #[arg(long = "number", alias = "instance", value_name = "NAME")]
     pub instance: Option<String>,
-    /// Show only messages with this status.
+    /// Show only messages with this status, such as failed.
     #[arg(long)]
     pub status: Option<String>,
-    /// Show only messages of this batch or bulk request.
-    #[arg(long, value_name = "ID", value_parser = id)]
-    pub batch: Option<u64>,
-    /// Show only messages to this phone number or user id. Without --from, covers the last
-    /// 7 days.
-    #[arg(long, value_name = "NUMBER")]
+    /// Show only messages of this campaign, or of the bulk request with this id.
+    #[arg(long = "campaign", alias = "batch", value_name = "NAME|ID")]
+    pub batch: Option<String>,
+    /// Show only messages to this phone number or WhatsApp user id. Unless you give --from, the
+    /// last 7 days are searched.
+    #[arg(long, value_name = "PHONE")]
     pub recipient: Option<String>,
-    /// Country of a --recipient without a country code, such as SA [default: that of the account].
+    /// Country to assume if --recipient has no country code, such as SA [default: the account's
+    /// country].
     #[arg(long, requires = "recipient")]
     pub country: Option<String>,
-    /// Show only messages with this reference of yours. Without --from, covers the last 7
-    /// days.
+    /// Show only messages that you sent with this --client-ref. Unless you give --from, the last 7
+    /// days are searched.
     #[arg(long, value_name = "REFERENCE")]
     pub client_ref: Option<String>,
     /// Show only messages that were created within this time, such as 30m or 2h.
@@ -67,17 +68,21 @@ pub(super) async fn run(client: &NodeClient, args: ListArgs, json: bool) -> Resu
         Some(begin) => Some(utc_day(begin)?),
         None => args.from,
     };
+    let campaign = match &args.batch {
+        Some(named) => Some(lookup::campaign(client, named).await?),
+        None => None,
+    };
     let call = ListMessages::call()
         .instance(args.instance)
         .status(args.status)
-        .batch_id(args.batch)
+        .batch_id(campaign)
         .recipient(args.recipient)
         .country(args.country)
         .client_ref(args.client_ref)
         .from(from)
         .to(args.to);
     let messages = client.list(call, args.limit as usize).await;
-    let messages = messages.map_err(|error| explain_instances(error, "instance", "--instance"))?;
+    let messages = messages.map_err(|error| explain_instances(error, "instance", "--number"))?;
     let (rows, values): (Vec<_>, Vec<_>) = entries(messages)
         .filter(|message| is_since(begin, &message.data))
         .map(|message| (message.data, message.json))

@@ -1,11 +1,15 @@
 //! `zajil message replies`: lists inbound messages.
 
+use std::time::Duration;
+
 use anyhow::Result;
 use clap::Args;
 use zajil_contract::inbound::{Inbound, ListInbound};
+use zajil_model::time::Clock;
 
-use crate::client::{Client, NodeClient};
-use crate::command::explain_instances;
+use crate::client::{Client, NodeClient, entries};
+use crate::clock::SystemClock;
+use crate::command::{duration, explain_instances, utc_day};
 use crate::output::{self, Column, shown, shown_time};
 
 const COLUMNS: &[Column<Inbound>] = &[
@@ -29,13 +33,17 @@ const COLUMNS: &[Column<Inbound>] = &[
 /// Options of `zajil message replies`. `zajil person show` has those of one person.
 #[derive(Args, Debug)]
 pub struct RepliesArgs {
-    /// Show only messages to this instance, by id or name.
-    #[arg(long)]
+    /// Show only replies to this number. Give its name or id.
+    #[arg(long = "number", alias = "instance", value_name = "NAME")]
     instance: Option<String>,
-    /// Show only messages from this UTC day on, such as 2026-08-21 [default: the last 7 days].
+    /// Show only replies that arrived within this time, such as 30m or 2h.
+    #[arg(long, value_name = "TIME", value_parser = duration, conflicts_with_all = ["from", "to"])]
+    since: Option<Duration>,
+    /// Show only replies that arrived on this UTC day or later, such as 2026-08-21 [default: 7 days
+    /// ago].
     #[arg(long, value_name = "DAY")]
     from: Option<String>,
-    /// Show only messages from before this UTC day.
+    /// Show only replies that arrived before this UTC day.
     #[arg(long, value_name = "DAY")]
     to: Option<String>,
     /// Maximum number of messages.
@@ -44,11 +52,18 @@ pub struct RepliesArgs {
 }
 
 pub(super) async fn run(client: &NodeClient, args: RepliesArgs, json: bool) -> Result<()> {
+    let begin = args.since.map(|time| SystemClock::new().now() - time);
     let call = ListInbound::call()
         .instance(args.instance)
-        .from(args.from)
+        .from(begin.map(utc_day).transpose()?.or(args.from))
         .to(args.to);
     let replies = client.list(call, args.limit as usize).await;
-    let replies = replies.map_err(|error| explain_instances(error, "instance", "--instance"))?;
-    Ok(output::print_table(&replies, COLUMNS, json)?)
+    let replies = replies.map_err(|error| explain_instances(error, "instance", "--number"))?;
+    // The API filters by whole days, so it also returns the older replies of the first day.
+    let (rows, values): (Vec<_>, Vec<_>) = entries(replies)
+        .filter(|reply| begin.is_none_or(|begin| reply.data.received_at.0 >= begin))
+        .map(|reply| (reply.data, reply.json))
+        .unzip();
+    let text = output::table(&rows, COLUMNS);
+    Ok(output::print_either(&values.into(), &text, json)?)
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use clap::Args;
 use zajil_contract::route::{Call, JsonRoute};
 use zajil_contract::sends::{
@@ -15,48 +15,53 @@ use crate::client::{Client, NodeClient};
 use crate::command::explain_instances;
 use crate::command::instance::pair;
 use crate::command::media::choice::{Choice, KINDS};
+use crate::command::template::choice::TemplateChoice;
+use crate::exit::UsageError;
 use crate::{input, output};
 
 /// Options of `zajil message send`.
 #[derive(Args, Debug)]
 pub struct SendArgs {
-    /// Instance that sends the message, by id or name.
-    #[arg(long)]
+    /// Name or id of the number that sends the message.
+    #[arg(long = "number", alias = "instance", value_name = "NAME")]
     instance: String,
-    /// Phone number of the recipient, such as +966501234567, or the id of a group.
+    /// Phone number of the recipient, such as +966501234567, or the id of a WhatsApp group.
     recipient: String,
     /// Text of the message, or caption of the file. `-` reads it from standard input.
-    #[arg(required_unless_present_any = ["media", "channel_template"])]
+    #[arg(required_unless_present_any = ["media", "template", "channel_template"])]
+    #[arg(conflicts_with_all = ["template", "channel_template"])]
     content: Option<String>,
-    /// File to send: a path, `-` for standard input, the id of a stored file, or a URL.
+    /// File to send: a path, `-` for standard input, the id of an uploaded file, or a URL. With a
+    /// template, the file goes into the template's header.
     #[arg(long, value_name = "FILE|ID|URL")]
     media: Option<String>,
-    /// How WhatsApp shows the file [default: by its content].
+    /// How WhatsApp shows the file [default: chosen from the file's content].
     #[arg(long, value_name = "TYPE", requires = "media", value_parser = KINDS)]
     media_type: Option<String>,
-    /// Country of a phone number without a country code, such as SA [default: that of the
-    /// account].
+    /// Country to assume if the phone number has no country code, such as SA [default: the
+    /// account's country].
     #[arg(long)]
     country: Option<String>,
-    /// Name of a template that WhatsApp approved. --media fills its header.
-    #[arg(long, value_name = "NAME", conflicts_with_all = ["content", "link_preview"])]
-    channel_template: Option<String>,
-    /// Language of the approved template, if it has several.
-    #[arg(long, requires = "channel_template")]
+    /// Template or saved text to send.
+    #[command(flatten)]
+    template: TemplateChoice,
+    /// Language of the template, such as en_US. Required if the template exists in several
+    /// languages.
+    #[arg(long, requires = "any_template")]
     language: Option<String>,
-    /// Parameter of the approved template, such as 1=Monday. Can be repeated.
-    #[arg(long = "parameter", value_name = "KEY=VALUE", requires = "channel_template", value_parser = pair)]
+    /// Value for a variable of the template or saved text, such as 1=Monday. Can be repeated.
+    #[arg(long = "parameter", value_name = "KEY=VALUE", requires = "any_template", value_parser = pair)]
     parameters: Vec<(String, String)>,
     /// Show a preview of the first link in the text.
-    #[arg(long, conflicts_with = "media")]
+    #[arg(long, conflicts_with_all = ["media", "channel_template"])]
     link_preview: bool,
-    /// Send with high priority.
+    /// Send the message before waiting messages of normal priority, for example a login code.
     #[arg(long)]
     high: bool,
     /// Earliest time to send the message (RFC 3339).
     #[arg(long, value_name = "TIME")]
     send_at: Option<String>,
-    /// Your reference for the message.
+    /// Your own reference for the message, such as an order number. You can search for it later.
     #[arg(long)]
     client_ref: Option<String>,
 }
@@ -75,13 +80,21 @@ macro_rules! addressed {
 }
 
 pub(super) async fn run(client: &NodeClient, args: SendArgs, json: bool) -> Result<()> {
+    args.template.refuse_for_saved_text(&[
+        ("--language", args.language.is_some()),
+        ("--media", args.media.is_some()),
+    ])?;
+    ensure!(
+        !args.link_preview || args.template.name().is_none(),
+        UsageError("--link-preview works only for a text, not for a template".to_owned())
+    );
     input::ensure_one_stdin(&[args.content.as_deref(), args.media.as_deref()])?;
     let content = args.content.map(input::text).transpose()?;
     let media = match &args.media {
         Some(media) => Some(Choice::new(client, media, args.media_type.as_deref()).await?),
         None => None,
     };
-    if let Some(name) = args.channel_template {
+    if let Some(name) = args.template.name() {
         let mut parameters = BTreeMap::from_iter(args.parameters);
         let header = media.and_then(|file| file.link.or(file.id.map(|id| id.to_string())));
         parameters.extend(header.map(|file| ("header".to_owned(), file)));
@@ -99,6 +112,10 @@ pub(super) async fn run(client: &NodeClient, args: SendArgs, json: bool) -> Resu
         send(client, SendMedia::call(body), json).await
     } else {
         let body = addressed!(TextRequest, args)
+            .given(args.template.saved_text(), |body, id| {
+                body.template_id(id)
+                    .template_variables(BTreeMap::from_iter(args.parameters))
+            })
             .content(content)
             .link_preview(args.link_preview.then_some(true));
         send(client, SendMessage::call(body), json).await
@@ -111,7 +128,7 @@ async fn send<R: JsonRoute<Data: Into<SentShort>>>(
     json: bool,
 ) -> Result<()> {
     let sent = client.call(call).await;
-    let sent = sent.map_err(|error| explain_instances(error, "instance", "--instance"))?;
+    let sent = sent.map_err(|error| explain_instances(error, "instance", "--number"))?;
     let (value, text) = (sent.json(), output::record(&sent.data.into(), SENT));
     Ok(output::print_either(&value, &text, json)?)
 }

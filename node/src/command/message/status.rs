@@ -1,4 +1,4 @@
-//! `zajil message status` and `cancel`: show what has become of a message.
+//! `zajil message show` and `cancel`: show what has become of a message.
 
 use anyhow::Result;
 use zajil_contract::messages::{

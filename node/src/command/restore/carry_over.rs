@@ -35,16 +35,17 @@ const COLUMNS: &[Column<CarriedOver>] = &[
 
 #[derive(Args, Debug)]
 pub struct CarryOverArgs {
-    /// The data folder that the restore has replaced. No node may run on it.
+    /// The old data folder, from before the restore. Stop any node that runs on it first.
     #[arg(required_unless_present_any = ["opt_outs", "erasures"])]
     folder: Option<PathBuf>,
-    /// List of people who have opted out, as for `zajil suppression import`.
+    /// File with the people who have opted out, in the same format as for `zajil opt-out import`.
     #[arg(long, value_name = "FILE")]
     opt_outs: Option<PathBuf>,
-    /// List of people to erase, in the same form.
+    /// File with the people whose data must be erased, in the same format as --opt-outs.
     #[arg(long, value_name = "FILE")]
     erasures: Option<PathBuf>,
-    /// Country of phone numbers without a country code, such as SA [default: that of the account].
+    /// Country to assume for phone numbers without a country code, such as SA [default: the
+    /// account's country].
     #[arg(long)]
     country: Option<String>,
     /// Node to connect to.

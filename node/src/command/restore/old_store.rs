@@ -112,7 +112,7 @@ async fn everything(
     if total.lost > 0 {
         output::warning(&format!(
             "{} later messages are damaged or have ids that are in use, and are left out; people \
-             may have got them, so upload no rows again to their batches: {}",
+             may have received them, so do not upload the rows of their campaigns again: {}",
             total.lost,
             output::shown(&Vec::from_iter(total.lost_from.iter().copied()))
         ));
@@ -120,8 +120,9 @@ async fn everything(
     // Only the operator can tell an earlier copy from the folder on which the node ran last.
     if let Some(at) = old.last_attempt.filter(|_| old.waiting > 0) {
         output::warning(&format!(
-            "messages that still wait in this folder: {}; the last one left at {}; if it is an \
-             earlier copy, restore again without it, or they may arrive twice",
+            "messages that still wait in this folder: {}; its last message was sent at {}. If \
+             the folder is an earlier copy, restore again without it, or these messages may \
+             arrive twice",
             old.waiting,
             shown_time(ApiTime(at))
         ));
@@ -129,14 +130,15 @@ async fn everything(
     if let Some(error) = old.damage.first() {
         bail!(
             "a part of the folder cannot be read ({error}), and the rest is carried over; \
-             `zajil restore release --yes` treats what is open like a restore without the folder"
+             `zajil restore release --yes` treats the unreadable part as if you did not have the \
+             folder"
         );
     }
     note(client, OUTCOMES_SOURCE, true).await?;
     let dependent = batches_with_groups(&**store).await?;
     if !dependent.is_empty() {
         output::warning(&format!(
-            "contacts are as in the backup, and these batches check their groups after the \
+            "contacts are as in the backup, and these campaigns check their groups after the \
              release: {}; repeat your later imports and removals first, or they will skip people \
              who have joined since, and write to people who were excluded since",
             output::shown(&dependent)

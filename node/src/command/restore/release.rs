@@ -30,12 +30,16 @@ const COLUMNS: &[Column<UnconfirmedBatch>] = &[
     }),
 ];
 
-const UNCONFIRMED: &str = "These batches send nothing, and cannot be retried, until you confirm them.\n\
-    Was one started, resumed, cancelled or retried after the backup? After the release:\n  \
-    no:  zajil restore confirm ID..., after you have repeated later changes and pauses\n  \
-    yes: zajil batch cancel ID, unless it has ended. Its rows become unknown.\n";
+const UNCONFIRMED: &str = "These campaigns send nothing, and cannot be retried, \
+    until you confirm them.\n\
+    For each campaign: did anybody start, resume, cancel or retry it after the backup?\n\
+    After the release, do one of the following:\n  \
+    no:  repeat any changes and pauses since the backup, then run `zajil restore confirm ID`\n  \
+    yes: run `zajil campaign cancel ID`, unless it has ended. Its messages become unknown.\n";
 
-const BEFORE_RELEASE: &str = "If the start of a plan fell into the outage, keep its rows BEFORE the release:\n  \
+const BEFORE_RELEASE: &str = "A campaign that was scheduled to start while the node was down \
+    has sent nothing.\n\
+    To send it, run this BEFORE the release:\n  \
     zajil restore confirm ID --resend\n";
 
 #[derive(Args, Debug)]
@@ -43,23 +47,28 @@ pub struct ReleaseArgs {
     /// Node to connect to.
     #[command(flatten)]
     target: NodeOptions,
-    /// Keep the messages that may have left since the backup. Some people get them twice.
+    /// Also send the messages that may have been sent after the backup. Some people then get them
+    /// twice.
     #[arg(long)]
     resend: bool,
-    /// Only show what the same command would do, and the batches that need a confirmation.
+    /// Show what the command would do and which campaigns need a confirmation, without changing
+    /// anything.
     #[arg(long)]
     dry_run: bool,
-    /// Do not ask before --resend, and release even if a carry-over is incomplete.
+    /// Do not ask for confirmation of --resend, and allow sending even if `zajil restore
+    /// carry-over` has not finished.
     #[arg(long, short)]
     yes: bool,
 }
 
 #[derive(Args, Debug)]
 pub struct ConfirmArgs {
-    /// Ids of batches of any account, as `zajil restore release --dry-run` lists them.
+    /// Ids of the campaigns, as `zajil restore release --dry-run` lists them. They can belong to
+    /// any account.
     #[arg(required = true, value_name = "ID")]
     batches: Vec<u64>,
-    /// Before the release: also keep their rows that may have left. Some people get them twice.
+    /// Also send the campaigns' messages that may have been sent after the backup. Some people then
+    /// get them twice. This works only before `zajil restore release`.
     #[arg(long)]
     resend: bool,
     /// Node to connect to.
@@ -99,7 +108,7 @@ pub(super) async fn run(settings: &Settings, args: ReleaseArgs) -> Result<()> {
     if !dry_run {
         let repeated = plan.map_or(state.waiting.messages as u64, |plan| plan.tally.repeated);
         let is_asked = resend && !yes && !target.json && repeated > 0 && input::has_person();
-        let question = format!("Keep {repeated} messages that people may have already?");
+        let question = format!("Send {repeated} messages that people may have received already?");
         ensure!(
             !is_asked || input::confirm(&question)?,
             "nothing was released"
@@ -125,9 +134,9 @@ pub(super) async fn run(settings: &Settings, args: ReleaseArgs) -> Result<()> {
 pub(super) async fn confirm(settings: &Settings, args: ConfirmArgs) -> Result<()> {
     let (client, resend) = (connect(settings, &args.target)?, args.resend);
     for id in &args.batches {
-        let stopped = || format!("stopped at batch {id}; those before it are confirmed");
+        let stopped = || format!("stopped at campaign {id}; those before it are confirmed");
         let batch_id = BatchId::new(*id)
-            .context("no such batch")
+            .context("no such campaign")
             .with_context(stopped)?;
         let body = Fields::of_body(&BatchConfirmation { batch_id, resend });
         client

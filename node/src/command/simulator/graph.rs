@@ -43,9 +43,6 @@ async fn serve(config: GraphConfig) -> Result<()> {
     output::print_line(&format!(
         "start a node: zajil serve --set cloud.base_url=http://{address}"
     ));
-    output::print_line(&format!(
-        "connect an instance: {}",
-        secrets.connect_command()
-    ));
+    output::print_line(&format!("connect a number: {}", secrets.connect_command()));
     until_signal(|shutdown| server.serve(shutdown)).await
 }

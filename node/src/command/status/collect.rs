@@ -78,7 +78,7 @@ async fn node(client: &NodeClient) -> Result<Overview, RequestError> {
             .filter(|batch| !matches!(batch.state, BatchState::Finished | BatchState::Cancelled));
         overview.problems.extend(open.map(|batch| {
             format!(
-                "batch {} sends nothing after a restore: run `zajil restore release --dry-run`",
+                "campaign {} sends nothing after a restore: run `zajil restore release --dry-run`",
                 batch.id
             )
         }));

@@ -14,7 +14,7 @@ const LINKED_PHONE: &str = "web";
 
 /// Hours and a rate are no problems: such a batch ends by itself.
 pub(super) fn of_batch(batch: &BatchSummary) -> Option<String> {
-    (batch.state == BatchState::Paused).then(|| format!("batch {} is paused", batch.id))
+    (batch.state == BatchState::Paused).then(|| format!("campaign {} is paused", batch.id))
 }
 
 /// Returns what is known of every instance, and brings it to the top of the list.
@@ -24,11 +24,14 @@ pub(super) fn of_summary(instance: &InstanceSummary) -> Vec<String> {
             .problems
             .iter()
             .filter_map(|problem| match FaultCause::from(problem.as_str()) {
-                FaultCause::Outage => Some("outage: nothing leaves"),
+                FaultCause::Outage => Some("outage: nothing is sent"),
                 FaultCause::TemplateHeld => Some("messages wait for their template"),
-                FaultCause::CallbacksStopped => Some("callbacks have stopped: no STOP is heard"),
-                FaultCause::NoCallbacks => Some("never had a callback: no STOP is heard"),
-                FaultCause::Failing => Some("nearly all messages fail, or all of a template"),
+                FaultCause::CallbacksStopped => Some(
+                    "callbacks have stopped: STOP replies are \
+                missed",
+                ),
+                FaultCause::NoCallbacks => Some("never had a callback: STOP replies are missed"),
+                FaultCause::Failing => Some("nearly all messages fail, or all with one template"),
                 FaultCause::Newer(_) if problem == WaitCause::CallbackRepeats.as_str() => {
                     Some("marketing waits for repeated callbacks")
                 }

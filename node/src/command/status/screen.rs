@@ -41,7 +41,7 @@ pub(super) fn text(overview: &Overview) -> String {
     text += &table(&overview.instances, INSTANCES, |line| line.account.clone());
     if overview.others > 0 {
         let others = overview.others;
-        text.push_str(&format!("and {others} more: zajil instance list\n"));
+        text.push_str(&format!("and {others} more: zajil number list\n"));
     }
     text += &table(&overview.webhooks, WEBHOOKS, |line| line.account.clone());
     if overview.other_webhooks > 0 {
@@ -125,14 +125,14 @@ mod tests {
         let expected = "\
 ready      yes
 nodes      live 1
-instances  close 1, open 6
+numbers  close 1, open 6
 waiting    120
 today      sent 30
 
-instance  session  waiting  in flight  pace    problems
+number  session  waiting  in flight  pace    problems
 sales     open     120      4          12/min
 support   close    0                           logged out
-and 5 more: zajil instance list
+and 5 more: zajil number list
 
 webhook  URL                       undelivered  failing since  last failure  next attempt
 7        https://example.com/hook  1000+                       500

@@ -1,4 +1,4 @@
-//! `zajil suppression doubtful` and `lift`: opt-outs that only a word such as "Cancel" has caused.
+//! `zajil opt-out doubtful` and `lift`: opt-outs that only a word such as "Cancel" has caused.
 
 use anyhow::Result;
 use clap::Subcommand;
@@ -19,13 +19,15 @@ const COLUMNS: &[Column<DoubtfulOptOut>] = &[
 
 #[derive(Debug, Subcommand)]
 pub enum DoubtfulAction {
-    /// List the opt-outs that only a word such as "Cancel" has caused, the latest first.
+    /// List doubtful opt-outs, newest first. These were caused by a word such as "Cancel", which
+    /// may have meant something else.
     Doubtful {
         /// Maximum number of people.
         #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
         limit: u32,
     },
-    /// Lift a doubtful opt-out: the reply meant something else. A clear STOP stays.
+    /// Remove a doubtful opt-out, because the reply meant something else. An opt-out by a clear
+    /// STOP is not removed.
     Lift(Person),
 }
 

@@ -1,4 +1,4 @@
-//! `zajil suppression possible`, `confirm` and `dismiss`: replies that probably ask to stop.
+//! `zajil opt-out possible`, `confirm` and `dismiss`: replies that probably ask to stop.
 
 use anyhow::Result;
 use clap::{Args, Subcommand};
@@ -9,6 +9,7 @@ use zajil_contract::opt_outs::{
 use zajil_contract::words::OptOutScope;
 
 use crate::client::{Client, NodeClient};
+use crate::command::examples;
 use crate::output::{self, Column, shown, shown_time};
 
 const COLUMNS: &[Column<PossibleOptOut>] = &[
@@ -21,29 +22,35 @@ const COLUMNS: &[Column<PossibleOptOut>] = &[
 
 #[derive(Debug, Subcommand)]
 pub enum PossibleAction {
-    /// List possible opt-outs: replies that probably ask to stop, and wait for your decision.
+    /// List possible opt-outs: replies that probably ask you to stop. Confirm or dismiss each of
+    /// them.
+    #[command(after_help = examples(&["zajil opt-out possible"]))]
     Possible {
-        /// Maximum number of rows. A person has one for each of their addresses.
+        /// Maximum number of rows. A person with both a phone number and a user id has two rows.
         #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
         limit: u32,
     },
-    /// Turn a possible opt-out into the person's own. Only they can lift it.
+    /// Confirm that a reply was a request to stop. After that, only the person can undo the
+    /// opt-out.
+    #[command(after_help = examples(&["zajil opt-out confirm +966501234567"]))]
     Confirm {
         #[command(flatten)]
         person: Person,
-        /// Messages that the person opts out of.
+        /// Which messages to stop: all of them, or only marketing.
         #[arg(long, default_value = "all", value_parser = OptOutScope::WORDS.to_vec())]
         scope: String,
     },
-    /// Dismiss a possible opt-out: the reply did not ask to stop.
+    /// Dismiss a possible opt-out, because the reply was not a request to stop.
+    #[command(after_help = examples(&["zajil opt-out dismiss +966501234567"]))]
     Dismiss(Person),
 }
 
 #[derive(Args, Debug)]
 pub struct Person {
-    /// Phone number or user id.
+    /// Phone number or WhatsApp user id of the person.
     pub(super) recipient: String,
-    /// Country of a phone number without a country code, such as SA [default: that of the account].
+    /// Country to assume if the phone number has no country code, such as SA [default: the
+    /// account's country].
     #[arg(long)]
     pub(super) country: Option<String>,
 }

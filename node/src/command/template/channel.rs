@@ -18,7 +18,7 @@ use super::content::{ContentArgs, Removals};
 use super::special::SpecialArgs;
 use super::stop_buttons::{self, StopButtonAction};
 use crate::client::{Client, NodeClient, entries};
-use crate::command::explain_instances;
+use crate::command::{examples, explain_instances};
 use crate::output::{self, Column, shown};
 
 const LIST_COLUMNS: &[Column<ListedChannelTemplate>] = &[
@@ -34,22 +34,36 @@ const LIST_COLUMNS: &[Column<ListedChannelTemplate>] = &[
 
 #[derive(Args, Debug)]
 pub struct ChannelArgs {
-    /// Show only templates of this instance, by id or name.
-    #[arg(long)]
-    instance: Option<String>,
-    /// Read the templates from WhatsApp before listing them.
-    #[arg(long, requires = "instance")]
-    sync: bool,
+    #[command(flatten)]
+    list: ListArgs,
     #[command(subcommand)]
     action: Option<ChannelAction>,
 }
 
+#[derive(Args, Debug)]
+struct ListArgs {
+    /// Show only the templates of this number. Give its name or id.
+    #[arg(long = "number", alias = "instance", value_name = "NAME")]
+    instance: Option<String>,
+    /// Fetch the latest templates from Meta first. Needs --number.
+    #[arg(long, requires = "instance")]
+    sync: bool,
+}
+
 #[derive(Debug, Subcommand)]
 enum ChannelAction {
-    /// Show a template with its parts and stop buttons, and what to do if it is rejected.
+    /// List Meta's templates, with their status and their parameters.
+    #[command(after_help = examples(&["zajil template channel list --number shop --sync"]))]
+    List(ListArgs),
+    /// Show a template's content and stop buttons. If Meta has rejected it, also show what to do.
+    #[command(after_help = examples(&["zajil template channel show autumn_offer --number shop"]))]
     Show(Named),
-    /// Submit a new template to WhatsApp's review. Needs --language and --category.
-    #[command(visible_alias = "add")]
+    /// Submit a new template to Meta for review. Needs --language and --category.
+    #[command(after_help = examples(&[
+        "zajil template channel create order_update --number shop --language en_US \\\n  \
+         --category utility --body \"Your order {{1}} has shipped.\" --example 1=4711",
+    ]))]
+    #[command(alias = "add")]
     #[command(group(ArgGroup::new("text").args(["body", "components", "library"]).required(true)))]
     Create {
         #[command(flatten)]
@@ -57,21 +71,28 @@ enum ChannelAction {
         #[command(flatten)]
         special: Box<SpecialArgs>,
     },
-    /// Change the named parts of a template, and keep the others. WhatsApp reviews it again.
+    /// Change parts of a template. The other parts stay as they are, and Meta reviews the template
+    /// again.
     ///
-    /// --button replaces all buttons, and --components all parts.
+    /// --button replaces all buttons, and --components replaces the whole content.
+    #[command(after_help = examples(&[
+        r#"zajil template channel edit autumn_offer --number shop --footer "Reply STOP to opt out""#,
+    ]))]
+    #[command(visible_alias = "update")]
     Edit {
         #[command(flatten)]
         draft: Draft,
         #[command(flatten)]
         removals: Removals,
     },
-    /// Declare which quick replies opt a person out.
+    /// Manage stop buttons: the quick reply buttons that opt a person out when they are tapped.
     #[command(subcommand)]
     StopButton(StopButtonAction),
-    /// End the pause of a template, and send the messages that wait for it.
+    /// Unpause a template that Meta has paused, and send the messages that are waiting for it.
     Unpause(Named),
-    /// Delete a template at WhatsApp, for all numbers. Its name stays blocked for 30 days.
+    /// Delete a template at Meta, for all numbers of the business account. Its name cannot be used
+    /// again for 30 days.
+    #[command(after_help = examples(&["zajil template channel delete autumn_offer --number shop"]))]
     Delete(Named),
 }
 
@@ -79,10 +100,11 @@ enum ChannelAction {
 struct Named {
     /// Name of the template, such as spring_sale.
     name: String,
-    /// Instance of the business account, by id or name.
-    #[arg(long)]
+    /// Name or id of a number in the WhatsApp Business account that owns the template.
+    #[arg(long = "number", alias = "instance", value_name = "NAME")]
     instance: String,
-    /// Language such as ar or en_US. An existing template needs it only if it has several.
+    /// Language of the template, such as ar or en_US. For an existing template, it is required only
+    /// if the template exists in several languages.
     #[arg(long)]
     language: Option<String>,
 }
@@ -91,10 +113,10 @@ struct Named {
 struct Draft {
     #[command(flatten)]
     named: Named,
-    /// What the template is for. It decides the price.
+    /// What the template is for. The category decides what Meta charges for a message.
     #[arg(long, value_parser = TemplateCategory::WORDS.to_vec())]
     category: Option<String>,
-    /// Seconds for which Meta tries to deliver a message, such as 300 for a login code.
+    /// How many seconds Meta keeps trying to deliver a message, such as 300 for a login code.
     #[arg(long, value_name = "SECONDS", allow_negative_numbers = true)]
     delivery_ttl: Option<i64>,
     #[command(flatten)]
@@ -120,7 +142,17 @@ macro_rules! drafted {
 
 pub(super) async fn run(client: &NodeClient, args: ChannelArgs, json: bool) -> Result<()> {
     let template = match args.action {
-        None => return list(client, args.instance.as_deref(), args.sync, json).await,
+        None => return list(client, args.list.instance.as_deref(), args.list.sync, json).await,
+        Some(ChannelAction::List(own)) => {
+            let instance = own.instance.or(args.list.instance);
+            return list(
+                client,
+                instance.as_deref(),
+                own.sync || args.list.sync,
+                json,
+            )
+            .await;
+        }
         Some(ChannelAction::Show(named)) => return show(client, &named, json).await,
         Some(ChannelAction::Create { draft, special }) => {
             let content = draft
@@ -156,7 +188,12 @@ impl Named {
     }
 }
 
-async fn list(client: &NodeClient, instance: Option<&str>, sync: bool, json: bool) -> Result<()> {
+pub(super) async fn list(
+    client: &NodeClient,
+    instance: Option<&str>,
+    sync: bool,
+    json: bool,
+) -> Result<()> {
     let templates = if sync {
         let body = SyncTemplates::fields().instance(instance);
         post(client, SyncChannelTemplates::call(body)).await?
@@ -166,7 +203,7 @@ async fn list(client: &NodeClient, instance: Option<&str>, sync: bool, json: boo
             .await?
     };
     if !sync && !json && templates.data.is_empty() {
-        eprintln!("To read them from WhatsApp: zajil template channel --instance NAME --sync");
+        eprintln!("To read them from WhatsApp: zajil template channel list --number NAME --sync");
     }
     Ok(output::print_table(&templates, LIST_COLUMNS, json)?)
 }
@@ -184,8 +221,8 @@ async fn edit(
             || draft.category.is_some()
             || draft.delivery_ttl.is_some()
             || !draft.content.leave_unchanged(&old),
-        "this changes no part: name one, such as --body. `zajil template channel stop-button add` \
-         declares a button without a review"
+        "this changes no part of the template: give an option such as --body. To turn a button \
+         into a stop button without a review, use `zajil template channel stop-button add`"
     );
     let content = draft.content.apply(client, kept).await?;
     let keeps_file = content
@@ -195,7 +232,10 @@ async fn edit(
     let body = drafted!(ChannelTemplateEdit, draft, content);
     let edited = post(client, EditChannelTemplate::call(body)).await;
     if edited.is_err() && keeps_file {
-        output::warning("if Meta refuses the example file of the header, name it with --media");
+        output::warning(
+            "if Meta refuses the example file of the header, give a new file with \
+        --media",
+        );
     }
     edited
 }
@@ -219,7 +259,7 @@ async fn find(client: &NodeClient, named: &Named) -> Result<(ListedChannelTempla
     let mut found = Vec::from_iter(entries(all).filter(|template| is_meant(&template.data)));
     ensure!(
         !found.is_empty(),
-        "there is no such template: `zajil template channel` lists them"
+        "there is no such template: `zajil template channel list` shows the templates"
     );
     ensure!(
         found.len() == 1,
@@ -231,7 +271,7 @@ async fn find(client: &NodeClient, named: &Named) -> Result<(ListedChannelTempla
 
 async fn post<R: JsonRoute>(client: &NodeClient, call: Call<R>) -> Result<Reply<R::Data>> {
     let reply = client.call(call).await;
-    reply.map_err(|error| explain_instances(error, "instance", "--instance"))
+    reply.map_err(|error| explain_instances(error, "instance", "--number"))
 }
 
 fn text(template: &ListedChannelTemplate) -> String {

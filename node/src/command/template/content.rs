@@ -24,23 +24,27 @@ pub(super) struct ContentArgs {
     /// Line above the text, with at most one variable.
     #[arg(long, value_name = "TEXT", conflicts_with = "media")]
     header: Option<String>,
-    /// Example of a picture, video or PDF above the text: a path, or the id of a stored file.
+    /// Example of the picture, video or PDF above the text: a path, or the id of an uploaded file.
     #[arg(long, value_name = "FILE|ID")]
     media: Option<String>,
     /// Line below the text.
     #[arg(long, value_name = "TEXT")]
     footer: Option<String>,
-    /// LABEL for a quick reply, LABEL=URL for a link, LABEL=+NUMBER for a call. Can be repeated.
+    /// Button to add: LABEL is a quick reply, LABEL=URL opens a link, and LABEL=+PHONE starts a
+    /// call. Can be repeated.
     #[arg(long = "button", value_name = "BUTTON")]
     buttons: Vec<String>,
-    /// Quick reply that opts out: LABEL stops marketing, LABEL=all every message. It is added if the
-    /// template lacks it. Without a scope, a declared button keeps its own. Can be repeated.
+    /// Quick reply button that opts the person out. LABEL stops marketing, and LABEL=all stops
+    /// every message. The button is added if the template does not have it. An existing stop button
+    /// keeps its scope unless you give a new one. Can be repeated.
     #[arg(long = "stop-button", value_name = "LABEL[=SCOPE]", value_parser = stop_button)]
     stop_buttons: Vec<(String, Option<String>)>,
-    /// Example of a variable, such as name=Sara, header=May or button.0=4711. Can be repeated.
+    /// Example value of a variable for Meta's review, such as name=Sara, header=May or
+    /// button.0=4711. Can be repeated.
     #[arg(long = "example", value_name = "KEY=VALUE", value_parser = pair)]
     examples: Vec<(String, String)>,
-    /// JSON file with all parts in Meta's format, for other kinds such as carousels.
+    /// JSON file with the whole content in Meta's format. Use it for carousels and other layouts
+    /// that the options above cannot describe.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["body", "header", "media", "footer", "buttons"])]
     components: Option<PathBuf>,
 }

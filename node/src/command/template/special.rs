@@ -7,22 +7,24 @@ use zajil_contract::route::Fields;
 
 #[derive(Args, Debug)]
 pub(super) struct SpecialArgs {
-    /// Take the content from this template of Meta's library, such as delivery_update_1.
+    /// Copy the content from this template in Meta's template library, such as delivery_update_1.
     #[arg(long, value_name = "NAME")]
     library: Option<String>,
-    /// Links and numbers for its buttons: Meta's library_template_button_inputs.
+    /// Links and phone numbers for the buttons of the library template (Meta's field
+    /// library_template_button_inputs).
     #[arg(long, value_name = "JSON", value_parser = json, requires = "library")]
     library_buttons: Option<Value>,
-    /// Its optional sentences: Meta's library_template_body_inputs.
+    /// Optional sentences of the library template (Meta's field library_template_body_inputs).
     #[arg(long, value_name = "JSON", value_parser = json, requires = "library")]
     library_body: Option<Value>,
-    /// Meta's word for a special kind, such as ORDER_STATUS.
+    /// Meta's subcategory for the template, such as ORDER_STATUS.
     #[arg(long, value_name = "WORD")]
     sub_category: Option<String>,
-    /// Meta's word for a special layout, such as ORDER_DETAILS.
+    /// Meta's display format for the template, such as ORDER_DETAILS.
     #[arg(long, value_name = "WORD")]
     display_format: Option<String>,
-    /// What Meta may alter in pictures and texts: its degrees_of_freedom_spec.
+    /// Which changes Meta may make to the pictures and texts (Meta's field
+    /// degrees_of_freedom_spec).
     #[arg(long, value_name = "JSON", value_parser = json)]
     degrees_of_freedom: Option<Value>,
 }

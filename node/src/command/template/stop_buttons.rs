@@ -19,22 +19,29 @@ const COLUMNS: &[Column<DeclaredStopButton>] = &[
 
 #[derive(Debug, Subcommand)]
 pub(super) enum StopButtonAction {
-    /// List the declared stop buttons, also those of edited and deleted templates.
+    /// List all stop buttons, including those of templates that were edited or deleted since.
     List,
-    /// Declare that a quick reply opts out, for all numbers and earlier taps. WhatsApp reviews nothing.
+    /// Make a quick reply button a stop button, so that tapping it opts the person out.
+    ///
+    /// This applies to all numbers, and also to people who tapped the button earlier. Meta does not
+    /// need to review the change.
+    #[command(visible_alias = "create")]
     Add {
         /// Name of the template.
         name: String,
         /// Label of the quick reply.
         label: String,
-        /// Instance that has the template, by id or name.
-        #[arg(long)]
+        /// Name or id of a number that has the template.
+        #[arg(long = "number", alias = "instance", value_name = "NAME")]
         instance: String,
-        /// Messages that a tap stops [default: as declared before, else marketing].
+        /// Which messages a tap stops [default: the button's current scope, or marketing for a new
+        /// stop button].
         #[arg(long, value_parser = OptOutScope::WORDS.to_vec())]
         scope: Option<String>,
     },
-    /// Remove a declaration. A label that is a stop phrase still opts out.
+    /// Make a stop button an ordinary button again. If its label is a stop phrase such as STOP, a
+    /// tap still opts the person out.
+    #[command(visible_alias = "delete")]
     Remove {
         /// Name of the template.
         name: String,

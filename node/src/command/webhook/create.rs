@@ -17,7 +17,8 @@ pub struct CreateArgs {
     // Not named `url`, because the option `--url` selects the node.
     #[arg(value_name = "URL")]
     pub receiver: String,
-    /// Format of the posts: zajil (default), or meta for a program that expects the Cloud API.
+    /// Format of the posts. Use `meta` for a program that expects the webhooks of Meta's Cloud API
+    /// [default: zajil].
     #[arg(long, value_parser = WebhookFormat::WORDS.to_vec())]
     pub format: Option<String>,
     /// Events and headers.

@@ -9,34 +9,41 @@ use crate::command::{explain_instances, secrets};
 /// Events and headers of a webhook.
 #[derive(Args, Debug)]
 pub struct EventOptions {
-    /// Types of events to send, such as message.received. An empty text means all.
+    /// Types of events to post, such as message.received. An empty text selects all types.
     #[arg(long, value_delimiter = ',', value_name = "EVENT,…")]
     pub events: Option<Vec<String>>,
-    /// Instances whose events are sent, by id or name. An empty text means all.
-    #[arg(long, value_delimiter = ',', value_name = "NAME,…")]
+    /// Post only the events of these numbers. Give their names or ids. An empty text selects all
+    /// numbers.
+    #[arg(long = "numbers", alias = "instances")]
+    #[arg(value_delimiter = ',', value_name = "NAME,…")]
     pub instances: Option<Vec<String>>,
-    /// Message statuses to post: each, final (all but `sent`) or none.
+    /// Which status changes of messages to post: `each` of them, only `final` ones (all except
+    /// `sent`), or `none`.
     #[arg(long, value_parser = StatusEvents::WORDS.to_vec(), value_name = "WHICH")]
     pub statuses: Option<String>,
-    /// Leave out the statuses of the messages of batches.
-    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
+    /// Do not post the status changes of campaign messages.
+    #[arg(long = "skip-campaign-statuses", alias = "skip-batch-statuses")]
+    #[arg(value_name = "BOOL", num_args = 0..=1, require_equals = true)]
     #[arg(default_missing_value = "true")]
     pub skip_batch_statuses: Option<bool>,
-    /// For the format meta: also post Meta's other changes, such as echoes, calls and templates.
+    /// With the format `meta`, also post Meta's other notifications, such as message echoes, calls
+    /// and template updates.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
     #[arg(default_missing_value = "true")]
     pub all_changes: Option<bool>,
-    /// For the format meta: send the challenge, with a token from a file (@FILE) or a prompt (-).
+    /// With the format `meta`, send Meta's verification request to the URL, with this token. @FILE
+    /// reads the token from a file, and `-` from a prompt.
     #[arg(long, value_name = "@FILE")]
     pub verify_token: Option<String>,
     /// Post up to this many events at once, from 1 to 100. With more than 1, each body is a list.
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u8).range(1..=100))]
     pub events_per_post: Option<u8>,
-    /// Count the responses 302 and 303 as delivered, as Google Apps Script needs it.
+    /// Treat the responses 302 and 303 as success. Google Apps Script needs this.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
     #[arg(default_missing_value = "true")]
     pub accept_redirects: Option<bool>,
-    /// Header for every post, from a file (NAME=@FILE) or from a prompt (NAME=-). Can be repeated.
+    /// HTTP header to add to every post. NAME=@FILE reads the value from a file, and NAME=- from a
+    /// prompt. Can be repeated.
     #[arg(long = "header", value_name = "NAME=@FILE", value_parser = secrets::pair)]
     pub headers: Vec<(String, String)>,
 }
@@ -65,9 +72,9 @@ macro_rules! with_events {
 
 pub(super) use with_events;
 
-/// Adds a hint about `--instances` to the error of a request that named an unknown instance.
+/// Adds a hint about `--numbers` to the error of a request that named an unknown instance.
 pub(super) fn explain(error: RequestError) -> anyhow::Error {
-    explain_instances(error, "instances", "--instances")
+    explain_instances(error, "instances", "--numbers")
 }
 
 pub(super) fn without_empty(mut texts: Vec<String>) -> Vec<String> {

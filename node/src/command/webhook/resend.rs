@@ -17,7 +17,7 @@ pub struct ResendArgs {
     pub id: u64,
     /// Id of a delivery, as `zajil webhook deliveries` lists it.
     pub delivery: Option<String>,
-    /// Send everything since this time again (RFC 3339), at most the last 7 days.
+    /// Send all events since this time again (RFC 3339). The time must be within the last 7 days.
     #[arg(long, value_name = "TIME", conflicts_with = "delivery")]
     pub since: Option<String>,
 }

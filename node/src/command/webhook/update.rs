@@ -26,7 +26,8 @@ pub struct UpdateArgs {
     /// Remove all headers.
     #[arg(long, conflicts_with = "headers")]
     pub no_headers: bool,
-    /// Enable the webhook. It also gets the events since it was disabled, up to 7 days.
+    /// Enable the webhook. It then also receives the events that it missed while it was disabled,
+    /// for up to 7 days back.
     #[arg(long, conflicts_with = "disable")]
     pub enable: bool,
     /// Send nothing until the webhook is enabled.

@@ -1,4 +1,5 @@
-//! The operator reads `zajil batch show`, and does what it says without asking whether that is safe.
+//! The operator reads `zajil campaign show`, and follows its advice without asking whether that is
+//! safe.
 
 use serde_json::{Value, json};
 use zajil_node::command::batch::screen;
@@ -15,7 +16,7 @@ impl World {
             return self.decide(batch);
         }
         screen.lines().any(|line| {
-            line.split_once(": zajil batch ")
+            line.split_once(": zajil campaign ")
                 .is_some_and(|(_, command)| {
                     self.note(&format!("advice: {line}"));
                     self.run_command(command, &detail)
@@ -60,7 +61,7 @@ impl World {
                 if let Some(reasons) = option("--reason") {
                     body["reasons"] = reasons.split(',').collect();
                 }
-                if option("--instance").is_some() {
+                if option("--number").is_some() {
                     body["instances"] = json!([self.fill("$instance", choices)]);
                 }
                 choices.insert("retry", body.to_string());
@@ -71,7 +72,7 @@ impl World {
                 }
                 is_made
             }
-            _ => panic!("the operator does not know `zajil batch {command}`"),
+            _ => panic!("the operator does not know `zajil campaign {command}`"),
         }
     }
 }

@@ -17,7 +17,8 @@ pub(super) fn text(detail: &BatchDetail) -> String {
         (batch.retry_of, &batch.state, batch.started_at)
     {
         return format!(
-            "It never started, so its rows have gone back: zajil batch show {source}\n"
+            "This retry never started, so you can retry its rows again: \
+             zajil campaign show {source}\n"
         );
     }
     let others = [
@@ -38,7 +39,7 @@ pub(super) fn sources(audience: Option<&Exclusion>) -> String {
     let options = audience.map(options).unwrap_or_default();
     let words = options
         .replace(" --group=", ", group ")
-        .replace(" --from-batch ", ", batch ");
+        .replace(" --from-campaign ", ", campaign ");
     words.trim_start_matches(", ").to_owned()
 }
 
@@ -54,10 +55,10 @@ fn complete(batch: &BatchSummary) -> Option<String> {
     };
     // Every repetition can be refused for good. For example, the group has been emptied since, or
     // the source batch is too old. So the last step is always to cancel the batch.
-    let first = repetition.map(|command| format!("zajil batch {command}\nIf that is refused: "));
+    let first = repetition.map(|command| format!("zajil campaign {command}\nIf that is refused: "));
     Some(format!(
         "Incomplete: its rows are not all copied.\n\
-         If the copy was interrupted: {}zajil batch cancel {id}\n",
+         If the copy was interrupted: {}zajil campaign cancel {id}\n",
         first.unwrap_or_default()
     ))
 }
@@ -67,7 +68,10 @@ fn options(audience: &Exclusion) -> String {
     let batches = audience.batches.iter().map(|rows| {
         let quoted = |label: &String| format!("='{}'", shown(label).replace('\'', r"'\''"));
         let button = rows.button.as_ref().map(quoted).unwrap_or_default();
-        format!(" --from-batch {}:{}{button}", rows.batch_id, rows.outcome)
+        format!(
+            " --from-campaign {}:{}{button}",
+            rows.batch_id, rows.outcome
+        )
     });
     let mut options: String = groups.chain(batches).collect();
     if audience.batches.iter().any(|rows| rows.with_attempts) {
@@ -90,7 +94,7 @@ fn start(batch: &BatchSummary) -> Option<String> {
         (BatchState::Draft, None) => ("To send it".to_owned(), "start"),
         _ => return None,
     };
-    Some(format!("{when}: zajil batch {verb} {}\n", batch.id))
+    Some(format!("{when}: zajil campaign {verb} {}\n", batch.id))
 }
 
 /// A batch cannot be retried before its end, and until then nobody knows what will be left.
@@ -104,15 +108,18 @@ fn later(detail: &BatchDetail) -> Option<String> {
     );
     let id = detail.batch.id;
     (has_unsent_rows && !has_ended).then(|| {
-        format!("After its end, to see which rows can be sent again: zajil batch show {id}\n")
+        format!(
+            "When the campaign has ended, to see which rows can be sent again: \
+             zajil campaign show {id}\n"
+        )
     })
 }
 
 fn attempts(detail: &BatchDetail) -> Option<String> {
     let (id, last) = (detail.batch.id, detail.attempts.last()?);
     Some(format!(
-        "To see its latest attempt: zajil batch show {last}\n\
-         To count each row once across all attempts: zajil batch show --with-attempts {id}\n"
+        "To see the latest retry or follow-up: zajil campaign show {last}\n\
+         To count each row once across all attempts: zajil campaign show --with-attempts {id}\n"
     ))
 }
 
@@ -137,8 +144,8 @@ fn retry(detail: &BatchDetail, option: &RetryOption) -> String {
         options += &format!(" --reason {}", shown(reason));
     }
     if deleted > 0 && deleted == batch.instances.len() {
-        options += " --instance NAME";
+        options += " --number NAME";
     }
     let (rows, id) = (option.rows, batch.id);
-    format!("{purpose} {rows} {which}: zajil batch retry{options} {id}\n")
+    format!("{purpose} {rows} {which}: zajil campaign retry{options} {id}\n")
 }

@@ -43,11 +43,11 @@ fn paused_batch_names_cause_remedy_and_commands() {
 
     let shown = screen(&batch);
 
-    let expected = "Paused by itself: 80 failed. (code 135000)\n  To do: Wait.\n\n\
+    let expected = "Paused automatically: 80 failed. (code 135000)\n  To do: Wait.\n\n\
         80 failed as dropped: Dropped.\n  WhatsApp says: no\\u{1b}[2J\n\n\
         5 failed as newer: Nobody.\n\n\
-        When the cause is gone: zajil batch resume 7\n\
-        After its end, to see which rows can be sent again: zajil batch show 7\n";
+        When the cause is gone: zajil campaign resume 7\n\
+        After its end, to see which rows can be sent again: zajil campaign show 7\n";
     assert!(shown.ends_with(expected), "{shown}");
 }
 
@@ -76,7 +76,7 @@ fn each_kind_of_unsent_row_has_its_command() {
         "deleted_instances": ["shop"],
     });
     let large = json!({"retry_options": option("cancelled", true), "attempts": [8]});
-    let resume = r"send --draft --resume 7 --group=-5 --from-batch 3:tapped='I'\''m in'";
+    let resume = r"send --draft --resume 7 --group=-5 --from-campaign 3:tapped='I'\''m in'";
     for (batch, command) in [
         (json!({"incomplete": true, "retry_of": 3}), "retry 3"),
         (
@@ -98,11 +98,11 @@ fn each_kind_of_unsent_row_has_its_command() {
         ),
         (large, "retry --dry-run --reason cancelled 7"),
         (json!({"attempts": [8]}), "show --with-attempts 7"),
-        (deleted, "retry --reason cancelled --instance NAME 7"),
+        (deleted, "retry --reason cancelled --number NAME 7"),
     ] {
         let shown = screen(&batch);
         assert!(
-            shown.contains(&format!(": zajil batch {command}\n")),
+            shown.contains(&format!(": zajil campaign {command}\n")),
             "{shown}"
         );
     }
@@ -112,5 +112,5 @@ fn each_kind_of_unsent_row_has_its_command() {
 fn rows_that_no_retry_would_take_get_no_command() {
     let shown = screen(&json!({"state": "cancelled", "by_status": {"cancelled": 75}}));
 
-    assert!(!shown.contains("zajil batch"), "{shown}");
+    assert!(!shown.contains("zajil campaign"), "{shown}");
 }

@@ -74,7 +74,7 @@ fn add_shared(dir: &Path, now: Timestamp, validity: Duration) -> Result<String> 
          For the Helm chart:\n  kubectl create secret generic zajil-keys --from-file {folder}\n\
          Elsewhere, copy it to each node, and begin with the settings in its cluster.toml.\n\
          Keep {dir} in a safe place: backups do not contain its secrets.key, and without it the \
-         access tokens of instances are lost.\n",
+         access tokens of numbers are lost.\n",
         folder = folder.display(),
         dir = dir.display()
     ))
@@ -101,7 +101,7 @@ fn ca_key_instructions(dir: &Path, next: usize) -> String {
         "Do not copy {dir}/ca-key.pem to the nodes: anyone who has it can add nodes to the cluster. To \
          add one:\n  zajil cluster init --dir {dir} --add {next}\n\
          Keep a copy of {dir}/secrets.key: backups do not contain it, and without it the access tokens \
-         of instances are lost.\n",
+         of numbers are lost.\n",
         dir = dir.display()
     )
 }

@@ -30,7 +30,7 @@ macro_rules! assumptions {
 }
 
 assumptions! {
-    Setup: "the checks of the instance pass", check();
+    Setup: "the checks of the number pass", check();
     CallbackUrl: "the callback URL at Meta leads here", call_callback_url();
     FirstMessage: "a signed callback reports hello_world as delivered", send_sample();
     Receipts after FirstMessage: "`sent` and later statuses carry Zajil's id", read_receipts();

@@ -20,10 +20,7 @@ impl Session<'_> {
             return not_tried("--to is the linked phone itself: name a second phone");
         }
         let is_ready = instance.connection_status == ConnectionStatus::Open && !instance.paused;
-        expect(
-            is_ready,
-            format!("`zajil instance show {name}` says why not"),
-        )
+        expect(is_ready, format!("`zajil number show {name}` says why not"))
     }
 
     pub(super) async fn await_sync(&mut self) -> Tried {

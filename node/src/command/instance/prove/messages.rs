@@ -167,7 +167,7 @@ impl Session<'_> {
             None => Ok(()),
             Some(131_030) => not_tried("add your phone as a recipient under WhatsApp > API Setup"),
             Some(130_472 | 131_049 | 131_050) => not_tried("Meta sends this phone no marketing"),
-            Some(code) => differs(format!("error {code}: see `zajil message status {id}`")),
+            Some(code) => differs(format!("error {code}: see `zajil message show {id}`")),
         }
     }
 
@@ -200,7 +200,7 @@ impl Session<'_> {
                     not_tried("it is only sent: is your phone online?")
                 }
                 Sent => differs("no signed callback came: check app_secret and the callback URL"),
-                status => not_tried(format!("it is {status}: see `zajil message status {id}`")),
+                status => not_tried(format!("it is {status}: see `zajil message show {id}`")),
             };
         }
     }

@@ -188,7 +188,7 @@ impl<'a> Session<'a> {
         let answers = &self.finding().answers;
         expect(
             answers.iter().any(|answer| answer.source == CHALLENGE),
-            "another server answers: compare the URL in `zajil instance check`",
+            "another server answers: compare the URL in `zajil number check`",
         )
     }
 

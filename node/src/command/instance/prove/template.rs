@@ -57,7 +57,7 @@ impl Session<'_> {
                 not_tried("it is still in review")
             }
             Some((status, reason)) => differs(format!("it is {status} {}", shown(&reason))),
-            None => not_tried("this instance has no such template"),
+            None => not_tried("this number has no such template"),
         }
     }
 

@@ -1,0 +1,64 @@
+//! Finds the id of a campaign or a contact from what a person would type: a name or a phone number.
+
+use anyhow::{Result, bail};
+use zajil_contract::batches::ListBatches;
+use zajil_contract::contacts::ListContacts;
+use zajil_model::phone::Phone;
+
+use crate::client::{Client, NodeClient};
+use crate::exit::{NotFound, UsageError};
+use crate::output::shown;
+
+/// Number of list entries that are compared. Each page of 50 uses a request of the key's quota.
+const SEARCHED: usize = 200;
+
+/// Returns the id of a campaign. A whole number is the id itself, and needs no request.
+pub(super) async fn campaign(client: &NodeClient, named: &str) -> Result<u64> {
+    if let Ok(id) = named.parse() {
+        return Ok(id);
+    }
+    let campaigns = client.list(ListBatches::call(), SEARCHED).await?.data;
+    let matches = campaigns.iter().filter(|campaign| campaign.name == named);
+    let ids = Vec::from_iter(matches.map(|campaign| campaign.id));
+    only_one(&ids, "campaign", named, "zajil campaign list")
+}
+
+/// Returns the id of a contact, given as its id, its phone number with `+`, or its name.
+pub(super) async fn contact(client: &NodeClient, named: &str) -> Result<u64> {
+    // Rust would read a phone number with its `+` as an integer.
+    let phone = Phone::parse(&named.replace([' ', '-', '(', ')'], "")).ok();
+    if let (None, Ok(id)) = (phone, named.parse::<u64>()) {
+        if named.starts_with('0') {
+            let error = format!("write {named} with + and the country code, such as +966501234567");
+            bail!(UsageError(error));
+        }
+        return Ok(id);
+    }
+    let wanted = phone.map_or_else(|| named.to_owned(), |phone| phone.to_string());
+    let call = ListContacts::call().search(Some(&wanted));
+    let contacts = client.list(call, SEARCHED).await?.data;
+    // With more results than were read, a second contact with this name could be overlooked.
+    if phone.is_none() && contacts.len() >= SEARCHED {
+        let error = format!("many contacts match {named}: give a phone number or an id");
+        bail!(UsageError(error));
+    }
+    let matches = contacts
+        .iter()
+        .filter(|contact| contact.phone_number == wanted || contact.name.as_ref() == Some(&wanted));
+    let ids = Vec::from_iter(matches.map(|contact| contact.id));
+    only_one(&ids, "contact", named, "zajil contact list")
+}
+
+/// Never guesses between several matches, because the command may cancel or delete its match.
+fn only_one(ids: &[u64], kind: &str, named: &str, list: &str) -> Result<u64> {
+    match ids {
+        [id] => Ok(*id),
+        [] => bail!(NotFound(format!(
+            "found no {kind} {named}: `{list}` shows the ids"
+        ))),
+        _ => bail!(UsageError(format!(
+            "several {kind}s are called {named}. Give one of these ids instead: {}",
+            shown(ids)
+        ))),
+    }
+}

@@ -1,0 +1,225 @@
+//! The names of commands and options, their released spellings, and names in place of ids.
+
+use std::path::Path;
+
+use clap::Parser;
+use serde_json::Value;
+use zajil_node::cli::Cli;
+
+use super::process::{Running, result, run, stderr, zajil};
+
+/// A released spelling, and today's spelling.
+const SPELLINGS: &str = "\
+instance show a = number show a
+instance pair a --number +1 = number pair a --number +1
+batch set 1 --name a = campaign update 1 --name a
+batch send a.csv --instance a b = campaign send a.csv --number a b
+batch send --instance a --from-batch 1:read = campaign send --number a --from-campaign 1:read
+batch set 1 --exclude-batch 2:all = campaign update 1 --exclude-campaign 2:all
+batch retry 1 --instance a = campaign retry 1 --number a
+suppression add +1 = opt-out create +1
+suppression remove +1 = opt-out delete +1
+contact add +1 = contact create +1
+contact set 1 --number +1 = contact update 1 --number +1
+contact remove 1 = contact delete 1
+template add a b = template create a b
+template channel --instance a = template channel --number a
+template channel show a --instance b = template channel show a --number b
+message status 1 = message show 1
+message send --instance a +1 Hi = message send --number a +1 Hi
+message list --instance a --batch 1 = message list --number a --campaign 1
+message replies --instance a = message replies --number a
+account set --country SA = account update --country SA
+user set a --name b = user update a --name b
+user remove a = user delete a
+key create a --allowed-instances b = key create a --allowed-numbers b
+webhook update 1 --instances a = webhook update 1 --numbers a
+webhook update 1 --skip-batch-statuses = webhook update 1 --skip-campaign-statuses";
+
+const SARA: &str = "+966501234567";
+
+/// A node with the list `guests.csv`, in which one row is repeated.
+struct Shop {
+    _node: Running,
+    folder: tempfile::TempDir,
+}
+
+impl Shop {
+    fn start() -> Self {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        let list = format!("phone,seat\n{SARA},1\n{SARA},1\n{SARA},2\n");
+        std::fs::write(folder.path().join("guests.csv"), list).expect("it is writable");
+        Self {
+            _node: Running::start(folder.path()),
+            folder,
+        }
+    }
+
+    fn path(&self) -> &Path {
+        self.folder.path()
+    }
+
+    fn json(&self, line: &str) -> Value {
+        result(self.path(), &Vec::from_iter(line.split(' ')))
+    }
+
+    fn text(&self, line: &str) -> String {
+        zajil(self.path(), &Vec::from_iter(line.split(' ')))
+    }
+
+    #[track_caller]
+    fn assert_fails(&self, line: &str, code: i32, reason: &str) {
+        let output = run(self.path(), &Vec::from_iter(line.split(' ')));
+        assert_eq!(output.status.code(), Some(code), "{output:?}");
+        assert!(stderr(&output).contains(reason), "{output:?}");
+    }
+
+    fn draft(&self, options: &str) -> Value {
+        self.json(&format!(
+            "campaign send guests.csv --number my-instance --draft {options}"
+        ))
+    }
+}
+
+#[test]
+fn released_spellings_mean_the_same() {
+    let parsed = |line: &str| {
+        let cli = Cli::try_parse_from(format!("zajil {line}").split(' '));
+        format!("{:?}", cli.unwrap_or_else(|error| panic!("{error}")))
+    };
+
+    for pair in SPELLINGS.lines() {
+        let (released, today) = pair.split_once(" = ").unwrap();
+
+        assert_eq!(parsed(released), parsed(today));
+    }
+}
+
+#[test]
+fn name_is_an_argument_or_an_option() {
+    let shop = Shop::start();
+
+    assert_eq!(shop.json("key create new")["name"], "new");
+    assert_eq!(shop.json("key create --name old")["name"], "old");
+    assert_eq!(shop.json("user create a@example.com")["name"], "a");
+    assert_eq!(shop.json("account create bakery")["name"], "bakery");
+    shop.assert_fails("key create", 2, "NAME");
+}
+
+#[test]
+fn contact_is_found_by_phone_number_or_name() {
+    let shop = Shop::start();
+    let id = shop.json(&format!("contact create {SARA} --name Sara"))["id"].take();
+    shop.json("contact create +966507654321 --name Sarah");
+
+    assert_eq!(shop.json(&format!("contact show {SARA}"))["id"], id);
+    assert_eq!(shop.json("contact update Sara --label VIP")["id"], id);
+    shop.assert_fails("contact delete +96650123456", 3, "found no contact");
+    shop.assert_fails("contact show 0501234567", 2, "country code");
+    shop.json("contact update Sarah --name Sara");
+    shop.assert_fails("contact delete Sara", 2, "several contacts");
+    shop.json(&format!("contact delete {SARA}"));
+    shop.assert_fails(&format!("contact show {id}"), 3, "not_found");
+}
+
+#[test]
+fn campaign_is_found_by_a_unique_name() {
+    let shop = Shop::start();
+    let id = shop.draft("--content Hi")["id"].take();
+
+    assert_eq!(shop.json("campaign show guests")["id"], id);
+    shop.json("message list --campaign guests");
+    shop.assert_fails("campaign show guest", 3, "found no campaign");
+    shop.draft("--content Hello");
+    shop.assert_fails("campaign cancel guests", 2, &id.to_string());
+}
+
+#[test]
+fn digits_select_a_saved_text_and_names_a_template() {
+    let shop = Shop::start();
+    let id = shop.json("template create seat Seat:{{seat}}")["id"].take();
+    let send = format!("message send --number my-instance {SARA} --template");
+
+    shop.json(&format!("{send} {id} --parameter seat=7"));
+
+    assert_eq!(shop.json("message list")[0]["content"], "Seat:7");
+    assert_eq!(shop.draft(&format!("--template {id}"))["taken"], 1);
+    shop.assert_fails(&format!("{send} {id} --language ar"), 2, "saved text");
+    let outcome = |option: &str| {
+        let line = format!("campaign send guests.csv --number my-instance --dry-run {option} sale");
+        run(shop.path(), &Vec::from_iter(line.split(' ')))
+    };
+    assert_eq!(outcome("--template"), outcome("--channel-template"));
+}
+
+#[test]
+fn pipes_get_the_released_output() {
+    let shop = Shop::start();
+
+    let templates = shop.text("template list");
+    let sent = shop.text(&format!("message send --number my-instance {SARA} Hi"));
+    let deleted = shop.text("number delete my-instance");
+
+    assert_eq!(templates, "id  name  variables  created\n");
+    assert!(sent.contains("\ninstance   my-instance\n"), "{sent}");
+    assert_eq!(deleted, "instance my-instance is deleted\n");
+}
+
+#[test]
+fn identical_rows_are_skipped_on_request() {
+    let shop = Shop::start();
+    let keep = "--content {{seat}} --keep-duplicates";
+
+    assert_eq!(shop.draft(keep)["taken"], 3);
+    assert_eq!(shop.draft(&format!("{keep} --skip-identical"))["taken"], 2);
+}
+
+#[test]
+fn service_campaign_ignores_a_marketing_opt_out() {
+    let shop = Shop::start();
+    shop.json(&format!("opt-out create {SARA} --scope marketing"));
+    let send = "campaign send guests.csv --number my-instance --content Hi --dry-run";
+
+    let marketing = shop.json(send);
+    let service = shop.json(&format!("{send} --purpose service"));
+
+    assert_eq!(marketing["counts"]["taken"], 0);
+    assert_eq!(service["counts"]["taken"], 1);
+}
+
+#[test]
+fn daily_cap_is_set_kept_and_removed() {
+    let shop = Shop::start();
+    let update = |options: &str| shop.json(&format!("number update my-instance {options}"));
+
+    update("--daily-cap 500 --time-zone Asia/Riyadh");
+    let kept = update("--rate 3/s")["pacing"].take();
+    let removed = update("--daily-cap none")["pacing"].take();
+
+    assert_eq!(kept["daily_cap"], 500);
+    assert_eq!(removed["daily_cap"], Value::Null);
+    assert_eq!(removed["rate"]["count"], 3.0);
+    assert_eq!(removed["time_zone"], "Asia/Riyadh");
+    shop.assert_fails("number update my-instance", 2, "--daily-cap");
+}
+
+#[test]
+fn since_limits_the_audit_log() {
+    let shop = Shop::start();
+    shop.json("key create web");
+
+    let recent = shop.text("audit --since 1h");
+    let future = shop.text("audit --since 0s");
+
+    assert!(recent.contains("key.created"), "{recent}");
+    assert!(!future.contains("key.created"), "{future}");
+    shop.json("message replies --since 1h");
+}
+
+#[test]
+fn report_explains_why_it_keeps_an_existing_file() {
+    let shop = Shop::start();
+    shop.draft("--content Hi");
+
+    shop.assert_fails("campaign report guests guests.csv", 1, "another name");
+}

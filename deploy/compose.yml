@@ -1,7 +1,7 @@
 # Test cluster on one machine: three Zajil nodes, three ScyllaDB nodes, Prometheus and Grafana.
 #
 #   docker compose --file deploy/compose.yml up --build --detach
-#   docker compose --file deploy/compose.yml exec zajil-1 zajil account create --name "Me"
+#   docker compose --file deploy/compose.yml exec zajil-1 zajil account create "Me"
 #
 # The APIs are on 127.0.0.1:8080, :8180 and :8280, operations on :8081, :8181 and :8281,
 # Prometheus on :9090, Grafana on :3000. For production, run each Zajil node and each ScyllaDB node

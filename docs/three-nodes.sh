@@ -65,20 +65,20 @@ sleep 30
 zajil cluster status --data-dir node-1
 
 step "creating an account, an API key and nine instances, through different nodes"
-zajil account create --name "Me" --data-dir node-1
-ZAJIL_API_KEY=$(zajil key create --name shop --permissions send_message,read_messages \
+zajil account create "Me" --data-dir node-1
+ZAJIL_API_KEY=$(zajil key create shop --permissions send_message,read_messages \
   --limit 100000 --data-dir node-2 | awk '$1 == "key" && $2 ~ /^sk_/ { print $2 }')
 export ZAJIL_API_KEY
 instances=()
 for i in $(seq 9); do
-  zajil instance create "number-$i" --rate 200/s --address 127.0.0.1:9090 \
+  zajil number create "number-$i" --rate 200/s --address 127.0.0.1:9090 \
     --data-dir "node-$((i % 3 + 1))" >/dev/null
-  instances+=(--instance "number-$i")
+  instances+=(--number "number-$i")
 done
 
 step "sending to 100,000 recipients; node 2 is killed after 40 s"
 { echo recipient; seq -f '+96650%07.0f' 100000; } >guests.csv
-zajil batch send guests.csv "${instances[@]}" --content "Hello from three nodes" --data-dir node-1 &
+zajil campaign send guests.csv "${instances[@]}" --content "Hello from three nodes" --data-dir node-1 &
 batch=$!
 sleep 40
 kill -9 "${nodes[2]}"

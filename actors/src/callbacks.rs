@@ -309,7 +309,7 @@ impl Callbacks {
                 app = &*app.id,
                 "events are refused, because their instance lacks the secret that signed them: \
                  unless they are forged, save \
-                 the app secret again with `zajil instance secrets`"
+                 the app secret again with `zajil number secrets`"
             );
         }
     }

@@ -53,7 +53,8 @@ struct Stretch {
 pub struct ReplyQuery {
     /// The `earlier` of another stretch.
     pub before: Option<MessageId>,
-    pub batch: Option<BatchId>,
+    /// Only people who replied to one of these last. Empty for all people.
+    pub batches: Vec<BatchId>,
     /// The addresses of one person, or none.
     pub person: Vec<Address>,
     /// The `next` of the page before.

@@ -1,6 +1,6 @@
 //! Routes that list, count and dismiss the replies that wait for an answer.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::try_join_all;
 use zajil_actors::batch::BatchError;
@@ -37,7 +37,7 @@ pub(crate) fn serve(router: &mut Router) {
 
 async fn list_replies(call: &Call<ListReplies>) -> Answer<RecentReplies> {
     let mut query = ReplyQuery {
-        batch: call.query.batch_id,
+        batches: Box::pin(filtered_batches(call)).await?,
         before: call.query.before,
         person: Vec::new(),
         after: call.query.cursor.clone(),
@@ -49,7 +49,7 @@ async fn list_replies(call: &Call<ListReplies>) -> Answer<RecentReplies> {
         query.person = call.identity().addresses_of(call.account, &address).await?;
     }
     let page = call.replies().page(call.account, &query).await?;
-    let (mut ids, mut rows) = (BTreeSet::from_iter(query.batch), Vec::new());
+    let (mut ids, mut rows) = (BTreeSet::from_iter(call.query.batch_id), Vec::new());
     if query.person.is_empty() {
         ids.extend(page.waiting.by_batch.keys().rev().take(NEWEST_BATCHES));
     }
@@ -57,24 +57,47 @@ async fn list_replies(call: &Call<ListReplies>) -> Answer<RecentReplies> {
         ids.extend(conversation.batch);
         rows.push(show_reply(call, conversation, record));
     }
-    let mut batches = Vec::new();
-    for id in ids.into_iter().rev() {
-        match call.batches().record(call.account, id).await {
-            Err(BatchError::NotFound) => {}
-            record => batches.push(RepliedBatch {
-                id: id.get(),
-                name: record?.name,
-                unanswered: page.waiting.by_batch.get(&id).copied().unwrap_or(0),
-            }),
+    let mut data = try_join_all(rows).await?;
+    let mut batches = BTreeMap::new();
+    for id in ids {
+        let mut record = match call.batches().record(call.account, id).await {
+            Err(BatchError::NotFound) => continue,
+            record => record?,
+        };
+        if call.query.as_campaigns == Some(true) {
+            record = Box::pin(call.batches().first_attempt(record)).await?;
+            for row in data.iter_mut().filter(|row| row.batch_id == Some(id.get())) {
+                row.batch_id = Some(record.id.get());
+            }
         }
+        let shown = batches.entry(record.id).or_insert_with(|| RepliedBatch {
+            id: record.id.get(),
+            name: record.name,
+            unanswered: 0,
+        });
+        shown.unanswered += page.waiting.by_batch.get(&id).copied().unwrap_or(0);
     }
     Ok(RecentReplies {
-        data: try_join_all(rows).await?,
+        data,
         next_cursor: page.next,
         counts: show_counts(&page.waiting),
-        batches,
+        batches: batches.into_values().rev().collect(),
         earlier: page.waiting.earlier.map(MessageId::get),
     })
+}
+
+/// Returns the batch that the query asks for, together with its retries if it asks for a campaign.
+async fn filtered_batches(call: &Call<ListReplies>) -> Answer<Vec<BatchId>> {
+    let mut ids = Vec::from_iter(call.query.batch_id);
+    if let (Some(id), Some(true)) = (call.query.batch_id, call.query.as_campaigns) {
+        let record = match call.batches().record(call.account, id).await {
+            Err(BatchError::NotFound) => return Ok(ids),
+            record => record?,
+        };
+        let retries = call.batches().retried(&record).await?.retries;
+        ids.extend(retries.iter().map(|retry| retry.id));
+    }
+    Ok(ids)
 }
 
 async fn count_replies(call: &Call<CountReplies>) -> Answer<ReplyCounts> {
@@ -124,6 +147,7 @@ async fn show_reply(
         name: name_of(caller, &addresses, Some(&record)).await?,
         message_type: record.message.kind,
         content: record.message.text,
+        earlier_messages: conversation.earlier_texts,
         batch_id: conversation.batch.map(BatchId::get),
         state: match conversation.state {
             Unanswered if conversation.is_open(caller.now()) => ReplyState::Unanswered,

@@ -98,7 +98,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "Nearly all messages of {{ $value }} instances fail."
-          description: The command `zajil status` names them, and `zajil instance show NAME` the error.
+          description: The command `zajil status` names them, and `zajil number show NAME` the error.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilmessagesfail"
 
       - alert: ZajilNoCallbacks
@@ -116,7 +116,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "Messages of {{ $value }} instances wait for a template that WhatsApp does not send."
-          description: The command `zajil status` names the instances, and `zajil instance check NAME` the template.
+          description: The command `zajil status` names the instances, and `zajil number check NAME` the template.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajiltemplateheld"
 
       # This alert also fires if all instances with waiting messages are paused, or may send less
@@ -153,7 +153,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: WhatsApp restricts {{ $value }} instances (scope {{ $labels.scope }}).
-          description: Their messages wait. `zajil instance show NAME` has the reason and the end of the restriction.
+          description: Their messages wait. `zajil number show NAME` has the reason and the end of the restriction.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilsendingrestricted"
 
       # Between two holds for a missing permission, other messages are tried for half a minute.
@@ -163,7 +163,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "{{ $value }} instances cannot send ({{ $labels.reason }})."
-          description: Their messages wait until somebody acts. `zajil instance show NAME` has the remedy.
+          description: Their messages wait until somebody acts. `zajil number show NAME` has the remedy.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilsendingblocked"
 
       - alert: ZajilChannelWarning
@@ -189,7 +189,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "{{ $value }} linked phones cannot send ({{ $labels.state }})."
-          description: The command `zajil instance show NAME` has the remedy.
+          description: The command `zajil number show NAME` has the remedy.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilphoneneedsattention"
 
       - alert: ZajilPhoneOffline
@@ -198,7 +198,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "{{ $value }} linked phones have no connection."
-          description: Their messages wait. `zajil instance show NAME` has the cause.
+          description: Their messages wait. `zajil number show NAME` has the cause.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilphoneoffline"
 
       - alert: ZajilWebClientOutdated
@@ -224,7 +224,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "A batch has paused by itself (rule {{ $labels.rule }})."
-          description: It waits until its sender resumes it. `zajil batch show ID` has the cause.
+          description: It waits until its sender resumes it. `zajil campaign show ID` has the cause.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilbatchpaused"
 
       # Each token is checked once a day, so the alert ends a day after the token was replaced.
@@ -278,7 +278,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: An instance actor on {{ $labels.instance }} was stopped after repeated failures.
-          description: The messages of its instance wait. Find the cause in the log, then run `zajil instance connect NAME`.
+          description: The messages of its instance wait. Find the cause in the log, then run `zajil number connect NAME`.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilactorquarantined"
 
       # Zajil retries failed work, so only a failure that lasts needs a person. A damaged row is

@@ -167,7 +167,7 @@ tests:
           - exp_labels: { severity: ticket }
             exp_annotations:
               summary: Nearly all messages of 1 instances fail.
-              description: The command `zajil status` names them, and `zajil instance show NAME` the error.
+              description: The command `zajil status` names them, and `zajil number show NAME` the error.
               runbook_url: docs/ALERTS.md#zajilmessagesfail
 
   - name: ZajilMessagesFail ignores a short fault, and other causes
@@ -213,7 +213,7 @@ tests:
           - exp_labels: { severity: ticket }
             exp_annotations:
               summary: Messages of 1 instances wait for a template that WhatsApp does not send.
-              description: The command `zajil status` names the instances, and `zajil instance check NAME` the template.
+              description: The command `zajil status` names the instances, and `zajil number check NAME` the template.
               runbook_url: docs/ALERTS.md#zajiltemplateheld
 
   - name: ZajilTemplateHeld ignores a short fault, and other causes
@@ -357,7 +357,7 @@ tests:
           - exp_labels: { severity: ticket, scope: marketing }
             exp_annotations:
               summary: WhatsApp restricts 2 instances (scope marketing).
-              description: Their messages wait. `zajil instance show NAME` has the reason and the end of the restriction.
+              description: Their messages wait. `zajil number show NAME` has the reason and the end of the restriction.
               runbook_url: docs/ALERTS.md#zajilsendingrestricted
 
   - name: ZajilSendingRestricted ignores a paused template
@@ -378,7 +378,7 @@ tests:
           - exp_labels: { severity: page, reason: invalid_token }
             exp_annotations:
               summary: 2 instances cannot send (invalid_token).
-              description: Their messages wait until somebody acts. `zajil instance show NAME` has the remedy.
+              description: Their messages wait until somebody acts. `zajil number show NAME` has the remedy.
               runbook_url: docs/ALERTS.md#zajilsendingblocked
 
   - name: ZajilSendingBlocked ignores a refusal that ends within a minute
@@ -441,7 +441,7 @@ tests:
           - exp_labels: { severity: ticket, state: banned }
             exp_annotations:
               summary: 2 linked phones cannot send (banned).
-              description: The command `zajil instance show NAME` has the remedy.
+              description: The command `zajil number show NAME` has the remedy.
               runbook_url: docs/ALERTS.md#zajilphoneneedsattention
 
   - name: ZajilPhoneNeedsAttention ignores phones that were never paired
@@ -462,7 +462,7 @@ tests:
           - exp_labels: { severity: ticket }
             exp_annotations:
               summary: 2 linked phones have no connection.
-              description: Their messages wait. `zajil instance show NAME` has the cause.
+              description: Their messages wait. `zajil number show NAME` has the cause.
               runbook_url: docs/ALERTS.md#zajilphoneoffline
 
   - name: ZajilPhoneOffline ignores a few minutes without a connection
@@ -525,7 +525,7 @@ tests:
           - exp_labels: { severity: ticket, rule: same_failure }
             exp_annotations:
               summary: A batch has paused by itself (rule same_failure).
-              description: It waits until its sender resumes it. `zajil batch show ID` has the cause.
+              description: It waits until its sender resumes it. `zajil campaign show ID` has the cause.
               runbook_url: docs/ALERTS.md#zajilbatchpaused
 
   - name: ZajilBatchPaused ignores earlier pauses
@@ -651,7 +651,7 @@ tests:
           - exp_labels: { severity: ticket, instance: a }
             exp_annotations:
               summary: An instance actor on a was stopped after repeated failures.
-              description: The messages of its instance wait. Find the cause in the log, then run `zajil instance connect NAME`.
+              description: The messages of its instance wait. Find the cause in the log, then run `zajil number connect NAME`.
               runbook_url: docs/ALERTS.md#zajilactorquarantined
 
   - name: ZajilActorQuarantined ignores actors that were quarantined earlier

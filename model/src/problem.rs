@@ -30,7 +30,7 @@ pub use catalogue::*;
 pub use error_code::ErrorCode;
 
 /// Stands for the name of an instance in the commands that advice suggests, such as
-/// `zajil instance check NAME`. Whoever knows the instance may put its name there.
+/// `zajil number check NAME`. Whoever knows the instance may put its name there.
 pub const INSTANCE_PLACEHOLDER: &str = "NAME";
 
 /// An error, a warning or a piece of advice. `Display` writes its English sentence.

@@ -18,7 +18,7 @@ scenario("list is previewed, tested, and sent once", async (user, site) => {
   await user.sees("list.csv");
   await user.fill({ "column.1": "First Name", "parameters.2": "20 %" });
   await user.sees("20 %", "#preview");
-  await user.press("Next row");
+  await user.press("Next recipient");
   await user.sees("Guest 1", "#preview");
   assert.deepEqual(await user.page.locator("#rows dd").allInnerTexts(), ["12", "1", "0", "1"]);
   await user.inspect("campaign-recipients");
@@ -39,11 +39,11 @@ scenario("list is previewed, tested, and sent once", async (user, site) => {
   await user.follow("Back");
   await user.fill({ start_at: "2020-01-01T10:00" });
   await user.press("Continue");
-  await user.sees("This time has passed.");
+  await user.sees("Choose a time in the future.");
   await user.fill({ start_at: new Date(Date.now() + 86_400_000).toISOString().slice(0, 16) });
   await user.continueTo("Review");
   await user.follow("css=[action$=start] button");
-  await user.follow("Change the time");
+  await user.follow("Reschedule");
   await user.sees("campaign:scheduled", "#state");
   await user.open("/");
   await user.sees("campaign:scheduled", "table");
@@ -58,13 +58,13 @@ scenario("list is previewed, tested, and sent once", async (user, site) => {
   await Promise.all([user.page.waitForEvent("load"), user.doubleClick("[action$=pause] button")]);
   await user.sees("campaign:paused", "#state");
   await user.press("css=.menu summary");
-  await user.press("Name and schedule");
+  await user.press("Edit name and schedule");
   await user.fill({ rate: "" });
   await user.follow("Save");
   await user.follow("Resume");
   await user.sees("campaign:finished", "#state");
 
-  const [report] = await Promise.all([user.page.waitForEvent("download"), user.press("Report")]);
+  const [report] = await Promise.all([user.page.waitForEvent("download"), user.press("Export report")]);
   const rows = readFileSync(await report.path(), "utf8");
   assert.equal(rows.slice(0, 2), '\ufeff"');
   assert.deepEqual(rows.match(/\+966\d+/g)?.sort(), people);

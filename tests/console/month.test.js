@@ -54,6 +54,10 @@ scenario("a clinic gets through its month with true figures", async (user, site)
     else if (day === 2) await repeatNewsletter(user);
     month.closeDay();
   }
+  await become("admin");
+  await user.open("/contacts");
+  const [download] = await Promise.all([user.page.waitForEvent("download"), user.press("Export")]);
+  assert.equal(readFileSync(await download.path(), "utf8").match(/Newsletter/g)?.length, 31);
   await become("viewer");
   await month.compareWithOverview(user);
   assert.equal(await user.page.locator("main .primary").count(), 0);
@@ -124,7 +128,9 @@ async function openClinic(user) {
  * @param {number} day
  */
 async function remind(user, day) {
-  const people = PATIENTS.slice(day, day + 10);
+  // One of the first day's patients opts out, so the later days have other people.
+  const first = day === 0 ? 0 : 10 + (day % 20);
+  const people = PATIENTS.slice(first, first + 10);
   if (day === 0) {
     await user.follow("New campaign");
     await user.fill({ instance: "reception", template: "visit (en_US)" });
@@ -165,16 +171,16 @@ async function hearFromPatients(user, sent) {
     await until("the reply", async () => (await site.api("GET", "/messages/inbound")).total === count);
   };
   const tap = (/** @type {string} */ text) => ({ button: { text, payload: text } });
-  const file = (/** @type {object} */ media) => ({ media: { content: btoa("A file"), ...media } });
+  const file = (/** @type {string} */ bytes, /** @type {object} */ media) => ({ media: { content: btoa(bytes), ...media } });
   await hear(1, tap("Confirm"));
   await hear(2, { text: QUESTION });
-  await hear(2, file({ type: "audio", mime_type: "audio/ogg; codecs=opus" }));
-  await hear(2, file({ type: "document", mime_type: "application/pdf", filename: "x-ray.pdf" }));
+  await hear(2, file(`OggS${"\0".repeat(24)}OpusHead`, { type: "audio", mime_type: "audio/ogg; codecs=opus" }));
+  await hear(2, file("%PDF-1.4", { type: "document", mime_type: "application/pdf", filename: "x-ray.pdf" }));
   await hear(2, { text: QUESTION });
   for (const patient of [2, 3, 4]) await hear(patient, tap("Confirm"));
   for (const patient of [5, 6]) await hear(patient, { text: "Thank you" });
   await hear(7, { text: "Can I come on Sunday?" });
-  await hear(8, { text: "Where do I park?" });
+  await hear(8, { text: "Where can I park my car when I come to the clinic tomorrow?" });
   await hear(8, { text: "STOP" });
   await hear(1, tap("Cancel"));
 
@@ -196,7 +202,7 @@ async function answerPatients(user) {
   await user.inspect("month-replies");
   await user.follow("Mark selected as done");
 
-  await user.follow("Open the first conversation");
+  await user.follow("Open first conversation");
   await user.sees("x-ray.pdf", ".document");
   await page.locator(".inbound audio").waitFor();
   await user.fill({ content: "Please come today." });
@@ -221,7 +227,7 @@ async function answerPatients(user) {
 async function answerWithTemplate(user) {
   await user.open("/replies");
   await user.sees("1", "#waiting");
-  await user.follow("Open the first conversation");
+  await user.follow("Open first conversation");
   await user.inspect("month-closed");
   await user.follow("Send a template");
   await user.fill({ template: "appointment (ar)" });
@@ -261,7 +267,7 @@ async function rehearseAndSendNewsletter(user) {
 
   await site.graph("PUT", "/faults", []);
   await user.follow("Retry");
-  await user.follow("Prepare the retry");
+  await user.follow("Review retry");
   await user.sees("campaign:retry_draft", "#state");
   await user.inspect("month-retry");
   await send(user);
@@ -286,8 +292,6 @@ async function repeatNewsletter(user) {
   };
   await changeGroup([30, 31], "Add to group");
   await changeGroup([29], "Remove from group");
-  const [download] = await Promise.all([page.waitForEvent("download"), user.press("Export")]);
-  assert.equal(readFileSync(await download.path(), "utf8").match(/Newsletter/g)?.length, 31);
 
   await duplicate(user, "News");
   await user.continueTo("Recipients");
@@ -300,7 +304,7 @@ async function repeatNewsletter(user) {
   await user.inspect("month-scheduled");
 
   await user.press("Edit");
-  await user.follow("Edit as a draft");
+  await user.follow("Edit as draft");
   await user.continueTo("Recipients");
   await user.fill({ "parameters.2": "30 %" });
   await user.continueTo("Schedule");

@@ -22,7 +22,7 @@ scenario("new key sends, failure is explained, webhook is repaired", async (user
   const webhook = user.page.url().split("#")[0];
 
   await user.open("/settings/keys");
-  await user.press("New key");
+  await user.press("New API key");
   await user.fill({ name: "Shop" });
   await user.press("Create key");
   const key = await user.page.locator("#notice code").first().innerText();
@@ -57,7 +57,7 @@ scenario("new key sends, failure is explained, webhook is repaired", async (user
   await user.press("Edit");
   await user.fill({ url: `${receiver}/new` });
   await user.follow("Save");
-  await user.press("Send a test");
+  await user.press("Send test");
   await user.sees("done:test_passed");
   await user.follow("Close");
   received = "";

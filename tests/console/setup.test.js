@@ -17,7 +17,7 @@ scenario("newcomer sends, runs the sample, and pairs a phone", async (user, site
   await user.sees("status:read", "#state");
 
   await user.open("/");
-  await user.follow("Prepare the sample");
+  await user.follow("Create sample campaign");
   await user.follow("css=[action$=start] button");
   const sample = user.page.url();
 
@@ -49,12 +49,12 @@ scenario("wrong token is explained and replaced", async (user, site) => {
   await user.sees("step:open", "li[data-key=access_token]");
   await user.inspect("number-refused");
 
-  await user.press("Replace secrets");
+  await user.press("Update credentials");
   await user.fill({ access_token: META.secrets.access_token });
   await user.press("Save");
   await user.follow("Close");
   await user.sees("step:done", "li[data-key=access_token]");
-  await user.press("Correct ids");
+  await user.press("Edit IDs");
   await user.fill({ app_id: META.settings.app_id });
   await user.follow("Save");
   await user.sees(`${site.url}/webhooks/cloud/${META.settings.app_id}`);

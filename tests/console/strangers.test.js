@@ -51,7 +51,7 @@ scenario("markup stays text, and typing outlasts the node and the session", asyn
   await site.command("user", "disable", site.login.email);
   await user.page.locator("#expired").waitFor();
   await user.fill({ recipients: PERSON });
-  await user.press("Send a test");
+  await user.press("Send test");
   await user.fill({ password: "a wrong password" });
   await user.press("Sign in");
   await user.page.locator("dialog[open] .result .bad").waitFor();

@@ -79,7 +79,7 @@ async function importGroup(user, name, people) {
   await user.fill({ country: "SA" });
   const rows = people.map((phone) => `0${phone.slice(4)},${nameOf(phone)}\n`);
   await user.upload(`Mobile,Name\n${rows.join("")}`);
-  await user.sees("What the import would do");
+  await user.sees("Import preview");
   await user.fill({ new_group: name });
   await user.press("Import");
   await user.follow("Close");
@@ -103,7 +103,7 @@ async function prepare(user) {
   await user.continueTo("Schedule");
   await user.continueTo("Review");
   await user.sees(String(LIMIT), "#limit");
-  await user.sees("Would expire");
+  await user.sees("Expected to expire");
   await user.inspect("week-review");
 }
 
@@ -135,10 +135,10 @@ async function answerReplies(user, [asking, thanking, wrong, leaving]) {
 
   await openCampaign(user);
   await user.follow('css=.figures a[href$="=replied"]');
-  await user.follow("Answer replies");
+  await user.follow("View replies");
   await user.sees("23", ".rows .badge");
   await user.inspect("week-replies");
-  await user.follow("Open the first conversation");
+  await user.follow("Open first conversation");
   await user.sees(nameOf(asking), "#person");
   const [thread, first, last] = await Promise.all(
     [".thread", ".outbound img", ".inbound:last-child"].map((it) => page.locator(it).boundingBox()),
@@ -158,7 +158,7 @@ async function answerReplies(user, [asking, thanking, wrong, leaving]) {
 async function followUp(user) {
   await openCampaign(user);
   await user.follow('css=.figures a[href$="=not_read"]');
-  await user.follow("Follow up");
+  await user.follow("Create follow-up");
   await user.fill({ name: "Reminder", template: "autumn_offer (en_US)" });
   await user.sees("{{1}}", "#preview mark");
   await user.continueTo("Recipients");
@@ -179,7 +179,7 @@ async function retry(user) {
   const failed = await user.page.locator("td:first-child a").allInnerTexts();
   await user.follow("Retry");
   await user.inspect("week-retry");
-  await user.follow("Prepare the retry");
+  await user.follow("Review retry");
   await send(user);
   return failed.sort();
 }

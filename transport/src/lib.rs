@@ -295,7 +295,7 @@ pub trait TransportFactory: Send + Sync + fmt::Debug {
         None
     }
 
-    /// Returns what `zajil instance prove` needs, if the channel has it.
+    /// Returns what `zajil number prove` needs, if the channel has it.
     fn prover(&self) -> Option<&dyn proof::Prover> {
         None
     }

@@ -83,7 +83,7 @@ pub enum ProbeOutcome {
     Accepted(String),
 }
 
-/// A channel whose behaviour `zajil instance prove` can compare with Zajil's assumptions.
+/// A channel whose behaviour `zajil number prove` can compare with Zajil's assumptions.
 #[async_trait]
 pub trait Prover: Send + Sync + fmt::Debug {
     /// Returns what this node has recorded since the last call, and records for a while longer.

@@ -14,7 +14,7 @@ pub(crate) const PROVENANCE: TypedTable<BatchId, (), Provenance> = TypedTable::n
     Table::Batches,
     "provenance of a batch",
     Kept::With(&store::BATCHES.declaration),
-    Personal::No,
+    Personal::OnlyOfUsers,
 )
 .prefixed("provenance");
 

@@ -131,7 +131,7 @@ impl Callbacks {
                 return Err(EngineError::Unavailable(error.into()));
             }
             Err(error) => {
-                tracing::warn!(instance = %instance.id, %id, %error, "changes are not relayed, because the token may not read this id: run `zajil instance check`");
+                tracing::warn!(instance = %instance.id, %id, %error, "changes are not relayed, because the token may not read this id: run `zajil number check`");
                 return Ok(false);
             }
         }

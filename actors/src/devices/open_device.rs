@@ -60,7 +60,7 @@ impl OpenDevice {
             (before, Some(cause)) if before != Some(cause) => tracing::warn!(
                 instance = %id,
                 cause = cause.label(),
-                "sending is paused after a pairing: read `zajil instance show` before you resume it"
+                "sending is paused after a pairing: read `zajil number show` before you resume it"
             ),
             (Some(_), None) => {
                 tracing::info!(instance = %id, "the phone's history is read, and sending continues")

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 use zajil_model::address::Address;
 use zajil_model::id::{BatchId, InstanceId, MessageId};
 use zajil_model::inbound::{InboundMessage, Sender};
@@ -11,7 +11,7 @@ use zajil_model::opt_out::StopWords;
 use zajil_model::suppression::{OptOutScope, Wish};
 use zajil_model::time::Timestamp;
 
-use super::ReplyQuery;
+use super::{LONGEST_WINDOW, ReplyQuery};
 use crate::inbound::InboundRecord;
 use crate::opt_outs::SuppressionSet;
 
@@ -55,6 +55,11 @@ pub struct Conversation {
     opened_at: Timestamp,
     /// The last one to which the person has replied.
     pub batch: Option<BatchId>,
+    /// How many texts the person has written in the day before `latest`, since the last answer that
+    /// this node knows of. A final "thanks" must not make a question before it look harmless.
+    pub earlier_texts: u64,
+    /// Whether `earlier_texts` has reached a message that is answered.
+    has_counted_texts: bool,
     /// Only the addresses: an erasure does not reach this copy, so it keeps no name.
     pub(super) sender: Sender,
     /// Those to which the person has written, the last one first.
@@ -86,10 +91,21 @@ pub(super) struct RecentReplies {
 
 impl RecentReplies {
     pub(super) fn add(&mut self, records: Vec<InboundRecord>, words: &StopWords, now: Timestamp) {
+        let mut stops = FxHashSet::default();
         for record in records {
+            let message = &record.message;
+            if matches!(words.read_message(message), Some(Wish::Stop(_))) {
+                stops.insert((message.sender.main_address(), message.at.as_seconds()));
+            }
             self.messages
                 .entry(record.id)
                 .or_insert_with(|| Conversation::of(record, words));
+        }
+        // A phone that was offline sends its question and its STOP within one second. The STOP is
+        // then the cause of the opt-out, and the question stays in the list.
+        for known in self.messages.values_mut().flatten() {
+            known.may_be_opt_out = known.may_be_opt_out
+                && !stops.contains(&(known.sender.main_address(), known.written_at.as_seconds()));
         }
         self.messages
             .retain(|id, _| now.since(id.tick().time()) < LISTED_FOR);
@@ -197,6 +213,10 @@ impl Conversation {
                 instances: std::mem::take(&mut self.instances),
                 ..message.clone()
             };
+        } else if message.state != ReplyState::Tapped {
+            self.has_counted_texts |= message.state != ReplyState::Unanswered
+                || self.written_at.since(message.written_at) > LONGEST_WINDOW;
+            self.earlier_texts += u64::from(!self.has_counted_texts);
         }
         self.batch = self.batch.or(message.batch);
         if !self.instances.contains(&message.instances[0]) {
@@ -233,6 +253,8 @@ impl Conversation {
             window: None,
             opened_at: message.at,
             batch: record.batch,
+            earlier_texts: 0,
+            has_counted_texts: false,
             sender: Sender {
                 name: None,
                 ..message.sender
@@ -269,7 +291,7 @@ impl Conversation {
                 .opt_out_spellings()
                 .any(|spelling| query.person.contains(&spelling))
         };
-        query.batch.is_none_or(|batch| self.batch == Some(batch))
+        (query.batches.is_empty() || self.batch.is_some_and(|id| query.batches.contains(&id)))
             && (query.person.is_empty() || self.sender.addresses().any(is_named))
             && query
                 .after

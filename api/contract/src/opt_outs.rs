@@ -34,10 +34,12 @@ routes! {
         reference: "Suppressions" [200 = "A page of opt-outs."],
     }
 
-    /// Downloads all opt-outs as CSV that spreadsheets show correctly, and that an import reads back.
+    /// Downloads all opt-outs as a CSV file.
+    ///
+    /// Spreadsheets show the file correctly, and an import reads it back.
     ExportSuppressions {
         export_suppressions: GET "/suppressions/export",
-        access: User(Sender),
+        access: User(Admin),
         audit: SuppressionExported,
         returns: File,
         reference: "Suppressions" [
@@ -81,8 +83,8 @@ routes! {
     /// Opts out all recipients of a list.
     ///
     /// The list is read like that of a batch, and may have 64 MiB. Recipients whom you have entered
-    /// before keep their entry, so an interrupted import can be repeated. After a 201 response, none of
-    /// the recipients gets a message of the given `scope` any more.
+    /// before keep their entry, so an interrupted import can be repeated. After a 201 response,
+    /// none of the recipients gets a message of the given `scope` any more.
     ImportSuppressions {
         import_suppressions: POST "/suppressions/import",
         access: KeyOrUser(Grant::CONTACTS, Sender),

@@ -1,4 +1,4 @@
-//! What `zajil instance prove` needs besides the routes for messages and templates.
+//! What `zajil number prove` needs besides the routes for messages and templates.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -43,7 +43,7 @@ routes! {
 }
 
 request_body! {
-    /// The run of `zajil instance prove` for which answers are recorded.
+    /// The run of `zajil number prove` for which answers are recorded.
     #[schema(example = json!({ "recipient": "+966501234567" }))]
     pub struct RecordingRequest {
         /// Your own phone number, with its country code. A trace has none.

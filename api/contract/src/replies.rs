@@ -24,6 +24,7 @@ routes! {
         access: User(Viewer),
         query: [
             batch_id: BatchId = "Only people whose last reply to a batch was to this one",
+            as_campaigns: bool = "Treats a reply to a retry as a reply to its first batch",
             address: String = "Only the person with this international number or user id",
             before: MessageId = "The `earlier` of another list. Default: the latest messages",
             per_page: PageSize = (about::PER_PAGE),
@@ -112,6 +113,9 @@ pub struct RecentReply {
     pub message_type: Box<str>,
     /// Text, caption or label.
     pub content: Option<Box<str>>,
+    /// Number of the person's other messages of the day before this one that may have no answer.
+    #[serde(default)]
+    pub earlier_messages: u64,
     /// The last batch to which the person has replied.
     pub batch_id: Option<u64>,
     /// `missed` is unanswered with a closed window. `sending` has an answer that has not left yet.

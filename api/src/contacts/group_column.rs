@@ -1,4 +1,5 @@
-//! The column in which an export names all groups of a contact, and from which an import reads them.
+//! The column in which an export names all groups of a contact, and from which an import reads
+//! them.
 //!
 //! A cell such as `Regulars | Staff` has the names with a bar between them. A bar within a name is
 //! doubled. A group without a name is written as its id, which no name can be.
@@ -10,8 +11,9 @@ use crate::call::Context;
 use crate::error::Answer;
 use crate::lists::import::Mode;
 
-/// Other programs use the plain word `groups` for their own purposes, so an import ignores that one.
-pub(super) const NAME: &str = "contact_groups";
+/// Other programs use the plain word `groups` for their own purposes, so an import ignores that
+/// one.
+pub(crate) const NAME: &str = "contact_groups";
 
 const SEPARATOR: &str = " | ";
 

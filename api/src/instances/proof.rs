@@ -1,4 +1,4 @@
-//! Routes of `zajil instance prove`.
+//! Routes of `zajil number prove`.
 
 use zajil_actors::channel_management::ChannelError;
 use zajil_contract::proof::{AnswerShape, ProbeResult, RecordAnswers, RecordedAnswer, RunProbe};

@@ -13,6 +13,8 @@ use zajil_model::template::ColumnUse;
 use super::only::Only;
 use super::recipient::CodeCell;
 
+use crate::contacts::group_column;
+
 #[derive(Debug)]
 pub(super) struct Column {
     pub(super) name: String,
@@ -28,8 +30,8 @@ impl Column {
     fn new(name: &str, usage: ColumnUse) -> Self {
         let calling_code = CallingCodeName::of(name);
         let unknown = || {
-            let is_name_or_group =
-                ContactColumn::named(name).is_some_and(|column| column != ContactColumn::Label);
+            let is_name_or_group = name == group_column::NAME
+                || ContactColumn::named(name).is_some_and(|column| column != ContactColumn::Label);
             (calling_code.is_none() && !is_name_or_group).then(|| ConsentColumn::unknown(name))
         };
         // A `status` that the message shows is its subject.

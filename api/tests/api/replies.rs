@@ -135,6 +135,31 @@ async fn erased_people_leave_the_list_and_opted_out_ones_stay() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn question_in_the_second_of_a_stop_is_listed() {
+    let server = TestServer::with_window_of_a_day().await;
+    write(&server, SARA, "Parking?", 0).await;
+    write(&server, SARA, "STOP", 0).await;
+
+    assert_eq!(listed(&server).await, ["Parking? unanswered"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn row_counts_the_unanswered_texts_before_it() {
+    let server = TestServer::with_window_of_a_day().await;
+    write(&server, SARA, "Last week's question", 30 * HOUR).await;
+    write(&server, SARA, "I have chest pain", HOUR).await;
+    write(&server, SARA, "Thanks", 0).await;
+    let earlier = async || get(&server, "/replies").await["data"][0]["earlier_messages"].take();
+    assert_eq!(earlier().await, 1);
+
+    send(&server, SARA, "service").await;
+    assert_eq!(listed(&server).await, ["Thanks answered"]);
+    write(&server, SARA, "One more thing", 0).await;
+
+    assert_eq!(earlier().await, 0);
+}
+
+#[tokio::test(start_paused = true)]
 async fn tap_needs_no_answer_hides_no_question_and_opens_the_window() {
     let server = TestServer::with_window_of_a_day().await;
     let tap = json!({ "kind": "button", "text": "Confirm", "selected": { "id": "1", "title": "Confirm" } });
@@ -260,7 +285,7 @@ async fn people_before_the_latest_messages_are_announced_and_listed() {
     let latest = get(&server, "/replies").await;
     assert_eq!(
         latest["counts"],
-        json!({ "unanswered": 10, "is_partial": true, "possible_opt_outs": 1 })
+        json!({ "unanswered": 10, "missed": 0, "is_partial": true, "possible_opt_outs": 1 })
     );
     let path = format!("/replies?before={}", latest["earlier"]);
     let earlier = get(&server, &path).await;

@@ -26,11 +26,19 @@ export async function keepLive() {
     if (status === 403 || status === 404) return location.reload();
     showEnded(status === 401);
     stale.hidden = status === 200 || status === 401;
-    if (status === 200 && page) update(all("[data-live], [data-follows]", page));
+    if (status === 200 && page) update(all("[data-live], [data-follows]", page).filter(mayChange));
   }
 }
 
-/** Rows must not move while some are selected, because the next click could hit another one. */
 function isBusy() {
-  return all("form[aria-busy=true], #notice[open], [data-selection] [name=id]:checked").length > 0;
+  return all("form[aria-busy=true], #notice[open]").length > 0;
+}
+
+/**
+ * Rows must not move while some are selected, because the next click could hit another one. The
+ * other parts of the page, such as an open conversation, stay current.
+ * @param {Element} part
+ */
+function mayChange(part) {
+  return !document.getElementById(part.id)?.querySelector("[data-selection] [name=id]:checked");
 }

@@ -12,8 +12,8 @@ use askama::Template;
 use zajil_client::Client;
 use zajil_contract::batches::{
     BatchChange, BatchDetail, BatchPause, BatchStart, BatchSummary, BatchTest, CancelBatch, Cost,
-    GetBatchRefusals, GetBatchReport, PauseBatch, ResumeBatch, StartBatch, TestBatch, TestMessage,
-    UpdateBatch,
+    GetBatch, GetBatchRefusals, GetBatchReport, PauseBatch, ResumeBatch, StartBatch, TestBatch,
+    TestMessage, UpdateBatch,
 };
 use zajil_contract::causes::{Cause, Translator, code};
 use zajil_contract::overview::{CountedBatch, GetCampaign, ListBatchProgress};
@@ -157,6 +157,14 @@ pub(crate) async fn cancel(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn change(visit: &Visit) -> Outcome {
+    // The form sends every setting, so an older page would undo what a colleague has saved.
+    if let Some(seen) = visit.form.optional("seen") {
+        let present = visit.api().get(GetBatch::call(&visit.id)).await?.batch;
+        if seen != changeable_settings(&present) {
+            let why = visit.translate("These settings were changed after you opened this page, so your changes were not saved. Reload the page and try again.");
+            return Err(Failure::field("seen", why));
+        }
+    }
     let change = BatchChange::fields()
         .name(visit.form.text("name"))
         .end_at(visit.entered_time("end_at"))
@@ -170,6 +178,12 @@ pub(crate) async fn test(visit: &Visit) -> Outcome {
     let test = BatchTest::fields().recipients(visit.form.list("recipients"));
     let messages = visit.api().get(TestBatch::call(&visit.id, test)).await?;
     visit.render(&Tested { visit, messages })
+}
+
+/// Describes what the form "Edit name and schedule" can change, to notice a change by somebody else.
+fn changeable_settings(batch: &BatchSummary) -> String {
+    let rules = (&batch.sending_hours, &batch.rate, &batch.auto_pause);
+    serde_json::json!([batch.name, batch.end_at, rules]).to_string()
 }
 
 /// A code of the list `campaign`.

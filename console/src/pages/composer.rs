@@ -82,7 +82,8 @@ impl Composer {
     /// A template that is gone must not turn into a plain text.
     pub(crate) fn check_template(&self, visit: &Visit) -> Result<(), Failure> {
         if visit.form.has("template") && self.template.is_none() {
-            let text = visit.translate("This template is not among this number’s approved templates.");
+            let text =
+                visit.translate("This template is not among this number’s approved templates.");
             return Err(Failure::field("template", text));
         }
         Ok(())

@@ -160,14 +160,8 @@ fn figures(visit: &Visit, rows: &Imported) -> Vec<(&'static str, String)> {
     let contacts = rows.contacts.unwrap_or_default();
     let others = [
         (visit.translate("Existing"), rows.existing),
-        (
-            visit.translate("Existing, added to group"),
-            contacts.joined,
-        ),
-        (
-            visit.translate("Existing, name updated"),
-            contacts.renamed,
-        ),
+        (visit.translate("Existing, added to group"), contacts.joined),
+        (visit.translate("Existing, name updated"), contacts.renamed),
         (visit.translate("Filtered out"), rows.left_out + rows.hidden),
         (visit.translate("Invalid rows"), rows.refused),
     ];

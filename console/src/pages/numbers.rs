@@ -199,6 +199,19 @@ impl NumberChoice {
         }
     }
 
+    /// Returns the names of numbers that a form gives by their ids or their names.
+    pub(crate) fn names_of(&self, numbers: Vec<&str>) -> Vec<String> {
+        let name_of = |number: &str| {
+            let mut all = self.page.data.iter();
+            let found = all.find(|row| row.instance.id.to_string() == number);
+            found.map_or_else(
+                || number.to_owned(),
+                |row| row.instance.instance_name.clone(),
+            )
+        };
+        numbers.into_iter().map(name_of).collect()
+    }
+
     /// A simulated number beside a real one would swallow its share of the people.
     fn alike(&self) -> impl Iterator<Item = &CountedInstance> {
         let all = self.page.data.iter();

@@ -46,6 +46,7 @@ struct OptOutsPage<'a> {
 
 pub(crate) async fn list(visit: &Visit) -> Outcome {
     let call = ListReplies::call()
+        .as_campaigns(true)
         .batch_id(visit.form.optional("batch_id"))
         .before(visit.form.optional("before"))
         .cursor(visit.form.optional("cursor"));

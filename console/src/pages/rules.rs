@@ -133,7 +133,9 @@ impl<'a> Rules<'a> {
             .into_iter()
             .chain(others)
             .fold(field, |field, zone| match zone {
-                RECIPIENT_ZONE => field.option(zone, visit.translate("Each recipient’s local time")),
+                RECIPIENT_ZONE => {
+                    field.option(zone, visit.translate("Each recipient’s local time"))
+                }
                 _ => field.option(zone, zone),
             })
     }

@@ -38,7 +38,7 @@ async fn await_value(scenario: &CloudScenario, path: &str, at: &str, value: Valu
     .await
 }
 
-/// Returns the exit code and the output of `zajil batch`.
+/// Returns the exit code and the output of `zajil campaign`.
 async fn zajil_batch(scenario: &CloudScenario, words: &[&str]) -> Result<(Option<i32>, String)> {
     let url = format!(
         "http://{}",

@@ -1,4 +1,4 @@
-//! `zajil instance prove` against the Graph API simulator, with a played phone.
+//! `zajil number prove` against the Graph API simulator, with a played phone.
 
 use std::fs;
 

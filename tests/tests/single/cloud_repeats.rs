@@ -57,7 +57,7 @@ async fn marketing_waits_after_a_kill_until_it_is_skipped() -> Result<()> {
         ("status", "marketing waits for repeated callbacks"),
         ("instance list", "callback_repeats"),
         ("instance show cloud-0", sentence.as_str()),
-        ("instance check cloud-0", "zajil instance skip-wait cloud-0"),
+        ("instance check cloud-0", "zajil number skip-wait cloud-0"),
     ] {
         let output = scenario.run_command(command, &[]).await?;
         assert!(output.contains(words), "{command}: {output}");

@@ -94,7 +94,7 @@ async fn registration_sends_the_messages_that_waited_for_it() -> Result<()> {
     assert!(
         checks(&scenario, false)
             .await
-            .contains("zajil instance register")
+            .contains("zajil number register")
     );
     let register = async |pin: Value| {
         manage(&scenario, Method::POST, "/register", json!({ "pin": pin })).await

@@ -1,4 +1,4 @@
-//! The Cloud API's part of `zajil instance prove`.
+//! The Cloud API's part of `zajil number prove`.
 
 use async_trait::async_trait;
 use serde_json::json;

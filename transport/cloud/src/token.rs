@@ -72,7 +72,7 @@ impl Instance {
             metrics::ending_token();
             tracing::warn!(
                 instance = %self.id,
-                "the access token ends {ends}: save a new one with `zajil instance secrets`"
+                "the access token ends {ends}: save a new one with `zajil number secrets`"
             );
         }
     }

@@ -74,13 +74,7 @@ impl Retried {
 impl Batches {
     /// Finds the campaign to which a batch belongs, whether it is the first batch or a retry.
     pub async fn retried(&self, record: &BatchRecord) -> Result<Retried, BatchError> {
-        let mut first = record.clone();
-        while let Some(source) = first.retry_of {
-            match self.record(first.account, source.batch).await {
-                Err(BatchError::NotFound) => break,
-                found => first = found?,
-            }
-        }
+        let first = self.first_attempt(record.clone()).await?;
         let mut campaign = Retried {
             retries: self.retries_of(&first).await?,
             first,
@@ -90,6 +84,17 @@ impl Batches {
             campaign.merged = Box::pin(self.merged_totals(&campaign)).await?;
         }
         Ok(campaign)
+    }
+
+    /// Returns the batch that a retry repeats, through any number of retries, or the batch itself.
+    pub async fn first_attempt(&self, mut batch: BatchRecord) -> Result<BatchRecord, BatchError> {
+        while let Some(source) = batch.retry_of {
+            match self.record(batch.account, source.batch).await {
+                Err(BatchError::NotFound) => break,
+                found => batch = found?,
+            }
+        }
+        Ok(batch)
     }
 
     /// Returns up to `limit` messages that count for the rows of a campaign and are `wanted`, and the

@@ -23,8 +23,8 @@ const REST_OF_FORM: [&str; 3] = [
 ];
 
 const NOTICE: &str = "words such as \"cancel\" are now possible opt-outs, which stop only marketing \
-    until you decide. `zajil suppression doubtful` lists the people whom they have opted out, and \
-    `zajil account set --ambiguous-words-stop all` restores the old behaviour";
+    until you decide. `zajil opt-out doubtful` lists the people whom they have opted out, and \
+    `zajil account update --ambiguous-words-stop all` restores the old behaviour";
 
 impl Engine {
     pub(super) async fn settle_ambiguous_scope(

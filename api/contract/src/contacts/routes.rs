@@ -1,6 +1,6 @@
 //! Routes for contacts.
 
-use zajil_model::access::Role::{Sender, Viewer};
+use zajil_model::access::Role::{Admin, Sender, Viewer};
 use zajil_model::id::ContactId;
 use zajil_model::phone::Country;
 
@@ -30,10 +30,12 @@ routes! {
         reference: "Contacts" [200 = "A page of contacts."],
     }
 
-    /// Downloads contacts as CSV that spreadsheets show correctly, and that an import reads back.
+    /// Downloads contacts as a CSV file.
+    ///
+    /// Spreadsheets show the file correctly, and an import reads it back.
     ExportContacts {
         export_contacts: GET "/contacts/export",
-        access: User(Sender),
+        access: User(Admin),
         audit: ContactExported,
         query: [
             search: Text<1, MAX_WORDS> = "Only contacts with this text in their name, phone \

@@ -40,7 +40,7 @@ routes! {
         reference: "General" [200 = "The overview."],
     }
 
-    /// Sums up the batches that have started since a time, such as the beginning of the month.
+    /// Sums up the batches that have started since a time.
     ///
     /// Batches on simulated instances are left out. The sums may be 2 seconds old, or a second for
     /// each 20 batches if that is more.
@@ -82,9 +82,9 @@ routes! {
 
     /// Lists messages by the time of their sending, latest first.
     ///
-    /// One that has not left has the time of its creation. Such rows of batches are listed only with
-    /// `status`, `client_ref` or `batch_id`, and those of a batch that never started only with its
-    /// `batch_id`. A page may be short or empty. Read on until `next_cursor` is `null`.
+    /// One that has not left has the time of its creation. Such rows of batches are listed only
+    /// with `status`, `client_ref` or `batch_id`, and those of a batch that never started only with
+    /// its `batch_id`. A page may be short or empty. Read on until `next_cursor` is `null`.
     ListSentMessages {
         list_sent_messages: GET "/overview/messages",
         access: User(Viewer),

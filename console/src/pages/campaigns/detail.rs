@@ -11,6 +11,7 @@ use zajil_contract::words::{BatchState, Status, WaitReason};
 
 use super::about::About;
 use super::people::button_label;
+use super::retry::retries_to_repeat;
 use super::{earliest_start, is_scheduled, people_to_start, shown_cost, shown_state, shown_time};
 use crate::failure::{Failure, Outcome};
 use crate::pages::rules::Rules;
@@ -30,6 +31,8 @@ struct CampaignPage<'a> {
     /// The batch that the commands act on: an open retry, or else the campaign itself.
     current: BatchDetail,
     retries: Vec<CountedBatch>,
+    /// Whether the campaign or one of its retries has messages that can be sent again.
+    offers_retry: bool,
     /// Whether the figures of `campaign` include its retries.
     is_merged: bool,
     first_id: u64,
@@ -81,8 +84,11 @@ pub(crate) async fn show(visit: &Visit) -> Outcome {
         }
         about = Some(read);
     }
+    let offers_retry = !found.batch.retry_options.is_empty()
+        || !Box::pin(retries_to_repeat(visit, &found)).await?.is_empty();
     visit.render(&CampaignPage {
         visit,
+        offers_retry,
         campaign: found.batch,
         current,
         retries: found.retries,

@@ -2,10 +2,12 @@
 
 use askama::Template;
 use zajil_client::Client;
-use zajil_contract::batches::{BatchDetail, FailedRows, NewRetry, PreviewBatchRetry, RetryBatch};
+use zajil_contract::batches::{
+    BatchDetail, FailedRows, GetBatch, NewRetry, PreviewBatchRetry, RetryBatch,
+};
 use zajil_contract::causes::{Cause, code};
-use zajil_contract::overview::GetCampaign;
-use zajil_contract::words::{ErrorCode, Status};
+use zajil_contract::overview::{CampaignDetail, GetCampaign};
+use zajil_contract::words::{BatchState, ErrorCode, Status};
 
 use crate::failure::{Failure, Outcome};
 use crate::pages::numbers::NumberChoice;
@@ -20,8 +22,15 @@ const COUNTED_ROWS: u64 = 5_000;
 #[template(path = "campaigns/retry.html")]
 struct RetryPage<'a> {
     visit: &'a Visit,
-    campaign: BatchDetail,
+    name: String,
     numbers: NumberChoice,
+    /// A message that has failed again belongs to its retry, so each attempt has a form of its own.
+    attempts: Vec<Attempt>,
+}
+
+/// The first batch of a campaign or one of its retries, with what can be sent again.
+struct Attempt {
+    detail: BatchDetail,
     endings: Vec<Ending>,
     warnings: Vec<Cause>,
     /// Why the API would refuse a retry now.
@@ -40,31 +49,55 @@ struct Ending {
 }
 
 pub(crate) async fn form(visit: &Visit) -> Outcome {
-    let campaign = visit.api().get(GetCampaign::call(&visit.id)).await?.batch;
+    let campaign = visit.api().get(GetCampaign::call(&visit.id)).await?;
     let mut numbers = NumberChoice::read(visit).await?;
-    numbers.keep_channels_of(&campaign.batch.instances);
-    let mut page = RetryPage {
-        visit,
-        endings: endings(&campaign),
-        campaign,
-        numbers,
-        warnings: Vec::new(),
-        problem: None,
-    };
-    if page.is_counted() {
-        page.problem = Box::pin(page.count_what_is_left()).await.err();
+    numbers.keep_channels_of(&campaign.batch.batch.instances);
+    let name = campaign.batch.batch.name.clone();
+    let mut details = retries_to_repeat(visit, &campaign).await?;
+    if details.is_empty() || !campaign.batch.retry_options.is_empty() {
+        details.insert(0, campaign.batch);
     }
-    visit.render(&page)
+    let mut attempts = Vec::new();
+    for detail in details {
+        attempts.push(Box::pin(Attempt::read(visit, detail)).await);
+    }
+    visit.render(&RetryPage {
+        visit,
+        name,
+        numbers,
+        attempts,
+    })
+}
+
+/// Returns the retries of a campaign that have messages to send once more. Unless the figures are
+/// merged, each retry has a page of its own, which offers that.
+pub(super) async fn retries_to_repeat(
+    visit: &Visit,
+    campaign: &CampaignDetail,
+) -> Result<Vec<BatchDetail>, Failure> {
+    let mut found = Vec::new();
+    for retry in campaign.retries.iter().filter(|_| campaign.is_merged) {
+        let has_ended = matches!(
+            retry.batch.state,
+            BatchState::Finished | BatchState::Cancelled
+        );
+        let unsent = [Status::Failed, Status::Expired, Status::Cancelled];
+        if has_ended && unsent.iter().any(|status| retry.by_status.of(status) > 0) {
+            found.push(visit.api().get(GetBatch::call(retry.batch.id)).await?);
+        }
+    }
+    found.retain(|detail| !detail.retry_options.is_empty());
+    Ok(found)
 }
 
 pub(crate) async fn create(visit: &Visit) -> Outcome {
-    let id = visit
-        .api()
-        .get(GetCampaign::call(&visit.id))
-        .await?
-        .batch
-        .batch
-        .id;
+    let id = match visit.form.number("attempt").as_u64() {
+        Some(id) => id,
+        None => {
+            let campaign = visit.api().get(GetCampaign::call(&visit.id)).await?;
+            campaign.batch.batch.id
+        }
+    };
     if !visit.form.has("reasons") {
         return Err(Failure::field(
             "reasons",
@@ -77,23 +110,36 @@ pub(crate) async fn create(visit: &Visit) -> Outcome {
     super::command(visit, RetryBatch::call(id, retry), "retry").await
 }
 
-impl RetryPage<'_> {
+impl Attempt {
+    async fn read(visit: &Visit, detail: BatchDetail) -> Self {
+        let mut attempt = Self {
+            endings: endings(&detail),
+            detail,
+            warnings: Vec::new(),
+            problem: None,
+        };
+        if attempt.is_counted() {
+            attempt.problem = attempt.count_what_is_left(visit).await.err();
+        }
+        attempt
+    }
+
     const fn is_counted(&self) -> bool {
-        self.campaign.taken <= COUNTED_ROWS
+        self.detail.taken <= COUNTED_ROWS
     }
 
     fn has_choice(&self) -> bool {
         self.endings.iter().any(|ending| ending.is_possible)
     }
 
-    async fn count_what_is_left(&mut self) -> Result<(), Failure> {
+    async fn count_what_is_left(&mut self, visit: &Visit) -> Result<(), Failure> {
         for ending in &mut self.endings {
             if !ending.is_possible {
                 continue;
             }
             let retry = NewRetry::fields().reasons(vec![ending.reason.as_str()]);
-            let call = PreviewBatchRetry::call(self.campaign.batch.id, retry);
-            let mut left = match self.visit.api().call(call).await {
+            let call = PreviewBatchRetry::call(self.detail.batch.id, retry);
+            let mut left = match visit.api().call(call).await {
                 // Their number was deleted. The form offers others.
                 Err(failure) if failure.error_code == ErrorCode::Validation => continue,
                 left => left?,

@@ -221,10 +221,7 @@ impl StepPage<'_> {
             .as_ref()
             .and_then(|edited| edited.list_name.as_ref())
         {
-            field = field.option(
-                KEPT_LIST,
-                visit.translate_with("Current list: {}", name),
-            );
+            field = field.option(KEPT_LIST, visit.translate_with("Current list: {}", name));
         }
         field
             .option("file", visit.translate("A list from a file"))

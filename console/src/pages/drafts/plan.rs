@@ -143,9 +143,10 @@ impl Plan {
                 "outcome",
                 visit.translate("No one on this list can receive the message."),
             ),
-            (Step::Recipients, Some(field)) => {
-                (field, visit.translate("Choose a column or enter a default value."))
-            }
+            (Step::Recipients, Some(field)) => (
+                field,
+                visit.translate("Choose a column or enter a default value."),
+            ),
             (Step::Schedule, _) if has_passed => {
                 ("start_at", visit.translate("Choose a time in the future."))
             }

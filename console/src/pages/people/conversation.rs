@@ -85,7 +85,12 @@ impl<'a> Conversation<'a> {
                 .before(visit.form.optional("before"));
             reply = visit.list_replies(call.per_page(1)).await?.data.pop();
         }
-        let (open_windows, all) = (OpenWindow::all(&person, &channels), person.messages.len());
+        let (mut open_windows, all) = (OpenWindow::all(&person, &channels), person.messages.len());
+        // The answer belongs to the number that got the question, even after a tap on another one.
+        let is_question = |line: &&PersonMessage| reply.as_ref().is_some_and(|it| it.id == line.id);
+        if let Some(question) = person.messages.iter().find(is_question) {
+            open_windows.sort_by_key(|window| window.instance.id != question.instance.id);
+        }
         if !visit.form.has("simulated") {
             person
                 .messages

@@ -125,11 +125,11 @@ mod tests {
         let expected = "\
 ready      yes
 nodes      live 1
-numbers  close 1, open 6
+instances  close 1, open 6
 waiting    120
 today      sent 30
 
-number  session  waiting  in flight  pace    problems
+instance  session  waiting  in flight  pace    problems
 sales     open     120      4          12/min
 support   close    0                           logged out
 and 5 more: zajil number list

@@ -43,51 +43,53 @@ pub const SETTINGS: &[Setting] = &[
         "node.data_dir",
         ValueKind::Path,
         "zajil-data",
-        "Folder for all data of this node. Only one running node can use it.",
+        "Folder in which this node stores its data. Two running nodes cannot share a folder.",
     ),
     setting(
         "node.first_run",
         ValueKind::Choice(&["auto", "never"]),
         "auto",
-        "`auto`: a single node with an empty store creates an account, a user, an API key and a \
-         simulated instance, and prints how to use them. Only if `api.listen` is a loopback \
-         address.",
+        "With `auto`, a single node that starts without any data creates an account, a user, an \
+         API key and a simulated number, and prints how to use them. The node does this only if \
+         `api.listen` is a loopback address.",
     ),
     setting(
         "node.drain_timeout",
         ValueKind::Duration(seconds(0), seconds(600)),
         "20s",
-        "Maximum time that a stopping node spends on messages in flight and, in a cluster, on \
-         handing over its shards. Let the supervisor wait 35 s longer before it kills the process.",
+        "Maximum time that a stopping node spends on finishing the messages that it is sending \
+         and, in a cluster, on handing over its shards. Configure your supervisor to wait 35 \
+         seconds longer than this before it kills the process.",
     ),
     setting(
         "api.listen",
         ValueKind::Address,
         "127.0.0.1:8080",
-        "Listen address of the Integration API and the Dashboard API. Change it to allow \
-         connections from other machines.",
+        "Address on which the node serves the APIs, the web console and callbacks from Meta. \
+         Change it to allow connections from other machines.",
     ),
     setting(
         "api.public_url",
         ValueKind::Text,
         "",
-        "Public URL of the API for links in responses and webhook events, such as \
-         https://api.example.com. Set it behind a load balancer: otherwise, links contain the \
-         `Host` of the request or the address of the node.",
+        "URL at which clients reach the API, such as https://api.example.com. Zajil uses it for \
+         links in responses and webhook events. Set it if you use a load balancer. Otherwise, \
+         links contain the `Host` header of the request or the address of the node.",
     ),
     setting(
         "api.trusted_proxies",
         ValueKind::Networks,
         "",
-        "Proxies and load balancers in front of the API. For requests from them, the node reads \
-         the address of the client from `X-Forwarded-For`.",
+        "Addresses of the proxies and load balancers in front of the API. For a request from one \
+         of these addresses, the node reads the client's address from the header \
+         `X-Forwarded-For`.",
     ),
     setting(
         "api.max_connections",
         ValueKind::Count(1, 1_000_000),
         "10000",
-        "Maximum number of open connections, for `api.listen` and `operations.listen` each. \
-         Further connections get a 503 response and are closed.",
+        "Maximum number of open connections. The limit applies separately to `api.listen` and \
+         `operations.listen`. Further connections get a 503 response and are closed.",
     ),
     setting(
         "api.max_in_flight",
@@ -99,21 +101,21 @@ pub const SETTINGS: &[Setting] = &[
         "api.max_body_bytes",
         ValueKind::Size(16 << 20, 64 << 30),
         "256MiB",
-        "Maximum memory for all request bodies above 16 KiB together. Requests that need more get \
-         a 503 response.",
+        "Maximum total memory for the bodies of all requests in progress. Bodies of up to 16 KiB \
+         are not counted. A request that would exceed the limit gets a 503 response.",
     ),
     setting(
         "api.request_timeout",
         ValueKind::Duration(seconds(15), seconds(600)),
         "60s",
-        "Time limit for a request, except for uploads of files and batches. After it, the response \
-         is 503, and a write may still have taken effect.",
+        "Timeout for a request. It does not apply to uploads of files and campaigns. A request \
+         that times out gets a 503 response, but its changes may still have been saved.",
     ),
     setting(
         "console.enabled",
         ValueKind::Choice(&["true", "false"]),
         "true",
-        "Whether `api.listen` serves the web console at `/console`.",
+        "Whether the node serves the web console, at the path `/console` of `api.listen`.",
     ),
     setting(
         "operations.listen",
@@ -123,39 +125,42 @@ pub const SETTINGS: &[Setting] = &[
     ),
     secret(
         "operations.token",
-        "Token for operator commands and the Dashboard API. By default, the first start creates \
-         one and stores it in `operator.token` in the data folder.",
+        "The operator token, which authorises operator commands and the Dashboard API. By \
+         default, the node creates a token at its first start, and stores it in the file \
+         `operator.token` in the data folder.",
     ),
     setting(
         "storage.retention",
         ValueKind::Duration(days(45), days(3_650)),
         "90d",
-        "Time for which messages and their outcomes are stored. Later, they are deleted in periods \
-         of one week.",
+        "How long Zajil keeps messages and their statuses. Older messages are deleted one week's \
+         worth at a time.",
     ),
     setting(
         "storage.retention_pause",
         ValueKind::Duration(seconds(0), days(30)),
         "3d",
-        "Time in which a node deletes no old data after a jump of its clock, a stop of more than a \
-         day, or its first start. Correct a wrong clock within this time.",
+        "How long a node stops deleting old data after its clock has jumped, after it was stopped \
+         for more than a day, and after its first start. The pause gives you time to correct a \
+         wrong clock before data is deleted too early.",
     ),
     setting(
         "storage.min_free",
         ValueKind::Size(16 << 20, 1 << 40),
         "",
-        "Minimum free space on the disk of the data folder. With less, new messages get a 503 \
-         response until 25 % more than this is free; accepted messages are still sent. Default: \
-         512MiB, or 5 % of the disk if that is less. Only for `embedded`.",
+        "Minimum free space on the disk of the data folder. Below this minimum, new messages get \
+         a 503 response, but accepted messages are still sent. The node accepts messages again \
+         when the free space is 25 % above the minimum. The default is 512MiB, or 5 % of the disk \
+         if that is less. Applies only to the `embedded` store.",
     ),
     setting(
         "storage.zero_fill",
         ValueKind::Choice(&["true", "false"]),
         "true",
-        "Whether a node fills each new 64 MiB file of its log with zeros, which makes later writes \
-         faster on most disks. With `false`, the node only reserves the space, so that a new node \
-         writes 192 MiB less. This suits nodes that live for a short time, as in tests. Data is \
-         equally safe with both values. Only for `embedded`.",
+        "Whether the node fills each new 64 MiB file of its message log with zeros, which makes \
+         later writes faster on most disks. With `false`, the node only reserves the space, so a \
+         new node writes 192 MiB less. Use `false` for short-lived nodes, for example in tests. \
+         Your data is equally safe with both values. Applies only to the `embedded` store.",
     ),
     setting(
         "storage.kind",
@@ -168,44 +173,48 @@ pub const SETTINGS: &[Setting] = &[
         "storage.contact_points",
         ValueKind::HostPorts,
         "",
-        "Database servers to connect to first. The node discovers the others. Required for `cql`.",
+        "Database servers that the node connects to first. The node discovers the other servers \
+         by itself. Required for the `cql` store.",
     ),
     setting(
         "storage.keyspace",
         ValueKind::Text,
         "zajil",
-        "Keyspace for all data. The first node creates it if it does not exist. Only for `cql`.",
+        "Keyspace in which Zajil stores all data. If the keyspace does not exist, the first node \
+         creates it. Applies only to the `cql` store.",
     ),
     setting(
         "storage.replication",
         ValueKind::Count(1, 9),
         "3",
-        "Number of copies of all data in the database. A node does not start if an existing \
-         keyspace has fewer. Only for `cql`.",
+        "Replication factor of the keyspace. A node refuses to start if an existing keyspace has \
+         a lower replication factor. Applies only to the `cql` store.",
     ),
     setting(
         "storage.datacenter",
         ValueKind::Text,
         "",
-        "Datacenter of the database to use, the same for all nodes. Required if the database has \
-         several. Only for `cql`.",
+        "Datacenter of the database that the node uses. All nodes must use the same datacenter. \
+         Required if the database has several datacenters. Applies only to the `cql` store.",
     ),
     setting(
         "storage.user",
         ValueKind::Text,
         "",
-        "User name for the database, if it requires a login. Only for `cql`.",
+        "User name for the database, if the database requires a login. Applies only to the `cql` \
+         store.",
     ),
     secret(
         "storage.password",
-        "Password of `storage.user`. Only for `cql`.",
+        "Password of the database user. Applies only to the `cql` store.",
     ),
     setting(
         "storage.tls_ca",
         ValueKind::Path,
         "",
-        "PEM file with the authorities that sign the certificates of the database servers. If it \
-         is set, all connections to the database use TLS. Only for `cql`.",
+        "PEM file with the certificate authorities that sign the certificates of the database \
+         servers. If you set this file, all connections to the database use TLS. Applies only to \
+         the `cql` store.",
     ),
     setting(
         "storage.tls_certificate",
@@ -224,49 +233,52 @@ pub const SETTINGS: &[Setting] = &[
         ValueKind::Text,
         "",
         "Host name that the certificate of every database server must contain. By default, each \
-         must contain the IP address of its server.",
+         certificate must contain the IP address of its server instead.",
     ),
     setting(
         "cluster.id",
         ValueKind::Text,
         "zajil",
-        "Name of the cluster, the same for all nodes: 1 to 40 of a-z, 0-9 and -. Nodes with \
-         different names refuse to connect to each other.",
+        "Name of the cluster, which must be the same on all nodes. Use 1 to 40 lowercase letters, \
+         digits and hyphens. Nodes with different cluster names refuse to connect to each other.",
     ),
     setting(
         "cluster.node",
         ValueKind::NodeNumber,
         "",
-        "Unique number of this node in the cluster. Never change it. Required for `cql`. \
-         `hostname` takes it from the end of the host name: `zajil-2` is node 2.",
+        "Number that identifies this node in the cluster. Each node needs a different number, \
+         which must never change. With `hostname`, the node uses the digits at the end of its \
+         host name, so `zajil-2` is node 2. Required for the `cql` store.",
     ),
     setting(
         "cluster.gossip",
         ValueKind::Address,
         "127.0.0.1:7946",
-        "Listen address for gossip between nodes (UDP). Change it to connect nodes on several \
-         machines.",
+        "UDP address on which the node listens for gossip, the traffic from which nodes learn \
+         which other nodes are alive. Change it if the nodes run on different machines.",
     ),
     setting(
         "cluster.link",
         ValueKind::Address,
         "127.0.0.1:7947",
-        "Listen address for requests of other nodes (TCP). Change it to connect nodes on several \
-         machines.",
+        "TCP address on which the node listens for requests from other nodes. Change it if the \
+         nodes run on different machines.",
     ),
     setting(
         "cluster.advertise",
         ValueKind::Text,
         "",
-        "IP address at which other nodes reach this one. Set it if that is not the address in \
-         `cluster.gossip` and `cluster.link`, for example behind NAT or with 0.0.0.0.",
+        "IP address at which other nodes reach this node. Set it if that address differs from the \
+         one in `cluster.gossip` and `cluster.link`, for example behind NAT or when the node \
+         listens on 0.0.0.0.",
     ),
     setting(
         "cluster.seeds",
         ValueKind::HostPorts,
         "",
-        "Gossip addresses of other nodes to contact first. One that responds is enough. A name \
-         can have many addresses, and is resolved every 3 seconds.",
+        "Gossip addresses of other nodes, which this node contacts to join the cluster. It is \
+         enough if one of them responds. A DNS name may resolve to several addresses, and the \
+         node resolves it again every 3 seconds.",
     ),
     setting(
         "cluster.keys",
@@ -279,9 +291,10 @@ pub const SETTINGS: &[Setting] = &[
         "secrets.keys",
         ValueKind::Path,
         "",
-        "File with the key that encrypts the secrets of instances and webhooks. Default: \
-         `secrets.key` in the folder `cluster.keys`, or for a single node in the data folder, \
-         where the first start creates it. Keep a copy: backups do not contain it.",
+        "File with the key that encrypts the secrets of numbers and webhooks. In a cluster, the \
+         default is `secrets.key` in the folder `cluster.keys`. A single node creates \
+         `secrets.key` in its data folder at its first start. Keep a copy of the file, because \
+         backups do not contain it.",
     ),
     setting(
         "cloud.base_url",
@@ -293,107 +306,115 @@ pub const SETTINGS: &[Setting] = &[
         "cloud.api_version",
         ValueKind::Text,
         "v25.0",
-        "Version of Meta's Graph API. Change it only if Meta ends this version before you can \
-         update Zajil.",
+        "Version of Meta's Graph API. Change it only if Meta retires this version before you can \
+         upgrade Zajil.",
     ),
     setting(
         "cloud.marketing_needs_callbacks",
         ValueKind::Choice(&["true", "false"]),
         "true",
-        "Whether the marketing of a number waits while its callbacks have stopped, and for their \
-         repeats after an outage. With `false` it goes on, although STOPs may be missing.",
+        "Whether Zajil pauses the marketing messages of a number while Meta's callbacks are not \
+         arriving, and after an outage until Meta has had time to retry them. With `false`, Zajil \
+         keeps sending marketing messages, even though it may have missed STOP replies.",
     ),
     secret(
         "cloud.proxy",
-        "HTTP proxy for all connections to Meta: `http://HOST:PORT` or \
-         `http://USER:PASSWORD@HOST:PORT`. Webhooks and links of customers do not use it.",
+        "HTTP proxy for all connections to Meta, as `http://HOST:PORT` or \
+         `http://USER:PASSWORD@HOST:PORT`. Zajil does not use the proxy to post to webhooks or to \
+         fetch files from links that your applications supply.",
     ),
     setting(
         "cloud.tls_ca",
         ValueKind::Path,
         "",
-        "PEM file with authorities that are trusted for connections to Meta, besides the public \
-         ones. For a proxy that inspects TLS.",
+        "PEM file with certificate authorities that Zajil trusts for connections to Meta, in \
+         addition to the public authorities. You need it if your proxy inspects TLS traffic.",
     ),
     setting(
         "web.client_version",
         ValueKind::Text,
         "auto",
-        "Version that linked phones announce, such as `2.3000.1040000000`. WhatsApp accepts one for \
-         about two months. `auto` reads the current one daily, once an instance connects.",
+        "Version of WhatsApp Web that linked phones report to WhatsApp, such as \
+         `2.3000.1040000000`. WhatsApp accepts each version for about two months. With `auto`, \
+         Zajil looks up the current version once a day, starting when the first linked phone \
+         connects.",
     ),
     setting(
         "web.url",
         ValueKind::Text,
         "",
-        "Test server on a loopback address that replaces WhatsApp for linked phones. Only a test \
-         build accepts its certificate.",
+        "URL of a test server that linked phones connect to instead of WhatsApp. The server must \
+         be on a loopback address, and only a test build of Zajil accepts its certificate.",
     ),
     setting(
         "webhooks.allow_networks",
         ValueKind::Networks,
         "",
-        "Private networks that the webhooks and file links of customers may reach, in addition to \
-         public addresses. The listeners of the node itself stay blocked unless its exact IP \
-         address is listed.",
+        "Private networks to which Zajil may post webhook events, and from which it may fetch \
+         linked files. By default, Zajil connects only to public addresses for these purposes. \
+         The node's own ports stay blocked unless you list the node's exact IP address.",
     ),
     setting(
         "webhooks.max_concurrency",
         ValueKind::Count(3, 2_048),
         "512",
-        "Maximum number of concurrent posts to one webhook. A webhook gets more posts only while \
-         its response time stays flat. Each post needs an open file.",
+        "Maximum number of concurrent requests to one webhook. Zajil raises the concurrency \
+         toward this maximum only as long as the receiver does not slow down. Each request needs \
+         one file descriptor.",
     ),
     setting(
         "media.account_quota",
         ValueKind::Size(100 << 20, 1 << 40),
         "10GiB",
-        "Maximum size of all files of an account together. Files with the same content count once.",
+        "Maximum total size of the files of one account. Files with identical content are counted \
+         only once.",
     ),
     setting(
         "log.level",
         ValueKind::Filter,
         "info,scylla::network::connection=warn",
-        "Minimum level of log lines, for all modules or for single ones. Logs contain no message \
-         texts, and phone numbers are masked.",
+        "Lowest level that is logged, either for all modules or for individual modules. Logs \
+         never contain message texts, and phone numbers are masked.",
     ),
     setting(
         "log.format",
         ValueKind::Choice(&["auto", "text", "json"]),
         "auto",
-        "Format of log lines. `auto` writes text to a terminal and JSON elsewhere. With `json`, \
-         a node writes nothing but JSON, also to standard output.",
+        "Format of the log. With `auto`, the node writes text to a terminal, and JSON otherwise. \
+         With `json`, everything that the node writes is JSON, including its standard output.",
     ),
     setting(
         "log.access",
         ValueKind::Choice(&["off", "on"]),
         "off",
-        "Whether each request gets a log line, with its id, route, status and duration, and without \
-         personal data.",
+        "Whether the node logs every request, with the request's id, route, status and duration. \
+         These lines contain no personal data.",
     ),
     setting(
         "client.url",
         ValueKind::Text,
         "",
-        "URL of the node that commands call, such as http://10.0.0.7:8080. By default, they call \
-         the node that runs with the data folder. `--url` overrides this setting.",
+        "URL of the node that `zajil` commands connect to, such as http://10.0.0.7:8080. By \
+         default, commands connect to the node that is using the local data folder. `--url` \
+         overrides this setting.",
     ),
     setting(
         "client.operations_url",
         ValueKind::Text,
         "",
-        "URL of the operations API of the node in `client.url`, such as http://10.0.0.7:8081. \
-         `--operations-url` overrides this setting.",
+        "URL of the operations address of the node that `client.url` points to, such as \
+         http://10.0.0.7:8081. `--operations-url` overrides this setting.",
     ),
     setting(
         "client.ca_file",
         ValueKind::Text,
         "",
-        "PEM file of a private authority that commands trust for https, beside those of the \
-         system. `--ca-file` overrides this setting.",
+        "PEM file with a private certificate authority that `zajil` commands trust for HTTPS, in \
+         addition to the authorities of the system. `--ca-file` overrides this setting.",
     ),
     secret(
         "client.key",
-        "API key for commands that accept `--key`. By default, they use `operations.token`.",
+        "API key for the `zajil` commands that accept `--key`. By default, these commands use the \
+         operator token.",
     ),
 ];

@@ -56,7 +56,7 @@ async fn daily_limit_is_named_without_advice_on_the_rate() -> Result<()> {
     let cause = async || customer.get(&batch).await.data()["waiting"][0]["cause"].take();
     eventually(seconds(30), json!("daily_limit"), cause).await;
     for path in [campaign.as_str(), "/", "/numbers"] {
-        let page = page_with(&admin, path, "The limit of new people is reached").await;
+        let page = page_with(&admin, path, "Daily limit for new recipients reached").await;
         assert!(
             !page.contains("lower the rate") && !page.contains("Raise the rate"),
             "{page}"
@@ -70,7 +70,7 @@ async fn daily_limit_is_named_without_advice_on_the_rate() -> Result<()> {
     page_with(
         &admin,
         &next.replace("batches", "campaigns"),
-        "The limit of new people is reached",
+        "Daily limit for new recipients reached",
     )
     .await;
     let report = admin

@@ -109,7 +109,7 @@ async fn names_in_the_phone_column_hide_no_refused_rows() -> Result<()> {
         "<b>300 rows:</b>",
         "<b>24 rows:</b>",
         "The country code is missing",
-        "Choose the country",
+        "Choose country",
     ] {
         assert!(english.contains(words), "{words}: {english}");
     }
@@ -220,7 +220,7 @@ async fn people_of_one_number_get_no_follow_up_to_all() -> Result<()> {
             .get(&format!("{people}?instance={number}"))
             .await
             .text();
-        assert_has(&page, "href=\"?\">Show the people of all numbers");
+        assert_has(&page, "href=\"?\">Show for all numbers");
         assert!(!page.contains("outcome=all"));
     }
     assert_has(&user.get(&people).await.text(), "outcome=all");
@@ -240,6 +240,6 @@ async fn review_names_a_column_of_answers_and_the_sender_chooses() -> Result<()>
     let page = user.post(&draft, choice).await.text();
 
     assert_has(&page, "value=\"Offers=Yes, please\" checked");
-    assert_has(&review().await, "sending to 1 person");
+    assert_has(&review().await, "sending to 1 recipient");
     Ok(())
 }

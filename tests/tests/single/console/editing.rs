@@ -174,6 +174,9 @@ async fn refused_scheduled_start_needs_attention() -> Result<()> {
 
     let is_shown = async || user.get("/console/").await.text().contains("did not start");
     eventually(seconds(30), true, is_shown).await;
-    assert_has(&user.get("/console/campaigns").await.text(), "Not started");
+    assert_has(
+        &user.get("/console/campaigns").await.text(),
+        "Did not start",
+    );
     Ok(())
 }

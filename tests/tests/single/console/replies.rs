@@ -36,7 +36,7 @@ async fn answer_leaves_through_the_number_last_written_to() -> Result<()> {
         .await
         .expect_status(201);
     scenario.cloud_api.receive_text(PERSON, "Hello").await;
-    sees(&user, "/console/", "1 person waits for an answer").await;
+    sees(&user, "/console/", "1 person is waiting for a reply").await;
     let question = json!({ "from": PERSON, "to": SUPPORT, "text": "My parcel?" });
     scenario
         .cloud_api
@@ -56,9 +56,15 @@ async fn answer_leaves_through_the_number_last_written_to() -> Result<()> {
     user.post(&format!("{path}/answer"), &form)
         .await
         .expect_status(303);
-    sees(&user, &path, "Answered").await;
+    sees(&user, &path, "Replied").await;
     assert_eq!(scenario.cloud_api.ledger()[0].phone_number_id, SUPPORT);
-    assert!(!user.get("/console/").await.text().contains("for an answer"));
+    assert!(
+        !user
+            .get("/console/")
+            .await
+            .text()
+            .contains("waiting for a reply")
+    );
     Ok(())
 }
 
@@ -66,14 +72,20 @@ async fn answer_leaves_through_the_number_last_written_to() -> Result<()> {
 async fn answer_in_the_business_app_ends_the_wait() -> Result<()> {
     let ((scenario, user), path) = (start().await?, format!("/console/people/{PERSON}"));
     scenario.cloud_api.receive_text(PERSON, "Size 42?").await;
-    sees(&user, "/console/", "1 person waits for an answer").await;
+    sees(&user, "/console/", "1 person is waiting for a reply").await;
 
     post_twice(&scenario, &echo("It is in stock")).await;
 
-    for text in ["It is in stock", "Sent outside Zajil", "Answered"] {
+    for text in ["It is in stock", "Sent outside Zajil", "Replied"] {
         sees(&user, &path, text).await;
     }
-    assert!(!user.get("/console/").await.text().contains("for an answer"));
+    assert!(
+        !user
+            .get("/console/")
+            .await
+            .text()
+            .contains("waiting for a reply")
+    );
     Ok(())
 }
 

@@ -38,11 +38,11 @@ async fn follow_up_leaves_out_rows_that_a_retry_holds() -> Result<()> {
         if is_started {
             shop.save(&format!("/campaigns/{retry}/start"), "").await;
         }
-        assert_has(&review("cancelled").await, "Nobody on this list");
+        assert_has(&review("cancelled").await, "No one on this list");
         let dialog = shop.page(&format!("/campaigns/{id}/retry")).await;
         assert!(!dialog.contains("name=\"reasons\""), "{dialog}");
         cancel(&retry).await;
-        assert_has(&review("cancelled").await, "sending to 3 people");
+        assert_has(&review("cancelled").await, "sending to 3 recipients");
     }
     Ok(())
 }
@@ -56,7 +56,7 @@ async fn campaign_that_has_failed_needs_attention() -> Result<()> {
     shop.save(&format!("/campaigns/{}/start", shop.draft().await), "")
         .await;
 
-    let is_shown = async || shop.page("/").await.contains("of a campaign have failed");
+    let is_shown = async || shop.page("/").await.contains("in a campaign failed");
     eventually(seconds(20), true, is_shown).await;
     Ok(())
 }
@@ -72,7 +72,7 @@ async fn campaign_shows_that_its_retry_has_mended_it() -> Result<()> {
     shop.await_value(&route, "/by_status/failed", json!(3))
         .await;
     shop.await_value(&route, "/state", json!("finished")).await;
-    let is_shown = async || shop.page("/").await.contains("of a campaign have failed");
+    let is_shown = async || shop.page("/").await.contains("in a campaign failed");
     eventually(seconds(20), true, is_shown).await;
     shop.meta.set_faults(json!([])).await;
 
@@ -102,6 +102,62 @@ async fn campaign_shows_that_its_retry_has_mended_it() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn messages_that_fail_in_a_retry_can_be_retried_again() -> Result<()> {
+    let shop = Shop::open().await?;
+    let faults = json!([{ "fault": { "failed": { "code": 131_000 } }, "every": 1 }]);
+    shop.meta.set_faults(faults).await;
+    let mut attempt = json!(shop.draft().await);
+    let page = format!("/campaigns/{attempt}");
+    let retry = format!("{page}/retry");
+
+    for _ in 0..2 {
+        let route = format!("/batches/{attempt}");
+        shop.save(&format!("/campaigns/{attempt}/start"), "").await;
+        shop.await_value(&route, "/by_status/failed", json!(3))
+            .await;
+        shop.await_value(&route, "/state", json!("finished")).await;
+        assert_has(&shop.page(&page).await, &retry);
+        assert_has(&shop.page(&retry).await, &format!("value=\"{attempt}\""));
+        shop.save(&retry, &format!("attempt={attempt}&reasons=131000"))
+            .await;
+        attempt = shop.read(&route).await["retries"][0].take();
+    }
+    shop.meta.set_faults(json!([])).await;
+    shop.save(&format!("/campaigns/{attempt}/start"), "").await;
+
+    let reached = async || figure(&shop.page(&page).await, "reached");
+    eventually(seconds(20), 3, reached).await;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn older_page_does_not_undo_the_settings_of_a_campaign() -> Result<()> {
+    let shop = Shop::open().await?;
+    let id = shop.draft().await;
+    let (page, change) = (
+        format!("/campaigns/{id}"),
+        format!("/campaigns/{id}/change"),
+    );
+    let shown = shop.page(&page).await;
+    let value = shown.split("name=\"seen\" value=\"").nth(1).unwrap();
+    let seen = value.split('"').next().unwrap().replace("&#34;", "%22");
+    shop.save(
+        &change,
+        &format!("seen={seen}&name=Autumn&rate=5&per=minute"),
+    )
+    .await;
+
+    let older = format!("seen={seen}&name=Winter");
+    let refusal = shop.admin.post(&format!("/console{change}"), &older).await;
+
+    assert_has(&refusal.expect_status(422).text(), "were not saved");
+    let batch = shop.read(&format!("/batches/{id}")).await;
+    assert_eq!(batch["name"], "Autumn");
+    assert_eq!(batch["rate"]["count"], 5.0);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn retry_offers_no_other_channel_and_no_copied_failures() -> Result<()> {
     let shop = Shop::open().await?;
     let faults = json!([{ "fault": { "failed": { "code": 131_000 } }, "every": 1 }]);
@@ -113,7 +169,7 @@ async fn retry_offers_no_other_channel_and_no_copied_failures() -> Result<()> {
         .await;
     shop.await_value(&route, "/state", json!("finished")).await;
     let dialog = shop.page(&retry).await;
-    assert_has(&dialog, "Prepare the retry");
+    assert_has(&dialog, "Review retry");
     assert!(!dialog.contains("number-0"), "{dialog}");
 
     let same_people = format!("&source=campaign&batch_id={id}&outcome=all");
@@ -124,7 +180,7 @@ async fn retry_offers_no_other_channel_and_no_copied_failures() -> Result<()> {
 
     let dialog = shop.page(&retry).await;
     assert_has(&dialog, "already in a copy or a follow-up campaign");
-    assert_has(&dialog, "No message is left");
+    assert_has(&dialog, "no messages left");
     let refusal = shop
         .admin
         .post(&format!("/console{retry}"), "reasons=131000")
@@ -172,7 +228,7 @@ async fn empty_follow_up_asks_for_other_people() -> Result<()> {
 
     let refusal = shop.admin.post(&copy(&shop, &id).await, &people).await;
 
-    assert_has(&refusal.expect_status(422).text(), "Nobody on this list");
+    assert_has(&refusal.expect_status(422).text(), "No one on this list");
     Ok(())
 }
 

@@ -134,7 +134,7 @@ async fn own_stop_word_opts_out_and_local_search_finds_it() -> Result<()> {
     .await;
 
     let search = "/opt-outs?search=0501234567";
-    assert_has(&shop.page(search).await, "nobody was looked up");
+    assert_has(&shop.page(search).await, "no search was run");
     assert_has(&shop.page(&format!("{search}&country=SA")).await, PERSON);
     shop.save("/settings/account", "country=SA").await;
     assert_has(&shop.page(search).await, PERSON);
@@ -259,8 +259,8 @@ async fn stop_button_in_own_words_opts_out() -> Result<()> {
         &label.0=Enough&kind.0=opt_out&label.1=Later&label.2=Unsubscribe"
     );
     let preview = shop.post("/templates/preview", &form).await.text();
-    assert_has(&preview, "opts nobody out");
-    assert_has(&preview, "the label is a stop word");
+    assert_has(&preview, "does not opt the person out");
+    assert_has(&preview, "its text is a stop word");
     shop.save("/templates/editor", &form).await;
     assert_has(
         &shop.page(&format!("/templates/editor?{named}")).await,

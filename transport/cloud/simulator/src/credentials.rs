@@ -46,7 +46,7 @@ impl SecretFiles {
 
     pub fn connect_command(&self) -> String {
         format!(
-            "zajil instance create NAME --transport cloud --option phone_number_id={FIRST_PHONE_NUMBER_ID} --option waba_id={WABA_ID} \
+            "zajil number create NAME --transport cloud --option phone_number_id={FIRST_PHONE_NUMBER_ID} --option waba_id={WABA_ID} \
              --option app_id={APP_ID} --secret access_token=@{} --secret app_secret=@{} \
              --secret verify_token=@{}",
             self.access_token.display(),

@@ -160,8 +160,8 @@ async fn blocked_number_shows_no_errors_about_calls() {
 #[tokio::test]
 async fn only_a_connected_number_passes() {
     for (status, words) in [
-        ("PENDING", "zajil instance register"),
-        ("DISCONNECTED", "zajil instance register"),
+        ("PENDING", "zajil number register"),
+        ("DISCONNECTED", "zajil number register"),
         ("BANNED", "is BANNED"),
     ] {
         assert_fails("phone_number", words, |meta| {

@@ -1,4 +1,4 @@
-//! The stanzas of instances, in memory while `zajil instance trace` or a proof collects them.
+//! The stanzas of instances, in memory while `zajil number trace` or a proof collects them.
 
 use log::LevelFilter;
 use parking_lot::Mutex;

@@ -47,7 +47,8 @@ fn paused_batch_names_cause_remedy_and_commands() {
         80 failed as dropped: Dropped.\n  WhatsApp says: no\\u{1b}[2J\n\n\
         5 failed as newer: Nobody.\n\n\
         When the cause is gone: zajil campaign resume 7\n\
-        After its end, to see which rows can be sent again: zajil campaign show 7\n";
+        When the campaign has ended, to see which rows can be sent again: \
+        zajil campaign show 7\n";
     assert!(shown.ends_with(expected), "{shown}");
 }
 

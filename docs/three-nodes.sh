@@ -78,7 +78,8 @@ done
 
 step "sending to 100,000 recipients; node 2 is killed after 40 s"
 { echo recipient; seq -f '+96650%07.0f' 100000; } >guests.csv
-zajil campaign send guests.csv "${instances[@]}" --content "Hello from three nodes" --data-dir node-1 &
+zajil campaign send guests.csv "${instances[@]}" --content "Hello from three nodes" \
+  --data-dir node-1 &
 batch=$!
 sleep 40
 kill -9 "${nodes[2]}"

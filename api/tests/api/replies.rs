@@ -138,7 +138,8 @@ async fn erased_people_leave_the_list_and_opted_out_ones_stay() {
 async fn question_in_the_second_of_a_stop_is_listed() {
     let server = TestServer::with_window_of_a_day().await;
     write(&server, SARA, "Parking?", 0).await;
-    write(&server, SARA, "STOP", 0).await;
+    sleep(Duration::from_secs(1)).await;
+    write(&server, SARA, "STOP", 1).await;
 
     assert_eq!(listed(&server).await, ["Parking? unanswered"]);
 }
@@ -154,7 +155,7 @@ async fn row_counts_the_unanswered_texts_before_it() {
 
     send(&server, SARA, "service").await;
     assert_eq!(listed(&server).await, ["Thanks answered"]);
-    write(&server, SARA, "One more thing", 0).await;
+    write(&server, SARA, "One more thing", 1).await;
 
     assert_eq!(earlier().await, 0);
 }

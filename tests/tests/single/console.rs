@@ -42,13 +42,13 @@ fn documented_rank(method: &str, path: &str) -> usize {
             | ["numbers", _, _]
             | ["numbers", "new"],
         )
-        | (_, [.., "export" | "erase"] | ["templates" | "opt-outs", .., "delete"])
+        | (_, [.., "export" | "export.csv" | "erase"] | ["templates" | "opt-outs", .., "delete"])
         | (
             "POST",
             ["settings", "account" | "consent" | "prices" | "rules"] | ["opt-outs", "doubtful"],
         ) => 2,
         ("GET", ["contacts", "groups"]) => 0,
-        (_, [.., "import" | "export.csv" | "retry" | "stop-buttons"]) => 1,
+        (_, [.., "import" | "retry" | "stop-buttons"]) => 1,
         (_, [_, "new" | "editor"] | ["contacts" | "drafts", _]) => 1,
         ("GET", _) | (_, ["settings", "password"]) => 0,
         _ => 1,

@@ -13,7 +13,6 @@ use zajil_model::batch::MAX_INSTANCES;
 use zajil_tests::http::RequestOptions;
 use zajil_tests::load::phone_number;
 use zajil_tests::node::NodeOptions;
-use zajil_tests::operator::{Account, UNLIMITED};
 use zajil_tests::program::Program;
 use zajil_tests::wait::seconds;
 use zajil_tests::{Customer, Node, cloud_api};
@@ -39,28 +38,8 @@ impl CloudNode {
         numbers: usize,
         rate: u32,
     ) -> Result<Self> {
-        Self::start_as(
-            Program::CurrentExecutable(ZAJIL_SUBCOMMAND),
-            None,
-            folder,
-            graph,
-            numbers,
-            rate,
-        )
-        .await
-    }
-
-    /// Like [`Self::start`]. `account` is one that the subfolder `data` has already.
-    pub(crate) async fn start_as(
-        program: Program,
-        account: Option<u64>,
-        folder: &Path,
-        graph: &Graph,
-        numbers: usize,
-        rate: u32,
-    ) -> Result<Self> {
         let options = NodeOptions::new()
-            .run_as(program)
+            .run_as(Program::CurrentExecutable(ZAJIL_SUBCOMMAND))
             .with("node.first_run", "never")
             .with("webhooks.allow_networks", "127.0.0.0/8");
         let options = match &graph.tls {
@@ -71,13 +50,7 @@ impl CloudNode {
         };
         let node = Node::start(&folder.join("data"), options).await?;
         let operator = node.operator();
-        let account = match account {
-            Some(id) => Account {
-                id,
-                key: operator.create_key(id, UNLIMITED).await,
-            },
-            None => operator.create_account("bench").await,
-        };
+        let account = operator.create_account("bench").await;
         let mut instances = Vec::with_capacity(numbers);
         for n in 0..numbers {
             let mut instance =

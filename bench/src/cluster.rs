@@ -36,7 +36,7 @@ use cpu_usage::ClusterCpuUsage;
 pub(crate) const ZAJIL_SUBCOMMAND: &str = "zajil";
 
 /// Number of shards in a cluster.
-pub(crate) const SHARDS: u64 = 1_024;
+const SHARDS: u64 = 1_024;
 
 /// Poll interval for the distribution of shards.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);

@@ -4,7 +4,6 @@
 use std::fs::{File, OpenOptions};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
-use std::time::Duration;
 
 use anyhow::{Context, Result};
 use hdrhistogram::Histogram;
@@ -27,10 +26,6 @@ pub(crate) struct DiskResult {
     pub(crate) rate: f64,
     /// Duration of each write with its sync, in microseconds.
     pub(crate) times: Histogram<u64>,
-    /// Total CPU time.
-    pub(crate) cpu: Duration,
-    /// Number of syncs.
-    pub(crate) count: u64,
 }
 
 /// Overwrites an existing file block by block, with a sync after each.
@@ -52,12 +47,7 @@ pub(crate) fn sync(dir: &Path, block: usize, seconds: f64) -> Result<DiskResult>
         }
     }
     let rate = count as f64 / measurement.elapsed().as_secs_f64();
-    Ok(DiskResult {
-        rate,
-        times,
-        cpu: measurement.cpu()?,
-        count,
-    })
+    Ok(DiskResult { rate, times })
 }
 
 fn prepared(path: &Path) -> Result<File> {

@@ -82,7 +82,6 @@ pub(crate) struct Second {
     pub(crate) messages: u64,
     /// 99th percentile of the response time, in microseconds.
     pub(crate) p99_us: u64,
-    pub(crate) max_us: u64,
 }
 
 impl LoadResult {
@@ -208,7 +207,6 @@ impl Counts {
             by_second.push(Second {
                 messages: second.len() as u64 * each,
                 p99_us: times.value_at_quantile(0.99),
-                max_us: times.max(),
             });
         }
         // Drop the last second if it is incomplete.

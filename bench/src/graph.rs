@@ -196,17 +196,6 @@ impl Graph {
         Ok(())
     }
 
-    /// Removes or adds templates until the account has this many.
-    pub(crate) async fn set_template_count(&self, count: u32) -> Result<()> {
-        let body = json!({ "count": count }).to_string().into();
-        let (status, _) = self
-            .client
-            .call(Method::PUT, "/simulator/templates", body)
-            .await?;
-        ensure!(status == StatusCode::OK, "the simulator returned {status}");
-        Ok(())
-    }
-
     pub(crate) async fn counts(&self) -> Result<Counts> {
         let (status, body) = self
             .client

@@ -18,14 +18,10 @@ mod cloud_send;
 mod cloud_statuses;
 mod console;
 mod cql;
-mod disk;
-mod drain;
-mod end_to_end;
 mod failover;
 mod fairness;
-mod growth;
+mod graph_send;
 mod handoff;
-mod hop;
 mod idle;
 mod join;
 mod latency;
@@ -33,12 +29,9 @@ mod linked_phones;
 mod media_batch;
 mod overload;
 mod paced;
-mod placement;
 mod restart;
 mod rounds;
-mod send_template;
 pub(crate) mod sending_hours;
-mod stalls;
 mod webhooks;
 
 type BenchFuture = Pin<Box<dyn Future<Output = Result<()>>>>;
@@ -68,21 +61,6 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Benchmark> {
 
 const OF_SINGLE_NODES: &[Benchmark] = &[
     Benchmark {
-        name: "disk",
-        what: "write and sync blocks of 250 KB and 25 KB: the limit for everything durable",
-        run: |run| Box::pin(disk::run(run)),
-    },
-    Benchmark {
-        name: "front_bulk",
-        what: "accept bulks of 100 over HTTP without storing them",
-        run: |run| Box::pin(accept::front_bulk(run)),
-    },
-    Benchmark {
-        name: "front_single",
-        what: "accept single messages over HTTP without storing them",
-        run: |run| Box::pin(accept::front_single(run)),
-    },
-    Benchmark {
         name: "accept_bulk",
         what: "accept bulks of 100 over HTTP, stored durably",
         run: |run| Box::pin(accept::bulk(run)),
@@ -93,24 +71,9 @@ const OF_SINGLE_NODES: &[Benchmark] = &[
         run: |run| Box::pin(accept::single(run)),
     },
     Benchmark {
-        name: "accept_stalls",
-        what: "accept bulks for a minute while sending: slowest second, longest response",
-        run: |run| Box::pin(stalls::run(run)),
-    },
-    Benchmark {
         name: "accept_latency",
         what: "response time of single messages at half of the highest rate",
         run: |run| Box::pin(latency::run(run)),
-    },
-    Benchmark {
-        name: "e2e",
-        what: "CPU from the HTTP request to the stored status",
-        run: |run| Box::pin(end_to_end::run(run)),
-    },
-    Benchmark {
-        name: "drain",
-        what: "send a million stored messages without pacing",
-        run: |run| Box::pin(drain::run(run)),
     },
     Benchmark {
         name: "paced_1k",
@@ -158,29 +121,14 @@ const OF_SINGLE_NODES: &[Benchmark] = &[
         run: |run| Box::pin(restart::run(run)),
     },
     Benchmark {
-        name: "growth",
-        what: "CPU per message with 100 to 100,000 instances at the same rate",
-        run: |run| Box::pin(growth::run(run)),
-    },
-    Benchmark {
         name: "console",
         what: "pages at 10,000 instances and ten million messages; sending beside twenty open tabs",
         run: |run| Box::pin(console::run(run)),
     },
     Benchmark {
-        name: "placement",
-        what: "distribution of shards over 3 to 100 nodes, and moves when a node joins",
-        run: |run| Box::pin(placement::run(run)),
-    },
-    Benchmark {
         name: "campaign",
         what: "templates at 1,000 a second, from the upload until read, beside a bare sender",
         run: |run| Box::pin(campaign::one_number(run)),
-    },
-    Benchmark {
-        name: "campaign_many",
-        what: "the same over 40 numbers at 80 a second each: refused callbacks",
-        run: |run| Box::pin(campaign::many_numbers(run)),
     },
     Benchmark {
         name: "campaign_thousand",
@@ -196,11 +144,6 @@ const OF_SINGLE_NODES: &[Benchmark] = &[
         name: "campaign_webhook",
         what: "`campaign` with a webhook, without, and a bare sender that posts each event",
         run: |run| Box::pin(campaign::webhook(run)),
-    },
-    Benchmark {
-        name: "campaign_people",
-        what: "`campaign` with a marketing cap over 10 million people, and without",
-        run: |run| Box::pin(campaign::people::run(run)),
     },
     Benchmark {
         name: "campaign_slow",
@@ -243,14 +186,9 @@ const OF_SINGLE_NODES: &[Benchmark] = &[
         run: |run| Box::pin(media_batch::run(run)),
     },
     Benchmark {
-        name: "send_template",
-        what: "CPU per single template message if the account has 6,000 templates, beside 5",
-        run: |run| Box::pin(send_template::run(run)),
-    },
-    Benchmark {
         name: "graph_send",
         what: "CPU per single template message in Meta's format, beside send-template",
-        run: |run| Box::pin(send_template::graph_send(run)),
+        run: |run| Box::pin(graph_send::run(run)),
     },
     Benchmark {
         name: "web_send",
@@ -279,11 +217,6 @@ const OF_CLUSTERS: &[Benchmark] = &[
         name: "cql_requests",
         what: "CQL requests per message until it is settled",
         run: |run| Box::pin(cql::requests(run)),
-    },
-    Benchmark {
-        name: "cql_marketing_cap",
-        what: "CQL requests that the marketing cap adds to a message",
-        run: |run| Box::pin(cql::marketing_cap::run(run)),
     },
     Benchmark {
         name: "cql_limits",
@@ -319,11 +252,6 @@ const OF_CLUSTERS: &[Benchmark] = &[
         name: "cql_server_lost",
         what: "freeze one of three CQL servers for 20 s: pauses of sending, lost leases",
         run: |run| Box::pin(cql::server_lost(run)),
-    },
-    Benchmark {
-        name: "hop",
-        what: "post single messages to a node that does not own the instance, beside the owner",
-        run: |run| Box::pin(hop::run(run)),
     },
     Benchmark {
         name: "failover",

@@ -1,5 +1,5 @@
-//! Benchmarks `accept_bulk`, `accept_single`, `front_bulk` and `front_single`: accepting messages
-//! over HTTP. The *front* is a node that does not store messages.
+//! Benchmarks `accept_bulk` and `accept_single`: accepting messages over HTTP. The *front* is a
+//! node that does not store messages.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -90,28 +90,6 @@ async fn accepting(
     let loaded = load(closed(&node, messages, seconds)?).await?;
     node.close().await?;
     Ok(loaded)
-}
-
-async fn front(run: &BenchOptions, bench: &'static str, messages: usize) -> Result<()> {
-    let loaded = accepting(&StoreKind::Nothing, messages, run.seconds(10.0, 2.0)).await?;
-    let details = loaded.details(CONNECTIONS, INSTANCES);
-    let result = BenchResult::new(
-        bench,
-        "messages",
-        loaded.driven.rate(),
-        "messages/s",
-        details,
-    );
-    print_result(&result.with_cpu(loaded.cpu_each));
-    Ok(())
-}
-
-pub(super) async fn front_bulk(run: BenchOptions) -> Result<()> {
-    front(&run, "front_bulk", BULK).await
-}
-
-pub(super) async fn front_single(run: BenchOptions) -> Result<()> {
-    front(&run, "front_single", 1).await
 }
 
 /// Results of a node with storage, measured between two runs without storage. If the two runs

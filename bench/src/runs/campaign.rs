@@ -20,7 +20,6 @@ use crate::result::{BenchResult, Goal};
 use crate::runs::{BenchOptions, print_result};
 
 mod floor;
-pub(super) mod people;
 
 /// Statuses of each message: `sent`, `delivered` and `read`.
 const STATUSES: u64 = 3;
@@ -70,17 +69,6 @@ pub(super) async fn one_number(run: BenchOptions) -> Result<()> {
             ("cpu", Goal::AtMost(1.2)),
             ("idle_memory", Goal::AtMost(80.0)),
         ],
-    )
-    .await
-}
-
-pub(super) async fn many_numbers(run: BenchOptions) -> Result<()> {
-    let campaign = Campaign::new(&run, 40, run.count(80, 3));
-    measure(
-        "campaign_many",
-        &run,
-        campaign,
-        &[("cpu", Goal::AtMost(1.5))],
     )
     .await
 }
@@ -212,15 +200,6 @@ async fn send(
 ) -> Result<(Sent, Written)> {
     let graph = Graph::start_for_campaign(folder, campaign.numbers).await?;
     let node = CloudNode::start(folder, &graph, campaign.numbers, campaign.rate).await?;
-    send_by(&node, &graph, campaign, receiver).await
-}
-
-async fn send_by(
-    node: &CloudNode,
-    graph: &Graph,
-    campaign: Campaign,
-    receiver: Option<Receivers>,
-) -> Result<(Sent, Written)> {
     if let Some(receiver) = &receiver {
         let webhook = json!({ "url": format!("http://{}/hook", receiver.addresses[0]) });
         node.customer
@@ -236,7 +215,7 @@ async fn send_by(
     let template = json!({ "name": TEMPLATE, "parameters": { "1": "{{name}}", "2": "20 %" } });
     let batch = json!({ "name": "campaign", "channel_template": template });
     node.start_batches(&batch, campaign.messages).await?;
-    let counts = campaign.await_statuses(graph, receiver).await?;
+    let counts = campaign.await_statuses(&graph, receiver).await?;
     let sent = campaign.sent(now() - began, cpu_of(process)? - cpu, counts);
     let messages = f64::from(campaign.messages);
     let written = Written {

@@ -18,7 +18,6 @@ use crate::workload::{BULK, instance_name};
 
 mod keyed;
 pub(super) mod many_numbers;
-pub(super) mod marketing_cap;
 mod peer;
 mod requests;
 mod server_lost;

@@ -1,5 +1,4 @@
-//! Benchmark `send_template`: the CPU time of single template messages for an account with Meta's
-//! maximum of templates, beside one with a few. `graph_send`: the same in Meta's format, beside
+//! Benchmark `graph_send`: the CPU time of single template messages in Meta's format, beside
 //! Zajil's.
 
 use anyhow::Result;
@@ -14,18 +13,10 @@ use crate::measure::{cpu_of, each, median};
 use crate::result::{BenchResult, Goal};
 use crate::runs::{BenchOptions, print_result};
 
-const BENCH: &str = "send_template";
-
-/// Enough to include the template that is sent.
-const FEW: u32 = 5;
-
-/// Meta's limit for an account.
-const MANY: u32 = 6_000;
-
 /// Messages per second: so many that none waits.
 const RATE: u32 = 1_000;
 
-/// Maximum CPU time, as a multiple of that with few templates and in Zajil's format.
+/// Maximum CPU time, as a multiple of that in Zajil's format.
 const MAX_GROWTH: f64 = 1.2;
 
 /// Pairs of measurements, because the speed of a machine drifts.
@@ -39,23 +30,10 @@ enum Format {
 
 pub(super) async fn run(run: BenchOptions) -> Result<()> {
     let messages = run.count(5_000, 200);
-    let few = cpu_per_message(&run, Format::Zajil, FEW, messages).await?;
-    let many = cpu_per_message(&run, Format::Zajil, MANY, messages).await?;
-    let details = json!({ "messages": messages, "templates": MANY });
-    print_result(
-        &BenchResult::new(BENCH, "cpu", many, "us", details)
-            .with_baseline("the same with 5 templates", few)
-            .with_goal(Goal::AtMost(MAX_GROWTH)),
-    );
-    Ok(())
-}
-
-pub(super) async fn graph_send(run: BenchOptions) -> Result<()> {
-    let messages = run.count(5_000, 200);
     let (mut zajil, mut meta) = (Vec::new(), Vec::new());
     for _ in 0..ROUNDS {
-        zajil.push(cpu_per_message(&run, Format::Zajil, FEW, messages).await?);
-        meta.push(cpu_per_message(&run, Format::Meta, FEW, messages).await?);
+        zajil.push(cpu_per_message(&run, Format::Zajil, messages).await?);
+        meta.push(cpu_per_message(&run, Format::Meta, messages).await?);
     }
     let details = json!({ "messages": messages, "graph_us": meta, "send_template_us": zajil });
     print_result(
@@ -67,15 +45,9 @@ pub(super) async fn graph_send(run: BenchOptions) -> Result<()> {
 }
 
 /// Returns the microseconds that a new node needs to accept and send a message.
-async fn cpu_per_message(
-    run: &BenchOptions,
-    format: Format,
-    templates: u32,
-    messages: u32,
-) -> Result<f64> {
+async fn cpu_per_message(run: &BenchOptions, format: Format, messages: u32) -> Result<f64> {
     let folder = run.folder()?;
     let graph = Graph::start(folder.path(), 1).await?;
-    graph.set_template_count(templates).await?;
     let node = CloudNode::start(folder.path(), &graph, 1, RATE).await?;
     let send = async |n: u32| match format {
         Format::Zajil => {

@@ -20,7 +20,7 @@ use crate::page;
 use crate::router::Router;
 
 mod export;
-pub(crate) mod group_column;
+mod group_column;
 mod groups;
 mod import;
 mod members;

@@ -64,7 +64,10 @@ scenario("list is previewed, tested, and sent once", async (user, site) => {
   await user.follow("Resume");
   await user.sees("campaign:finished", "#state");
 
-  const [report] = await Promise.all([user.page.waitForEvent("download"), user.press("Export report")]);
+  const [report] = await Promise.all([
+    user.page.waitForEvent("download"),
+    user.press("Export report"),
+  ]);
   const rows = readFileSync(await report.path(), "utf8");
   assert.equal(rows.slice(0, 2), '\ufeff"');
   assert.deepEqual(rows.match(/\+966\d+/g)?.sort(), people);

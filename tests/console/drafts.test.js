@@ -42,7 +42,7 @@ test("draft loses nothing, and uploads its list once", async (context) => {
   await user.continueTo("Review");
   await user.sees("250", "#limit");
   await user.sees("Expected to expire");
-  await user.follow(`Send to ${all} people`);
+  await user.follow(`Send to ${all} recipients`);
   await user.sees("campaign:running", "#state");
   const uploads = (await Promise.all(lengths)).filter((bytes) => Number(bytes) > ROWS);
   assert.equal(uploads.length, 1);

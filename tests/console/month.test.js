@@ -24,7 +24,10 @@ const REMINDER = {
   category: "utility",
   components: [
     { type: "BODY", text: "We expect {{1}} tomorrow.", example: { body_text: [["Sara"]] } },
-    { type: "BUTTONS", buttons: ["Confirm", "Cancel"].map((text) => ({ type: "QUICK_REPLY", text })) },
+    {
+      type: "BUTTONS",
+      buttons: ["Confirm", "Cancel"].map((text) => ({ type: "QUICK_REPLY", text })),
+    },
   ],
 };
 
@@ -39,7 +42,8 @@ scenario("a clinic gets through its month with true figures", async (user, site)
   for (let day = 0; day < DAYS; day++) {
     if (day > 0) {
       await site.nextDay({});
-      for (const name of ["shop", "reception"]) await site.api("POST", `/instances/${name}/skip-wait`);
+      for (const name of ["shop", "reception"])
+        await site.api("POST", `/instances/${name}/skip-wait`);
     }
     // The simulator forgets its templates when it restarts.
     await site.api("POST", "/channel-templates/sync", { instance: "reception" });
@@ -81,7 +85,9 @@ class MonthLedger {
   closeDay() {
     if (this.month !== this.#present()) Object.assign(this, new MonthLedger(this.site));
     // The clinic's only single template is the `appointment` of a late answer.
-    for (const line of this.site.ledger().filter((it) => it.template && it.template !== "appointment")) {
+    for (const line of this.site
+      .ledger()
+      .filter((it) => it.template && it.template !== "appointment")) {
       this.delivered += 1;
       this.cents += PRICES[/** @type {keyof PRICES} */ (line.billed)] ?? 0;
     }
@@ -111,10 +117,18 @@ async function openClinic(user) {
     transport_settings: { ...META.settings, phone_number_id: RECEPTION },
     secrets: META.secrets,
   });
-  const rates = Object.entries(PRICES).map(([category, cents]) => ({ category, price: String(cents / 100) }));
+  const rates = Object.entries(PRICES).map(([category, cents]) => ({
+    category,
+    price: String(cents / 100),
+  }));
   await site.api("PATCH", "/account", { prices: { currency: "SAR", rates } });
   for (const [role, name] of Object.entries({ sender: "Noura", viewer: "Khalid" }))
-    await site.api("POST", "/users", { name, email: `${role}@example.com`, password: PASSWORD, role });
+    await site.api("POST", "/users", {
+      name,
+      email: `${role}@example.com`,
+      password: PASSWORD,
+      role,
+    });
   const { id } = await site.api("POST", "/contact-groups", { name: "Newsletter" });
   const list = (/** @type {string[]} */ people) =>
     `phone,name\n${people.map((phone) => `${phone},${nameOf(phone)}\n`).join("")}`;
@@ -168,14 +182,25 @@ async function hearFromPatients(user, sent) {
     const reply_to = sent.find((line) => line.recipient === from)?.wamid;
     await site.graph("POST", "/inbound", { from, to: RECEPTION, reply_to, ...content });
     count += 1;
-    await until("the reply", async () => (await site.api("GET", "/messages/inbound")).total === count);
+    await until(
+      "the reply",
+      async () => (await site.api("GET", "/messages/inbound")).total === count,
+    );
   };
   const tap = (/** @type {string} */ text) => ({ button: { text, payload: text } });
-  const file = (/** @type {string} */ bytes, /** @type {object} */ media) => ({ media: { content: btoa(bytes), ...media } });
+  const file = (/** @type {string} */ bytes, /** @type {object} */ media) => ({
+    media: { content: btoa(bytes), ...media },
+  });
   await hear(1, tap("Confirm"));
   await hear(2, { text: QUESTION });
-  await hear(2, file(`OggS${"\0".repeat(24)}OpusHead`, { type: "audio", mime_type: "audio/ogg; codecs=opus" }));
-  await hear(2, file("%PDF-1.4", { type: "document", mime_type: "application/pdf", filename: "x-ray.pdf" }));
+  await hear(
+    2,
+    file(`OggS${"\0".repeat(24)}OpusHead`, { type: "audio", mime_type: "audio/ogg; codecs=opus" }),
+  );
+  await hear(
+    2,
+    file("%PDF-1.4", { type: "document", mime_type: "application/pdf", filename: "x-ray.pdf" }),
+  );
   await hear(2, { text: QUESTION });
   for (const patient of [2, 3, 4]) await hear(patient, tap("Confirm"));
   for (const patient of [5, 6]) await hear(patient, { text: "Thank you" });
@@ -185,7 +210,10 @@ async function hearFromPatients(user, sent) {
   await hear(1, tap("Cancel"));
 
   await seesFigures(user, { replied: 8, opted_out: 1 });
-  await until("the taps", async () => String(await user.page.locator("#taps dd > bdi").allInnerTexts()) === "3,1");
+  await until(
+    "the taps",
+    async () => String(await user.page.locator("#taps dd > bdi").allInnerTexts()) === "3,1",
+  );
   await user.inspect("month-reminder");
   await user.follow("Cancel");
   assert.deepEqual(await user.page.locator("td:first-child a").allInnerTexts(), [PATIENTS[1]]);
@@ -198,7 +226,8 @@ async function answerPatients(user) {
   await user.open("/replies");
   await user.sees("5", "#waiting");
   await user.sees(QUESTION, ".rows");
-  for (const patient of [5, 6]) await user.press(`css=li:has-text("${nameOf(PATIENTS[patient])}") [name=id]`);
+  for (const patient of [5, 6])
+    await user.press(`css=li:has-text("${nameOf(PATIENTS[patient])}") [name=id]`);
   await user.inspect("month-replies");
   await user.follow("Mark selected as done");
 
@@ -214,7 +243,9 @@ async function answerPatients(user) {
   await user.inspect("month-conversation");
   await user.follow("css=#answer .primary");
   await user.sees("directions.pdf", ".outbound");
-  await until("the answer", () => site.ledger().some((it) => it.type === "document" && it.recipient === PATIENTS[2]));
+  await until("the answer", () =>
+    site.ledger().some((it) => it.type === "document" && it.recipient === PATIENTS[2]),
+  );
 
   await user.follow(`css=li:has-text("${nameOf(PATIENTS[8])}") a`);
   await page.locator("#blocked").waitFor();
@@ -285,7 +316,8 @@ async function repeatNewsletter(user) {
   const { page } = user;
   await user.open("/contacts");
   const changeGroup = async (/** @type {number[]} */ patients, /** @type {string} */ button) => {
-    for (const patient of patients) await user.press(`css=[aria-label="${nameOf(PATIENTS[patient])}"]`);
+    for (const patient of patients)
+      await user.press(`css=[aria-label="${nameOf(PATIENTS[patient])}"]`);
     await page.selectOption("[name=target]", { index: 1 });
     await user.inspect("month-selection");
     await user.follow(button);
@@ -300,7 +332,8 @@ async function repeatNewsletter(user) {
   await user.fill({ start_at: tomorrow.toISOString().slice(0, 16) });
   await user.continueTo("Review");
   await user.follow("css=[action$=start] button");
-  for (const fact of ["Newsletter", "autumn_offer", "Noura", "7.5"]) await user.sees(fact, "#facts");
+  for (const fact of ["Newsletter", "autumn_offer", "Noura", "7.5"])
+    await user.sees(fact, "#facts");
   await user.inspect("month-scheduled");
 
   await user.press("Edit");

@@ -9,11 +9,8 @@ use zajil_actors::directory::ContactGroup;
 
 use crate::call::Context;
 use crate::error::Answer;
+pub(super) use crate::lists::columns::CONTACT_GROUPS as NAME;
 use crate::lists::import::Mode;
-
-/// Other programs use the plain word `groups` for their own purposes, so an import ignores that
-/// one.
-pub(crate) const NAME: &str = "contact_groups";
 
 const SEPARATOR: &str = " | ";
 

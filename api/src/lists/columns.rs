@@ -13,7 +13,9 @@ use zajil_model::template::ColumnUse;
 use super::only::Only;
 use super::recipient::CodeCell;
 
-use crate::contacts::group_column;
+/// The column of an export that has the names of a contact's groups. Other programs use the plain
+/// word `groups` for their own purposes, so an import ignores that one.
+pub(crate) const CONTACT_GROUPS: &str = "contact_groups";
 
 #[derive(Debug)]
 pub(super) struct Column {
@@ -30,7 +32,7 @@ impl Column {
     fn new(name: &str, usage: ColumnUse) -> Self {
         let calling_code = CallingCodeName::of(name);
         let unknown = || {
-            let is_name_or_group = name == group_column::NAME
+            let is_name_or_group = name == CONTACT_GROUPS
                 || ContactColumn::named(name).is_some_and(|column| column != ContactColumn::Label);
             (calling_code.is_none() && !is_name_or_group).then(|| ConsentColumn::unknown(name))
         };

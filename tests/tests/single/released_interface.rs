@@ -87,6 +87,8 @@ const WORDS_AFTER_0_4: &[&str] = &[
     "last_tapped",
     // The reason of a refused start, which only a client that sets `max_people` sees.
     "too_many_people",
+    // The state of a reply that is only a tap. Version 0.4 calls it `unanswered`, which is wrong.
+    "tapped",
 ];
 
 /// Prefix of the files, and path, of each OpenAPI document.

@@ -175,7 +175,7 @@ async fn started_draft_of_the_console_is_closed() {
     site.back_up().await;
     let batch = site.campaign(2).await;
     drafts
-        .save(account, started.id, &[], Some(batch))
+        .save(account, started.id, None, &[], Some(batch))
         .await
         .unwrap();
     site.restore().await;

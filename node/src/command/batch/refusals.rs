@@ -38,7 +38,16 @@ impl Refusals {
             self.count(&equal.first, equal.cause.as_ref(), equal.rows);
         }
         for row in first_rows {
-            let is_known = |cause: &&Cause| self.position(Some(cause)).is_some();
+            // A row with several causes is counted under one of them, and is an example only there.
+            let place = place(row);
+            let is_named = self.0.iter().any(|group| group.examples.contains(&place));
+            if is_named && !counted.is_empty() {
+                continue;
+            }
+            let is_known = |cause: &&Cause| {
+                let group = self.position(Some(cause)).map(|at| &self.0[at]);
+                group.is_some_and(|group| counted.is_empty() || group.lacks_examples())
+            };
             let cause = row.causes.iter().find(is_known).or(row.causes.first());
             // A node of version 0.4 does not count, so only the rows that it names are known.
             self.count(row, cause, u64::from(counted.is_empty()));
@@ -85,6 +94,10 @@ impl Refusals {
 }
 
 impl Group {
+    fn lacks_examples(&self) -> bool {
+        (self.examples.len() as u64) < self.rows
+    }
+
     fn text(&self) -> String {
         let errors = Vec::from_iter(self.first.errors.values().map(shown)).join(" ");
         let (errors, examples) = (with_options(&errors), self.examples.join(", "));
@@ -138,6 +151,18 @@ mod tests {
 
         let expected = "  local in line 200\n    15 rows, such as line 200, line 900\n  \
                         name in line 2\n    2 rows, such as line 2, line 3\n";
+        assert_eq!(refusals.text(), expected);
+    }
+
+    #[test]
+    fn row_with_two_causes_is_an_example_once() {
+        let mut both = row(6, "local");
+        both.causes.extend(row(6, "consent").causes);
+        let counts = [counted(1, row(2, "local")), counted(1, row(6, "consent"))];
+
+        let refusals = Refusals::of(&counts, &[row(2, "local"), both]);
+
+        let expected = "  local in line 2\n    line 2\n  consent in line 6\n    line 6\n";
         assert_eq!(refusals.text(), expected);
     }
 }

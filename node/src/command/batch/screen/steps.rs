@@ -147,5 +147,13 @@ fn retry(detail: &BatchDetail, option: &RetryOption) -> String {
         options += " --number NAME";
     }
     let (rows, id) = (option.rows, batch.id);
+    let which = if rows == 1 {
+        which
+            .replace("rows", "row")
+            .replace("they are", "it is")
+            .replace("their", "its")
+    } else {
+        which.to_owned()
+    };
     format!("{purpose} {rows} {which}: zajil campaign retry{options} {id}\n")
 }

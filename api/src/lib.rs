@@ -36,6 +36,7 @@ mod outgoing;
 mod overview;
 mod page;
 mod people;
+mod person_name;
 mod replies;
 mod request_url;
 mod response;

@@ -25,13 +25,14 @@ use crate::error::Answer;
 use crate::instances::lookup::{counted_ids, instances_of};
 use crate::router::Router;
 use crate::state::ApiState;
+use crate::state::OverviewOptions;
 use crate::stats::counts;
 use instances::InstanceState;
 
 mod batches;
 mod instances;
 mod messages;
-pub(crate) mod period;
+mod period;
 
 /// Instances and batches that one screen has room for.
 const LISTED: usize = 10;
@@ -57,12 +58,6 @@ pub(crate) fn serve(router: &mut Router) {
         .serve(messages::list_sent_messages)
         .serve(batches::list_batch_progress)
         .serve(instances::list_instance_states);
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct OverviewOptions {
-    real_only: Option<bool>,
-    as_campaigns: bool,
 }
 
 struct AccountTotals {

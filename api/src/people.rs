@@ -13,7 +13,6 @@ use zajil_contract::time::ApiTime;
 use zajil_contract::validate::field;
 use zajil_contract::validate::typed::FromValue;
 use zajil_contract::words::Direction;
-use zajil_model::access::Permission;
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, InstanceId, MessageId};
 use zajil_model::instance::Instance;
@@ -22,12 +21,13 @@ use zajil_model::problem;
 use zajil_model::problem::Problem;
 
 use crate::accounts::country::default_country;
-use crate::auth::{Caller, Identity};
+use crate::auth::Caller;
 use crate::call::Call;
 use crate::error::{Answer, ApiError};
 use crate::instances::lookup::{InstanceNames, instances_of};
 use crate::opt_outs::{possible, show_opt_out};
 use crate::outgoing::channel_rules::channel_of;
+use crate::person_name::name_of;
 use crate::router::Router;
 use crate::state::ApiState;
 
@@ -110,28 +110,6 @@ async fn new_address(caller: &Caller, old: &Address) -> Answer<Option<String>> {
         .await?;
     let moved = moved.filter(|(new, at)| !opt_outs.is_erased(new, *at));
     Ok(moved.map(|(new, _)| new.to_string()))
-}
-
-/// Returns the name of a person's contact, or else the one in their latest message.
-pub(crate) async fn name_of(
-    caller: &Caller,
-    addresses: &[Address],
-    latest: Option<&InboundRecord>,
-) -> Answer<Option<String>> {
-    let contacts = match &caller.identity {
-        Identity::Key(key, _) if !key.may(Permission::ManageContacts) => Vec::new(),
-        _ => {
-            caller
-                .directory()
-                .contacts_of(caller.account, addresses)
-                .await?
-        }
-    };
-    let own = latest.and_then(|record| record.message.sender.name.as_deref());
-    let names = contacts.into_iter().filter_map(|contact| contact.name);
-    Ok(names
-        .chain(own.map(str::to_owned))
-        .find(|name| !name.trim().is_empty()))
 }
 
 /// Reads the address of an export or erasure.

@@ -22,7 +22,7 @@ use crate::auth::Caller;
 use crate::call::{Call, Reply};
 use crate::error::{Answer, ApiError};
 use crate::inbound;
-use crate::people::name_of;
+use crate::person_name::name_of;
 use crate::router::Router;
 
 /// Number of batches that are offered as a filter: three a day.

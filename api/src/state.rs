@@ -10,7 +10,7 @@ use zajil_actors::callbacks::STORE_TIMEOUT;
 use zajil_actors::engine::Engine;
 use zajil_actors::runtime::read_cache::{Lifetime, ReadCache};
 use zajil_actors::runtime::time_limit::TimeLimit;
-use zajil_contract::overview::Overview;
+use zajil_contract::overview::{Overview, PeriodFigures};
 use zajil_model::id::AccountId;
 use zajil_model::time::Timestamp;
 
@@ -20,8 +20,6 @@ use crate::limits::reads::ListReads;
 use crate::limits::{AuthFailureLimiter, BodyBudget, RefusalDelayer, RequestLimit};
 use crate::metrics::HttpMetrics;
 use crate::metrics::keys::KeyMetrics;
-use crate::overview::OverviewOptions;
-use crate::overview::period::CountedPeriod;
 
 /// Number of accounts whose overview is cached. Each takes about 10 KiB.
 const CACHED_OVERVIEWS: usize = 1_000;
@@ -130,3 +128,13 @@ impl Deref for ApiStateInner {
         &self.engine
     }
 }
+
+/// The query of an overview, by which its result is cached.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct OverviewOptions {
+    pub(crate) real_only: Option<bool>,
+    pub(crate) as_campaigns: bool,
+}
+
+/// The figures, and the number of batches that were counted for them.
+pub(crate) type CountedPeriod = Arc<(PeriodFigures, usize)>;

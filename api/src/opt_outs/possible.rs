@@ -20,7 +20,7 @@ use crate::auth::Caller;
 use crate::call::{Call, Context, Reply};
 use crate::error::{Answer, ApiError};
 use crate::page;
-use crate::people::name_of;
+use crate::person_name::name_of;
 
 pub(crate) async fn of_person(
     caller: &Caller,

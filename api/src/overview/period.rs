@@ -19,6 +19,7 @@ use crate::auth::Caller;
 use crate::batches::results::estimate_cost;
 use crate::call::Call;
 use crate::error::Answer;
+use crate::state::CountedPeriod;
 use crate::stats::counts;
 
 /// Number of the latest batches that are searched: 30 a day for a month, and for the weeks before
@@ -30,9 +31,6 @@ const STEP: usize = 50;
 
 /// Each batch needs a request to the owners of its instances. This keeps their rate at 20 a second.
 const LIFETIME_PER_BATCH: Duration = Duration::from_millis(50);
-
-/// The figures, and the number of batches that were counted for them.
-pub(crate) type CountedPeriod = Arc<(PeriodFigures, usize)>;
 
 pub(super) async fn get_period(call: &Call<GetPeriod>) -> Answer<PeriodFigures> {
     let since = call.query.since.unwrap_or(call.now().day().start());

@@ -1,0 +1,30 @@
+//! Finds the name under which a person is shown.
+
+use zajil_actors::inbound::InboundRecord;
+use zajil_model::access::Permission;
+use zajil_model::address::Address;
+
+use crate::auth::{Caller, Identity};
+use crate::error::Answer;
+
+/// Returns the name of a person's contact, or else the one in their latest message.
+pub(crate) async fn name_of(
+    caller: &Caller,
+    addresses: &[Address],
+    latest: Option<&InboundRecord>,
+) -> Answer<Option<String>> {
+    let contacts = match &caller.identity {
+        Identity::Key(key, _) if !key.may(Permission::ManageContacts) => Vec::new(),
+        _ => {
+            caller
+                .directory()
+                .contacts_of(caller.account, addresses)
+                .await?
+        }
+    };
+    let own = latest.and_then(|record| record.message.sender.name.as_deref());
+    let names = contacts.into_iter().filter_map(|contact| contact.name);
+    Ok(names
+        .chain(own.map(str::to_owned))
+        .find(|name| !name.trim().is_empty()))
+}

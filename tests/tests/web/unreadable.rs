@@ -44,7 +44,7 @@ async fn undecryptable_message_is_possible_opt_out_until_read() -> Result<()> {
     )
     .await;
     let page = linked.console_page(&format!("/people/+{SARA}")).await?;
-    assert_eq!(page.matches("read it on the phone").count(), 1, "{page}");
+    assert_eq!(page.matches("Read it on the phone").count(), 1, "{page}");
     linked.kill_and_start().await?;
     linked.web.server.write_again(&first).await?;
     await_list(&linked, "/possible-opt-outs", "text", json!([])).await;
@@ -184,7 +184,7 @@ async fn wait_for_the_history_is_named_wherever_it_shows() -> Result<()> {
     // The console has its own words for the states of a number.
     let page = linked.console_page(&format!("/campaigns/{batch}")).await?;
     assert!(
-        page.contains("may have written STOP") && !page.contains("Start or resume"),
+        page.contains("may have replied STOP") && !page.contains("Resume it to"),
         "{page}"
     );
     let status = run("status").await?;

@@ -48,7 +48,7 @@ pub enum UserAction {
         /// The spelling of 0.4 and earlier.
         #[arg(long = "email", hide = true, conflicts_with = "email")]
         email_option: Option<String>,
-        /// Display name [default: the part of the email address before the @].
+        /// Display name [default: the part of the email address before the at sign].
         #[arg(long)]
         name: Option<String>,
         /// What the user may do. A viewer can only read, a sender can also send, and an admin can

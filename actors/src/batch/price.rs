@@ -1,5 +1,5 @@
-//! What the template of a batch costs. This counts the expected charges, and pauses a batch once when
-//! the channel has moved its template from utility to marketing.
+//! Counts the charges that a batch is expected to cause. Also pauses a batch, once, if the channel
+//! has changed the category of its template from utility to marketing, which costs more.
 
 use futures_util::future::try_join_all;
 use rustc_hash::FxHashMap;

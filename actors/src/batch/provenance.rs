@@ -1,4 +1,5 @@
-//! Who has made a batch, and how. Sending does not depend on it, so it has a row of its own.
+//! Stores which user created a batch, and from which draft and list. Sending does not need these
+//! facts, so they are kept in a row of their own instead of in the record of the batch.
 
 use serde::{Deserialize, Serialize};
 use zajil_model::id::BatchId;

@@ -17,8 +17,8 @@ groups:
           and sum(increase(zajil_http_requests_total{route!~"/webhooks/.*"}[1h])) > 1000
         labels: { severity: page }
         annotations:
-          summary: More than 1.4 % of requests have returned 5xx for an hour.
-          description: At this rate, the error budget of 30 days lasts two days.
+          summary: More than 1.4 % of the API requests in the last hour got a 5xx response.
+          description: If this continues, a month's error budget will be used up in two days. Read `/readyz` on each node.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilrequestsfailfast"
 
       - alert: ZajilRequestsFailSlowly
@@ -28,8 +28,8 @@ groups:
           and sum(increase(zajil_http_requests_total{route!~"/webhooks/.*"}[1d])) > 1000
         labels: { severity: ticket }
         annotations:
-          summary: More than 0.3 % of requests have returned 5xx for a day.
-          description: At this rate, the error budget of 30 days lasts ten days.
+          summary: More than 0.3 % of the API requests in the last day got a 5xx response.
+          description: If this continues, a month's error budget will be used up in ten days. Find out which routes fail.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilrequestsfailslowly"
 
       # A node refuses some callbacks at the peak of a campaign, and Meta repeats them.
@@ -40,8 +40,8 @@ groups:
         for: 15m
         labels: { severity: ticket }
         annotations:
-          summary: "More than 10 % of the callbacks get a 5xx response."
-          description: Meta repeats them, so statuses, replies and opt-outs arrive late.
+          summary: Zajil responds with 5xx to more than 10 % of Meta's callbacks.
+          description: Meta retries the failed callbacks later, so delivery receipts, replies and opt-outs arrive late.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilcallbacksfail"
 
       # Objective: 99 % of send requests are accepted within 250 ms.
@@ -53,8 +53,8 @@ groups:
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: More than 1 % of send requests wait longer than 250 ms for their response.
-          description: The store is slow, or the nodes are overloaded.
+          summary: More than 1 % of the API requests to send a message take longer than 250 ms.
+          description: Either the disk or the database is slow, or the nodes are overloaded.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilsendsacceptedslowly"
 
       # Objective: 99 % of messages are sent within 30 s after rate limit and schedule allow it.
@@ -66,8 +66,8 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: More than 1 % of messages are sent over 30 s later than pacing and schedule allow.
-          description: The configured rate is not the cause. Check `zajil status`, then CPU and store latency.
+          summary: More than 1 % of the messages are over 30 seconds late.
+          description: Rate limits and schedules are not the cause. Look for blocked WhatsApp numbers in `zajil status`, and then check the CPU and the latency of the disk or the database.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilmessagesstartlate"
 
   - name: zajil-delivery
@@ -79,8 +79,8 @@ groups:
         for: 6m
         labels: { severity: page }
         annotations:
-          summary: "Nothing leaves {{ $value }} instances, because WhatsApp cannot be reached or fails."
-          description: Their messages wait and may expire. `zajil status` names the instances.
+          summary: "{{ $value }} of your WhatsApp numbers cannot send, because WhatsApp is unreachable or failing."
+          description: The messages stay in the queue, and may expire there. Run `zajil status` to find the numbers.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajiloutage"
 
       - alert: ZajilCallbacksStopped
@@ -88,8 +88,8 @@ groups:
         for: 3m
         labels: { severity: page }
         annotations:
-          summary: "The callbacks of {{ $value }} instances have stopped."
-          description: No STOP is heard, and by default their marketing waits. `zajil status` names the instances.
+          summary: "Meta's callbacks (delivery receipts and replies) have stopped arriving for {{ $value }} of your WhatsApp numbers."
+          description: Zajil cannot see who opts out by replying STOP, so by default it has paused marketing messages on these numbers. Run `zajil status` to find the numbers.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilcallbacksstopped"
 
       - alert: ZajilMessagesFail
@@ -97,8 +97,8 @@ groups:
         for: 3m
         labels: { severity: ticket }
         annotations:
-          summary: "Nearly all messages of {{ $value }} instances fail."
-          description: The command `zajil status` names them, and `zajil number show NAME` the error.
+          summary: "Nearly all messages are failing on {{ $value }} of your WhatsApp numbers."
+          description: Zajil does not retry the failed messages. Run `zajil status` to find the numbers, and `zajil number show NAME` to see the error.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilmessagesfail"
 
       - alert: ZajilNoCallbacks
@@ -106,8 +106,8 @@ groups:
         for: 3m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $value }} instances send messages, and have never had a callback."
-          description: No STOP is heard, and their marketing goes on. `zajil status` names the instances.
+          summary: "Zajil has never received a callback (a delivery receipt or a reply) from Meta for {{ $value }} of your WhatsApp numbers."
+          description: Zajil cannot see who opts out by replying STOP, but these numbers keep sending, including marketing. Their setup is probably incomplete. Run `zajil status` to find the numbers.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilnocallbacks"
 
       - alert: ZajilTemplateHeld
@@ -115,8 +115,8 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: "Messages of {{ $value }} instances wait for a template that WhatsApp does not send."
-          description: The command `zajil status` names the instances, and `zajil number check NAME` the template.
+          summary: "Messages are waiting on {{ $value }} of your WhatsApp numbers, because Meta has paused, disabled or rejected their template."
+          description: Run `zajil status` to find the numbers, and `zajil number check NAME` to find the template.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajiltemplateheld"
 
       # This alert also fires if all instances with waiting messages are paused, or may send less
@@ -129,8 +129,8 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: Messages have waited for more than 10 minutes, and none was submitted to WhatsApp.
-          description: "{{ $value }} messages are pending. Check whether their instances are paused."
+          summary: Zajil has sent nothing to WhatsApp for 10 minutes, although messages are waiting.
+          description: "Messages in the queues: {{ $value }}. Check whether the WhatsApp numbers that should send them are paused."
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilnothingissent"
 
       # Count closed sessions, because a falling number of running instances can be normal: Zajil
@@ -141,8 +141,8 @@ groups:
           and sum(max_over_time(zajil_instances_running[10m])) >= 10
         labels: { severity: page }
         annotations:
-          summary: More than a tenth of the running instances lost their session within 10 minutes.
-          description: WhatsApp may be banning numbers, or the nodes cannot reach WhatsApp.
+          summary: More than 10 % of your active WhatsApp numbers lost their connection to WhatsApp within 10 minutes.
+          description: WhatsApp may be banning your numbers, or the nodes cannot reach WhatsApp. Pause the running campaigns, and search the log for `session ended`.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilinstancesclose"
 
       # Restrictions of a single template or recipient are common. Those with the scopes below stop
@@ -152,8 +152,8 @@ groups:
         for: 2m
         labels: { severity: ticket }
         annotations:
-          summary: WhatsApp restricts {{ $value }} instances (scope {{ $labels.scope }}).
-          description: Their messages wait. `zajil number show NAME` has the reason and the end of the restriction.
+          summary: "WhatsApp restricts what {{ $value }} of your numbers may send (scope: {{ $labels.scope }})."
+          description: The affected messages stay in the queue, and may expire there. Run `zajil status` to find the numbers, and `zajil number show NAME` to see why a number is restricted and until when.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilsendingrestricted"
 
       # Between two holds for a missing permission, other messages are tried for half a minute.
@@ -162,16 +162,16 @@ groups:
         for: 3m
         labels: { severity: page }
         annotations:
-          summary: "{{ $value }} instances cannot send ({{ $labels.reason }})."
-          description: Their messages wait until somebody acts. `zajil number show NAME` has the remedy.
+          summary: "Meta is rejecting every message from {{ $value }} of your WhatsApp numbers (reason: {{ $labels.reason }})."
+          description: The messages stay in the queue until somebody fixes the cause. Run `zajil status` to find the numbers, and `zajil number show NAME` to see what to do.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilsendingblocked"
 
       - alert: ZajilChannelWarning
         expr: sum by (kind) (increase(zajil_channel_warnings_total[1d])) > 0
         labels: { severity: ticket }
         annotations:
-          summary: "WhatsApp has warned a sender ({{ $labels.kind }})."
-          description: A restriction or ban may follow. `zajil status` names the instances.
+          summary: "Meta has sent a warning about one of your WhatsApp numbers (kind: {{ $labels.kind }})."
+          description: Meta may restrict or ban the number next. Run `zajil status` to find the number.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilchannelwarning"
 
       - alert: ZajilInstanceStalled
@@ -179,8 +179,8 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: "{{ $value }} instances have due messages and send nothing, for no known reason."
-          description: The command `zajil status` names them.
+          summary: "Sending has been stuck for a minute on {{ $value }} of your WhatsApp numbers, although messages are ready to be sent."
+          description: Either Zajil is waiting for its disk or database, or it cannot tell why sending is stuck. Run `zajil status` to find the numbers.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilinstancestalled"
 
       - alert: ZajilPhoneNeedsAttention
@@ -188,8 +188,8 @@ groups:
         for: 2m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $value }} linked phones cannot send ({{ $labels.state }})."
-          description: The command `zajil number show NAME` has the remedy.
+          summary: "{{ $value }} of your linked phones cannot send (state: {{ $labels.state }})."
+          description: Run `zajil status` to find the phones, and `zajil number show NAME` to see what to do.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilphoneneedsattention"
 
       - alert: ZajilPhoneOffline
@@ -197,8 +197,8 @@ groups:
         for: 15m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $value }} linked phones have no connection."
-          description: Their messages wait. `zajil number show NAME` has the cause.
+          summary: "{{ $value }} of your linked phones cannot connect to WhatsApp."
+          description: The messages of these phones stay in the queue. Run `zajil number show NAME` to see the cause.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilphoneoffline"
 
       - alert: ZajilWebClientOutdated
@@ -206,8 +206,8 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: "WhatsApp refuses the client version of linked phones, or will soon."
-          description: Set web.client_version to auto or to a current number.
+          summary: WhatsApp rejects the version of WhatsApp Web that Zajil uses for linked phones, or soon will.
+          description: Linked phones cannot reconnect with a rejected version. Set `web.client_version` to `auto` or to a current version.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilwebclientoutdated"
 
       - alert: ZajilPhoneMessagesFail
@@ -215,16 +215,16 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: "Messages of linked phones are refused as malformed, or cannot be decrypted."
-          description: The protocol of WhatsApp may have changed.
+          summary: WhatsApp rejects messages from your linked phones as malformed, or Zajil cannot decrypt the messages that they receive.
+          description: WhatsApp may have changed its protocol, so upgrade Zajil.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilphonemessagesfail"
 
       - alert: ZajilBatchPaused
         expr: sum by (rule) (increase(zajil_batch_auto_pauses_total[1h])) > 0
         labels: { severity: ticket }
         annotations:
-          summary: "A batch has paused by itself (rule {{ $labels.rule }})."
-          description: It waits until its sender resumes it. `zajil campaign show ID` has the cause.
+          summary: "Zajil has paused a campaign automatically (rule: {{ $labels.rule }})."
+          description: The campaign stays paused until somebody resumes it. Find its id in the log, and run `zajil campaign show ID` to see the cause.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilbatchpaused"
 
       # Each token is checked once a day, so the alert ends a day after the token was replaced.
@@ -232,8 +232,8 @@ groups:
         expr: sum(increase(zajil_cloud_ending_tokens_total[25h])) > 0
         labels: { severity: ticket }
         annotations:
-          summary: The access token of a Cloud API instance expires within 14 days.
-          description: After that, the messages of this instance wait. The log names the instance.
+          summary: The Meta access token of one of your WhatsApp numbers expires within 14 days.
+          description: The number cannot send once its token has expired. Search the log for `the access token ends` to find the number, and replace the token.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilaccesstokenends"
 
       # Ignore a few refused requests, because anybody can forge them. If Meta's own requests are
@@ -243,8 +243,8 @@ groups:
         for: 15m
         labels: { severity: ticket }
         annotations:
-          summary: Zajil refuses events from Meta, because they are signed with another app secret.
-          description: Receipts, replies and opt-outs do not arrive. Meta repeats them for some days.
+          summary: Zajil is rejecting Meta's callbacks, because their signatures do not match the app secret.
+          description: Delivery receipts, replies and opt-outs are not getting through, but Meta retries them for several days. Check whether somebody has reset the app secret at Meta.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilwebhooksrefused"
 
       # A campaign may outrun a receiver for some minutes.
@@ -253,32 +253,32 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: The webhook of a customer is more than 15 minutes behind.
-          description: Its receiver is down or too slow. `zajil status` names the webhook.
+          summary: A webhook receives Zajil's events more than 15 minutes late.
+          description: The receiving application is down or too slow. Run `zajil status` to find the webhook.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilwebhookbehind"
 
       - alert: ZajilWebhookGap
         expr: sum(increase(zajil_webhook_gaps_total[2h])) > 0
         labels: { severity: ticket }
         annotations:
-          summary: The webhook of a customer was more than 7 days behind, and may have missed events.
-          description: The log names the webhook, and `zajil webhook show ID` the period.
+          summary: A webhook may have missed events, because Zajil could not deliver them within 7 days.
+          description: Search the log for `may miss events` to find the webhook. `zajil webhook show ID` shows the period from which events may be missing.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilwebhookgap"
 
       - alert: ZajilGraphVersionEnds
         expr: min(zajil_cloud_api_version_end_time_seconds) - time() < 90 * 86400
         labels: { severity: ticket }
         annotations:
-          summary: Within 90 days, Meta ends the version of the Graph API that Zajil uses.
-          description: Update Zajil. Otherwise, Meta answers as a newer version, which may behave differently.
+          summary: Within 90 days, Meta will retire the version of the Graph API that Zajil uses.
+          description: Upgrade Zajil. Otherwise, Meta will handle Zajil's requests with a newer version of the API, which may behave differently.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilgraphversionends"
 
       - alert: ZajilActorQuarantined
         expr: sum by (instance) (increase(zajil_actors_quarantined_total[15m])) > 0
         labels: { severity: ticket }
         annotations:
-          summary: An instance actor on {{ $labels.instance }} was stopped after repeated failures.
-          description: The messages of its instance wait. Find the cause in the log, then run `zajil number connect NAME`.
+          summary: "A WhatsApp number on node {{ $labels.instance }} has stopped sending because of repeated internal errors."
+          description: The number's messages stay in the queue. Search the log for `quarantined`, fix the cause, and then run `zajil number connect NAME`.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilactorquarantined"
 
       # Zajil retries failed work, so only a failure that lasts needs a person. A damaged row is
@@ -292,16 +292,16 @@ groups:
           )
         labels: { severity: ticket }
         annotations:
-          summary: The background work {{ $labels.duty }} keeps failing, or has found a damaged row.
-          description: "`zajil status` has the error, and names the row."
+          summary: "The background job {{ $labels.duty }} has been failing for an hour, or has found a stored task that it cannot read."
+          description: Run `zajil status` to see the error and the affected task.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajildutyfails"
 
       - alert: ZajilMessagesDamaged
         expr: zajil_instances_damaged{job="zajil"} > 0
         labels: { severity: page }
         annotations:
-          summary: Stored messages of {{ $value }} instances on {{ $labels.instance }} cannot be read.
-          description: The queues of these instances are stalled. The log shows which data is damaged.
+          summary: "Node {{ $labels.instance }} cannot read some stored messages of {{ $value }} of your WhatsApp numbers."
+          description: Each queue that contains a damaged message has stopped sending. The log says where the damage is.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilmessagesdamaged"
 
   - name: zajil-store
@@ -318,8 +318,8 @@ groups:
           )
         labels: { severity: page }
         annotations:
-          summary: Store operations on {{ $labels.instance }} fail.
-          description: Operation {{ $labels.op }}, reason {{ $labels.reason }}.
+          summary: "Node {{ $labels.instance }} gets errors from its disk or database."
+          description: "The operation {{ $labels.op }} failed with the reason {{ $labels.reason }}. The node's log contains the error."
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilstorefails"
 
       # When a database server stops, a few requests fail. That is no reason for an alert: most of
@@ -331,8 +331,8 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: More than 1 % of the database requests fail.
-          description: Zajil retries them, which delays accepting and sending.
+          summary: More than 1 % of Zajil's database requests are failing.
+          description: Zajil retries the requests, so it accepts and sends messages more slowly. Check the database servers.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilcqlrequestsfail"
 
       # Zajil retries a refused request until it succeeds. After 10 s of retries, its shard counts
@@ -342,8 +342,8 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: The database refuses the requests of {{ $value }} shards on {{ $labels.instance }}.
-          description: Instances of these shards soon accept and send nothing. `/readyz` has the error.
+          summary: "The database keeps rejecting the requests of node {{ $labels.instance }} for {{ $value }} of the 1,024 shards (groups of WhatsApp numbers)."
+          description: The numbers in these shards will soon stop accepting and sending messages. The node's `/readyz` shows the database's error.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilshardsstalled"
 
       - alert: ZajilInterruptedWritesStalled
@@ -351,8 +351,8 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} cannot complete writes that another node left unfinished."
-          description: Some names, contacts or instances may be incomplete. The log has the error.
+          summary: "Node {{ $labels.instance }} cannot finish saving changes that another node left incomplete."
+          description: Some contacts, WhatsApp numbers or their names may be only partly saved. Search the log for `cannot finish interrupted writes`.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilinterruptedwritesstalled"
 
       - alert: ZajilDiskFull
@@ -361,8 +361,8 @@ groups:
           or min by (instance) (zajil_store_free_bytes) < 1073741824
         labels: { severity: page }
         annotations:
-          summary: The disk of {{ $labels.instance }} is full or almost full.
-          description: Below `storage.min_free`, new messages get a 503 response. Accepted messages are still sent.
+          summary: "The disk of node {{ $labels.instance }} is full or almost full."
+          description: With less free space than `storage.min_free`, the node rejects new messages with 503, but at first still sends the queued ones. Free some space, but never delete files in the data folder.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajildiskfull"
 
       # Only the embedded store has backups, and only it reports free space. The time is 0 before
@@ -374,8 +374,8 @@ groups:
         for: 1h
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} has no backup from the last two days."
-          description: A restore loses everything since the last backup, also opt-outs.
+          summary: "Node {{ $labels.instance }} has no backup from the last two days."
+          description: If the disk fails, you lose everything since the last backup, including opt-outs. Run `zajil backup FILE`, and check the backup timer.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilbackupold"
 
       - alert: ZajilHeldAfterRestore
@@ -383,8 +383,8 @@ groups:
         for: 30m
         labels: { severity: page }
         annotations:
-          summary: Nothing has been sent for 30 minutes after a restore or an import.
-          description: Messages wait until an operator runs `zajil restore release`.
+          summary: Zajil has sent no messages for 30 minutes, because somebody has not finished a restore or a data import.
+          description: Zajil deliberately sends nothing until you run `zajil restore release`. Complete the other steps of the restore first, or messages may be sent twice.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilheldafterrestore"
 
       - alert: ZajilBatchUnconfirmed
@@ -392,8 +392,8 @@ groups:
         for: 1h
         labels: { severity: ticket }
         annotations:
-          summary: Batch {{ $labels.id }} comes from a backup, and sends nothing.
-          description: It waits until an operator confirms or cancels it.
+          summary: "Campaign {{ $labels.id }} was restored from a backup, and sends nothing until you confirm it."
+          description: Zajil cannot tell whether the campaign was sent after the backup. Find that out, and then confirm or cancel the campaign.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilbatchunconfirmed"
 
   - name: zajil-cluster
@@ -403,8 +403,8 @@ groups:
         for: 2m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} does not respond."
-          description: In a cluster, other nodes have taken over its shards, and total capacity is reduced. A single node accepts and sends nothing.
+          summary: "Node {{ $labels.instance }} has not responded to Prometheus for 2 minutes."
+          description: If this is your only node, no messages are being accepted or sent. In a cluster, the other nodes have taken over its work, so the cluster has less capacity.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilnodedown"
 
       - alert: ZajilShardsUnowned
@@ -412,8 +412,8 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: Some shards have had no owner for a minute.
-          description: "{{ $value }} of 1,024 shards: their messages are neither accepted nor sent."
+          summary: Some WhatsApp numbers can neither accept nor send messages, because no node is responsible for them.
+          description: "No node owns {{ $value }} of the 1,024 shards (groups of numbers). Run `zajil cluster status`, and read `/readyz` on each node."
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilshardsunowned"
 
       - alert: ZajilNodesDisagree
@@ -421,8 +421,8 @@ groups:
         for: 2m
         labels: { severity: ticket }
         annotations:
-          summary: Nodes have disagreed for 2 minutes about which nodes are alive.
-          description: There are {{ $value }} different views. Gossip may not reach some nodes.
+          summary: For 2 minutes, the nodes have disagreed about which nodes are alive.
+          description: "The nodes report {{ $value }} different views of the cluster. Check that UDP traffic reaches the address `cluster.gossip` of every node."
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilnodesdisagree"
 
       # A lease lasts 6 s, and a renewal should take less than half of that. The histogram has no
@@ -433,8 +433,8 @@ groups:
             - sum by (instance) (increase(zajil_lease_renew_duration_seconds_bucket{le="2.5"}[10m])) > 3
         labels: { severity: ticket }
         annotations:
-          summary: Several lease renewals of {{ $labels.instance }} took longer than 2.5 s.
-          description: A node that cannot renew its lease in time stops sending and loses its shards.
+          summary: "Node {{ $labels.instance }} has repeatedly needed more than 2.5 seconds to renew its lease (its permission to send) in the database."
+          description: If the node cannot renew its lease for 5 seconds, it stops sending, and other nodes take over its WhatsApp numbers. Check the database and the node's CPU.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilleaserenewalsslow"
 
       # Certificates that were created together expire together. Then no node can connect to
@@ -443,8 +443,8 @@ groups:
         expr: zajil_link_certificate_end_time_seconds - time() < 30 * 86400
         labels: { severity: ticket }
         annotations:
-          summary: The certificate of {{ $labels.instance }} expires within 30 days.
-          description: Without a valid certificate, the node cannot connect to the others.
+          summary: "The cluster certificate of node {{ $labels.instance }} expires within 30 days."
+          description: Once the certificate has expired, the node cannot connect to the other nodes. To replace the certificates, you must stop all nodes.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilcertificateends"
 
       # Ignore a few packets, because some are also dropped when nodes restart or keys change.
@@ -454,8 +454,8 @@ groups:
           or sum by (instance, reason) (increase(zajil_link_handshake_failures_total{reason=~"cluster|certificate|not_a_node|same_node|other_node|unprotected"}[10m])) > 10
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} drops packets or connections that do not belong to this cluster."
-          description: "Reason: {{ $labels.reason }}. A node may have the wrong keys, or somebody forges packets."
+          summary: "Node {{ $labels.instance }} is dropping packets or connections that do not come from its cluster (reason: {{ $labels.reason }})."
+          description: Usually another node has the wrong keys or settings, but somebody may also be forging packets. In the log, the field `peer` shows their address.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilforgedpackets"
 
   - name: zajil-alarms
@@ -465,6 +465,6 @@ groups:
         expr: vector(1)
         labels: { severity: none }
         annotations:
-          summary: Always fires, to show that alerts arrive.
-          description: Send it to an external service that reports when this alert stops arriving.
+          summary: This alert always fires, to show that alerting works. Nothing is wrong.
+          description: Route this alert to an external service that notifies you when the alert stops arriving.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilalarmswork"

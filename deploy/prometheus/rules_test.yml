@@ -15,8 +15,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page }
             exp_annotations:
-              summary: More than 1.4 % of requests have returned 5xx for an hour.
-              description: At this rate, the error budget of 30 days lasts two days.
+              summary: More than 1.4 % of the API requests in the last hour got a 5xx response.
+              description: If this continues, a month's error budget will be used up in two days. Read `/readyz` on each node.
               runbook_url: docs/ALERTS.md#zajilrequestsfailfast
 
   - name: ZajilRequestsFailFast is silent at 1 %, and ignores 4xx responses
@@ -34,7 +34,7 @@ tests:
       - { series: 'zajil_http_requests_total{code="201",instance="a"}', values: 0+98x120 }
       - { series: 'zajil_http_requests_total{code="503",instance="a"}', values: 0+2x79 158x40 }
     alert_rule_test:
-      - { eval_time: 75m, alertname: ZajilRequestsFailFast, exp_alerts: [ { exp_labels: { severity: page }, exp_annotations: { summary: More than 1.4 % of requests have returned 5xx for an hour., description: "At this rate, the error budget of 30 days lasts two days.", runbook_url: docs/ALERTS.md#zajilrequestsfailfast } } ] }
+      - { eval_time: 75m, alertname: ZajilRequestsFailFast, exp_alerts: [ { exp_labels: { severity: page }, exp_annotations: { summary: "More than 1.4 % of the API requests in the last hour got a 5xx response.", description: "If this continues, a month's error budget will be used up in two days. Read `/readyz` on each node.", runbook_url: docs/ALERTS.md#zajilrequestsfailfast } } ] }
       - { eval_time: 90m, alertname: ZajilRequestsFailFast, exp_alerts: [] }
 
   - name: ZajilRequestsFailSlowly fires at 0.5 % of failures, ZajilRequestsFailFast does not
@@ -48,8 +48,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket }
             exp_annotations:
-              summary: More than 0.3 % of requests have returned 5xx for a day.
-              description: At this rate, the error budget of 30 days lasts ten days.
+              summary: More than 0.3 % of the API requests in the last day got a 5xx response.
+              description: If this continues, a month's error budget will be used up in ten days. Find out which routes fail.
               runbook_url: docs/ALERTS.md#zajilrequestsfailslowly
       - { eval_time: 26h, alertname: ZajilRequestsFailFast, exp_alerts: [] }
 
@@ -72,8 +72,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket }
             exp_annotations:
-              summary: More than 1 % of send requests wait longer than 250 ms for their response.
-              description: The store is slow, or the nodes are overloaded.
+              summary: More than 1 % of the API requests to send a message take longer than 250 ms.
+              description: Either the disk or the database is slow, or the nodes are overloaded.
               runbook_url: docs/ALERTS.md#zajilsendsacceptedslowly
 
   - name: ZajilSendsAcceptedSlowly ignores slow requests that send nothing
@@ -97,8 +97,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket }
             exp_annotations:
-              summary: More than 1 % of messages are sent over 30 s later than pacing and schedule allow.
-              description: The configured rate is not the cause. Check `zajil status`, then CPU and store latency.
+              summary: More than 1 % of the messages are over 30 seconds late.
+              description: Rate limits and schedules are not the cause. Look for blocked WhatsApp numbers in `zajil status`, and then check the CPU and the latency of the disk or the database.
               runbook_url: docs/ALERTS.md#zajilmessagesstartlate
 
   - name: ZajilMessagesStartLate is silent when 0.5 % do
@@ -120,8 +120,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page }
             exp_annotations:
-              summary: Nothing leaves 1 instances, because WhatsApp cannot be reached or fails.
-              description: Their messages wait and may expire. `zajil status` names the instances.
+              summary: 1 of your WhatsApp numbers cannot send, because WhatsApp is unreachable or failing.
+              description: The messages stay in the queue, and may expire there. Run `zajil status` to find the numbers.
               runbook_url: docs/ALERTS.md#zajiloutage
 
   - name: ZajilOutage ignores a short fault, and other causes
@@ -143,8 +143,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page }
             exp_annotations:
-              summary: The callbacks of 1 instances have stopped.
-              description: No STOP is heard, and by default their marketing waits. `zajil status` names the instances.
+              summary: Meta's callbacks (delivery receipts and replies) have stopped arriving for 1 of your WhatsApp numbers.
+              description: Zajil cannot see who opts out by replying STOP, so by default it has paused marketing messages on these numbers. Run `zajil status` to find the numbers.
               runbook_url: docs/ALERTS.md#zajilcallbacksstopped
 
   - name: ZajilCallbacksStopped ignores a short fault, and other causes
@@ -166,8 +166,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket }
             exp_annotations:
-              summary: Nearly all messages of 1 instances fail.
-              description: The command `zajil status` names them, and `zajil number show NAME` the error.
+              summary: Nearly all messages are failing on 1 of your WhatsApp numbers.
+              description: Zajil does not retry the failed messages. Run `zajil status` to find the numbers, and `zajil number show NAME` to see the error.
               runbook_url: docs/ALERTS.md#zajilmessagesfail
 
   - name: ZajilMessagesFail ignores a short fault, and other causes
@@ -189,8 +189,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket }
             exp_annotations:
-              summary: 1 instances send messages, and have never had a callback.
-              description: No STOP is heard, and their marketing goes on. `zajil status` names the instances.
+              summary: Zajil has never received a callback (a delivery receipt or a reply) from Meta for 1 of your WhatsApp numbers.
+              description: Zajil cannot see who opts out by replying STOP, but these numbers keep sending, including marketing. Their setup is probably incomplete. Run `zajil status` to find the numbers.
               runbook_url: docs/ALERTS.md#zajilnocallbacks
 
   - name: ZajilNoCallbacks ignores a short fault, and other causes
@@ -212,8 +212,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket }
             exp_annotations:
-              summary: Messages of 1 instances wait for a template that WhatsApp does not send.
-              description: The command `zajil status` names the instances, and `zajil number check NAME` the template.
+              summary: Messages are waiting on 1 of your WhatsApp numbers, because Meta has paused, disabled or rejected their template.
+              description: Run `zajil status` to find the numbers, and `zajil number check NAME` to find the template.
               runbook_url: docs/ALERTS.md#zajiltemplateheld
 
   - name: ZajilTemplateHeld ignores a short fault, and other causes
@@ -235,8 +235,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page }
             exp_annotations:
-              summary: More than 1.4 % of requests have returned 5xx for an hour.
-              description: At this rate, the error budget of 30 days lasts two days.
+              summary: More than 1.4 % of the API requests in the last hour got a 5xx response.
+              description: If this continues, a month's error budget will be used up in two days. Read `/readyz` on each node.
               runbook_url: docs/ALERTS.md#zajilrequestsfailfast
 
   - name: ZajilRequestsFailFast ignores callbacks
@@ -260,8 +260,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket }
             exp_annotations:
-              summary: More than 10 % of the callbacks get a 5xx response.
-              description: Meta repeats them, so statuses, replies and opt-outs arrive late.
+              summary: Zajil responds with 5xx to more than 10 % of Meta's callbacks.
+              description: Meta retries the failed callbacks later, so delivery receipts, replies and opt-outs arrive late.
               runbook_url: docs/ALERTS.md#zajilcallbacksfail
 
   - name: ZajilCallbacksFail ignores the requests of customers
@@ -284,8 +284,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket }
             exp_annotations:
-              summary: More than 1 % of messages are sent over 30 s later than pacing and schedule allow.
-              description: The configured rate is not the cause. Check `zajil status`, then CPU and store latency.
+              summary: More than 1 % of the messages are over 30 seconds late.
+              description: Rate limits and schedules are not the cause. Look for blocked WhatsApp numbers in `zajil status`, and then check the CPU and the latency of the disk or the database.
               runbook_url: docs/ALERTS.md#zajilmessagesstartlate
 
   - name: ZajilNothingIsSent fires when messages wait and none is submitted
@@ -300,8 +300,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket }
             exp_annotations:
-              summary: Messages have waited for more than 10 minutes, and none was submitted to WhatsApp.
-              description: 7 messages are pending. Check whether their instances are paused.
+              summary: Zajil has sent nothing to WhatsApp for 10 minutes, although messages are waiting.
+              description: "Messages in the queues: 7. Check whether the WhatsApp numbers that should send them are paused."
               runbook_url: docs/ALERTS.md#zajilnothingissent
 
   - name: ZajilNothingIsSent is silent while messages are submitted
@@ -334,8 +334,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page }
             exp_annotations:
-              summary: More than a tenth of the running instances lost their session within 10 minutes.
-              description: WhatsApp may be banning numbers, or the nodes cannot reach WhatsApp.
+              summary: More than 10 % of your active WhatsApp numbers lost their connection to WhatsApp within 10 minutes.
+              description: WhatsApp may be banning your numbers, or the nodes cannot reach WhatsApp. Pause the running campaigns, and search the log for `session ended`.
               runbook_url: docs/ALERTS.md#zajilinstancesclose
 
   - name: ZajilInstancesClose ignores one of 20, and idle instances whose actors stop
@@ -356,8 +356,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, scope: marketing }
             exp_annotations:
-              summary: WhatsApp restricts 2 instances (scope marketing).
-              description: Their messages wait. `zajil number show NAME` has the reason and the end of the restriction.
+              summary: "WhatsApp restricts what 2 of your numbers may send (scope: marketing)."
+              description: The affected messages stay in the queue, and may expire there. Run `zajil status` to find the numbers, and `zajil number show NAME` to see why a number is restricted and until when.
               runbook_url: docs/ALERTS.md#zajilsendingrestricted
 
   - name: ZajilSendingRestricted ignores a paused template
@@ -377,8 +377,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, reason: invalid_token }
             exp_annotations:
-              summary: 2 instances cannot send (invalid_token).
-              description: Their messages wait until somebody acts. `zajil number show NAME` has the remedy.
+              summary: "Meta is rejecting every message from 2 of your WhatsApp numbers (reason: invalid_token)."
+              description: The messages stay in the queue until somebody fixes the cause. Run `zajil status` to find the numbers, and `zajil number show NAME` to see what to do.
               runbook_url: docs/ALERTS.md#zajilsendingblocked
 
   - name: ZajilSendingBlocked ignores a refusal that ends within a minute
@@ -398,8 +398,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, kind: ban_scheduled }
             exp_annotations:
-              summary: WhatsApp has warned a sender (ban_scheduled).
-              description: A restriction or ban may follow. `zajil status` names the instances.
+              summary: "Meta has sent a warning about one of your WhatsApp numbers (kind: ban_scheduled)."
+              description: Meta may restrict or ban the number next. Run `zajil status` to find the number.
               runbook_url: docs/ALERTS.md#zajilchannelwarning
 
   - name: ZajilChannelWarning ignores earlier warnings
@@ -419,8 +419,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page }
             exp_annotations:
-              summary: 2 instances have due messages and send nothing, for no known reason.
-              description: The command `zajil status` names them.
+              summary: Sending has been stuck for a minute on 2 of your WhatsApp numbers, although messages are ready to be sent.
+              description: Either Zajil is waiting for its disk or database, or it cannot tell why sending is stuck. Run `zajil status` to find the numbers.
               runbook_url: docs/ALERTS.md#zajilinstancestalled
 
   - name: ZajilInstanceStalled ignores a stall that has ended
@@ -440,8 +440,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, state: banned }
             exp_annotations:
-              summary: 2 linked phones cannot send (banned).
-              description: The command `zajil number show NAME` has the remedy.
+              summary: "2 of your linked phones cannot send (state: banned)."
+              description: Run `zajil status` to find the phones, and `zajil number show NAME` to see what to do.
               runbook_url: docs/ALERTS.md#zajilphoneneedsattention
 
   - name: ZajilPhoneNeedsAttention ignores phones that were never paired
@@ -461,8 +461,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket }
             exp_annotations:
-              summary: 2 linked phones have no connection.
-              description: Their messages wait. `zajil number show NAME` has the cause.
+              summary: 2 of your linked phones cannot connect to WhatsApp.
+              description: The messages of these phones stay in the queue. Run `zajil number show NAME` to see the cause.
               runbook_url: docs/ALERTS.md#zajilphoneoffline
 
   - name: ZajilPhoneOffline ignores a few minutes without a connection
@@ -482,8 +482,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket }
             exp_annotations:
-              summary: WhatsApp refuses the client version of linked phones, or will soon.
-              description: Set web.client_version to auto or to a current number.
+              summary: WhatsApp rejects the version of WhatsApp Web that Zajil uses for linked phones, or soon will.
+              description: Linked phones cannot reconnect with a rejected version. Set `web.client_version` to `auto` or to a current version.
               runbook_url: docs/ALERTS.md#zajilwebclientoutdated
 
   - name: ZajilWebClientOutdated ignores a refusal that a new version ends
@@ -503,8 +503,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket }
             exp_annotations:
-              summary: Messages of linked phones are refused as malformed, or cannot be decrypted.
-              description: The protocol of WhatsApp may have changed.
+              summary: WhatsApp rejects messages from your linked phones as malformed, or Zajil cannot decrypt the messages that they receive.
+              description: WhatsApp may have changed its protocol, so upgrade Zajil.
               runbook_url: docs/ALERTS.md#zajilphonemessagesfail
 
   - name: ZajilPhoneMessagesFail ignores numbers that are not on WhatsApp
@@ -524,8 +524,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, rule: same_failure }
             exp_annotations:
-              summary: A batch has paused by itself (rule same_failure).
-              description: It waits until its sender resumes it. `zajil campaign show ID` has the cause.
+              summary: "Zajil has paused a campaign automatically (rule: same_failure)."
+              description: The campaign stays paused until somebody resumes it. Find its id in the log, and run `zajil campaign show ID` to see the cause.
               runbook_url: docs/ALERTS.md#zajilbatchpaused
 
   - name: ZajilBatchPaused ignores earlier pauses
@@ -545,8 +545,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket }
             exp_annotations:
-              summary: The access token of a Cloud API instance expires within 14 days.
-              description: After that, the messages of this instance wait. The log names the instance.
+              summary: The Meta access token of one of your WhatsApp numbers expires within 14 days.
+              description: The number cannot send once its token has expired. Search the log for `the access token ends` to find the number, and replace the token.
               runbook_url: docs/ALERTS.md#zajilaccesstokenends
 
   - name: ZajilAccessTokenEnds ends a day after the last check that found an expiring token
@@ -566,8 +566,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket }
             exp_annotations:
-              summary: Zajil refuses events from Meta, because they are signed with another app secret.
-              description: Receipts, replies and opt-outs do not arrive. Meta repeats them for some days.
+              summary: Zajil is rejecting Meta's callbacks, because their signatures do not match the app secret.
+              description: Delivery receipts, replies and opt-outs are not getting through, but Meta retries them for several days. Check whether somebody has reset the app secret at Meta.
               runbook_url: docs/ALERTS.md#zajilwebhooksrefused
 
   - name: ZajilWebhooksRefused ignores a few forged events
@@ -587,8 +587,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket }
             exp_annotations:
-              summary: The webhook of a customer is more than 15 minutes behind.
-              description: Its receiver is down or too slow. `zajil status` names the webhook.
+              summary: A webhook receives Zajil's events more than 15 minutes late.
+              description: The receiving application is down or too slow. Run `zajil status` to find the webhook.
               runbook_url: docs/ALERTS.md#zajilwebhookbehind
 
   - name: ZajilWebhookBehind ignores a backlog of ten minutes
@@ -608,8 +608,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket }
             exp_annotations:
-              summary: The webhook of a customer was more than 7 days behind, and may have missed events.
-              description: The log names the webhook, and `zajil webhook show ID` the period.
+              summary: A webhook may have missed events, because Zajil could not deliver them within 7 days.
+              description: Search the log for `may miss events` to find the webhook. `zajil webhook show ID` shows the period from which events may be missing.
               runbook_url: docs/ALERTS.md#zajilwebhookgap
 
   - name: ZajilWebhookGap ends after two hours
@@ -629,8 +629,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket }
             exp_annotations:
-              summary: Within 90 days, Meta ends the version of the Graph API that Zajil uses.
-              description: Update Zajil. Otherwise, Meta answers as a newer version, which may behave differently.
+              summary: Within 90 days, Meta will retire the version of the Graph API that Zajil uses.
+              description: Upgrade Zajil. Otherwise, Meta will handle Zajil's requests with a newer version of the API, which may behave differently.
               runbook_url: docs/ALERTS.md#zajilgraphversionends
 
   - name: ZajilGraphVersionEnds is silent a year before the end
@@ -650,8 +650,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, instance: a }
             exp_annotations:
-              summary: An instance actor on a was stopped after repeated failures.
-              description: The messages of its instance wait. Find the cause in the log, then run `zajil number connect NAME`.
+              summary: A WhatsApp number on node a has stopped sending because of repeated internal errors.
+              description: The number's messages stay in the queue. Search the log for `quarantined`, fix the cause, and then run `zajil number connect NAME`.
               runbook_url: docs/ALERTS.md#zajilactorquarantined
 
   - name: ZajilActorQuarantined ignores actors that were quarantined earlier
@@ -671,8 +671,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, job: zajil, instance: a }
             exp_annotations:
-              summary: Stored messages of 2 instances on a cannot be read.
-              description: The queues of these instances are stalled. The log shows which data is damaged.
+              summary: Node a cannot read some stored messages of 2 of your WhatsApp numbers.
+              description: Each queue that contains a damaged message has stopped sending. The log says where the damage is.
               runbook_url: docs/ALERTS.md#zajilmessagesdamaged
 
   - name: ZajilMessagesDamaged is silent while all messages can be read
@@ -692,8 +692,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, op: append, reason: io, instance: a }
             exp_annotations:
-              summary: Store operations on a fail.
-              description: Operation append, reason io.
+              summary: Node a gets errors from its disk or database.
+              description: The operation append failed with the reason io. The node's log contains the error.
               runbook_url: docs/ALERTS.md#zajilstorefails
 
   - name: ZajilStoreFails fires at a further failure
@@ -706,8 +706,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, op: append, reason: io, instance: a }
             exp_annotations:
-              summary: Store operations on a fail.
-              description: Operation append, reason io.
+              summary: Node a gets errors from its disk or database.
+              description: The operation append failed with the reason io. The node's log contains the error.
               runbook_url: docs/ALERTS.md#zajilstorefails
 
   - name: ZajilStoreFails ignores earlier failures and intended refusals
@@ -730,8 +730,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket }
             exp_annotations:
-              summary: More than 1 % of the database requests fail.
-              description: Zajil retries them, which delays accepting and sending.
+              summary: More than 1 % of Zajil's database requests are failing.
+              description: Zajil retries the requests, so it accepts and sends messages more slowly. Check the database servers.
               runbook_url: docs/ALERTS.md#zajilcqlrequestsfail
 
   - name: ZajilCqlRequestsFail is silent when 0.5 % fail
@@ -752,8 +752,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, duty: erasures, instance: a }
             exp_annotations:
-              summary: The background work erasures keeps failing, or has found a damaged row.
-              description: "`zajil status` has the error, and names the row."
+              summary: The background job erasures has been failing for an hour, or has found a stored task that it cannot read.
+              description: Run `zajil status` to see the error and the affected task.
               runbook_url: docs/ALERTS.md#zajildutyfails
 
   - name: ZajilDutyFails fires for a day after a row was set aside
@@ -766,8 +766,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, duty: downloads }
             exp_annotations:
-              summary: The background work downloads keeps failing, or has found a damaged row.
-              description: "`zajil status` has the error, and names the row."
+              summary: The background job downloads has been failing for an hour, or has found a stored task that it cannot read.
+              description: Run `zajil status` to see the error and the affected task.
               runbook_url: docs/ALERTS.md#zajildutyfails
       - { eval_time: 25h, alertname: ZajilDutyFails, exp_alerts: [] }
 
@@ -789,8 +789,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, instance: a }
             exp_annotations:
-              summary: The database refuses the requests of 1 shards on a.
-              description: Instances of these shards soon accept and send nothing. `/readyz` has the error.
+              summary: The database keeps rejecting the requests of node a for 1 of the 1,024 shards (groups of WhatsApp numbers).
+              description: The numbers in these shards will soon stop accepting and sending messages. The node's `/readyz` shows the database's error.
               runbook_url: docs/ALERTS.md#zajilshardsstalled
 
   - name: ZajilShardsStalled is silent when a shard recovers within a minute
@@ -810,8 +810,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, instance: a }
             exp_annotations:
-              summary: a cannot complete writes that another node left unfinished.
-              description: Some names, contacts or instances may be incomplete. The log has the error.
+              summary: Node a cannot finish saving changes that another node left incomplete.
+              description: Some contacts, WhatsApp numbers or their names may be only partly saved. Search the log for `cannot finish interrupted writes`.
               runbook_url: docs/ALERTS.md#zajilinterruptedwritesstalled
 
   - name: ZajilInterruptedWritesStalled is silent when the writes are completed in time
@@ -831,8 +831,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, instance: a }
             exp_annotations:
-              summary: The disk of a is full or almost full.
-              description: Below `storage.min_free`, new messages get a 503 response. Accepted messages are still sent.
+              summary: The disk of node a is full or almost full.
+              description: With less free space than `storage.min_free`, the node rejects new messages with 503, but at first still sends the queued ones. Free some space, but never delete files in the data folder.
               runbook_url: docs/ALERTS.md#zajildiskfull
 
   - name: ZajilDiskFull is silent with enough space
@@ -854,8 +854,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, job: zajil, instance: a }
             exp_annotations:
-              summary: a does not respond.
-              description: In a cluster, other nodes have taken over its shards, and total capacity is reduced. A single node accepts and sends nothing.
+              summary: Node a has not responded to Prometheus for 2 minutes.
+              description: If this is your only node, no messages are being accepted or sent. In a cluster, the other nodes have taken over its work, so the cluster has less capacity.
               runbook_url: docs/ALERTS.md#zajilnodedown
 
   - name: ZajilNodeDown ignores a restart and other jobs
@@ -878,8 +878,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page }
             exp_annotations:
-              summary: Some shards have had no owner for a minute.
-              description: "12 of 1,024 shards: their messages are neither accepted nor sent."
+              summary: Some WhatsApp numbers can neither accept nor send messages, because no node is responsible for them.
+              description: No node owns 12 of the 1,024 shards (groups of numbers). Run `zajil cluster status`, and read `/readyz` on each node.
               runbook_url: docs/ALERTS.md#zajilshardsunowned
 
   - name: ZajilShardsUnowned is silent during a takeover
@@ -902,8 +902,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket }
             exp_annotations:
-              summary: Nodes have disagreed for 2 minutes about which nodes are alive.
-              description: There are 2 different views. Gossip may not reach some nodes.
+              summary: For 2 minutes, the nodes have disagreed about which nodes are alive.
+              description: The nodes report 2 different views of the cluster. Check that UDP traffic reaches the address `cluster.gossip` of every node.
               runbook_url: docs/ALERTS.md#zajilnodesdisagree
 
   - name: ZajilNodesDisagree is silent when all nodes change to the same view
@@ -926,8 +926,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, instance: a }
             exp_annotations:
-              summary: Several lease renewals of a took longer than 2.5 s.
-              description: A node that cannot renew its lease in time stops sending and loses its shards.
+              summary: Node a has repeatedly needed more than 2.5 seconds to renew its lease (its permission to send) in the database.
+              description: If the node cannot renew its lease for 5 seconds, it stops sending, and other nodes take over its WhatsApp numbers. Check the database and the node's CPU.
               runbook_url: docs/ALERTS.md#zajilleaserenewalsslow
 
   - name: ZajilLeaseRenewalsSlow ignores a single slow renewal
@@ -948,8 +948,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, instance: a }
             exp_annotations:
-              summary: The certificate of a expires within 30 days.
-              description: Without a valid certificate, the node cannot connect to the others.
+              summary: The cluster certificate of node a expires within 30 days.
+              description: Once the certificate has expired, the node cannot connect to the other nodes. To replace the certificates, you must stop all nodes.
               runbook_url: docs/ALERTS.md#zajilcertificateends
 
   - name: ZajilCertificateEnds is silent ten years before the end
@@ -970,13 +970,13 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, instance: a, reason: forged }
             exp_annotations:
-              summary: a drops packets or connections that do not belong to this cluster.
-              description: "Reason: forged. A node may have the wrong keys, or somebody forges packets."
+              summary: "Node a is dropping packets or connections that do not come from its cluster (reason: forged)."
+              description: Usually another node has the wrong keys or settings, but somebody may also be forging packets. In the log, the field `peer` shows their address.
               runbook_url: docs/ALERTS.md#zajilforgedpackets
           - exp_labels: { severity: ticket, instance: b, reason: cluster }
             exp_annotations:
-              summary: b drops packets or connections that do not belong to this cluster.
-              description: "Reason: cluster. A node may have the wrong keys, or somebody forges packets."
+              summary: "Node b is dropping packets or connections that do not come from its cluster (reason: cluster)."
+              description: Usually another node has the wrong keys or settings, but somebody may also be forging packets. In the log, the field `peer` shows their address.
               runbook_url: docs/ALERTS.md#zajilforgedpackets
 
   - name: ZajilForgedPackets ignores a few forged packets, and repeated ones
@@ -999,8 +999,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, instance: a }
             exp_annotations:
-              summary: a has no backup from the last two days.
-              description: A restore loses everything since the last backup, also opt-outs.
+              summary: Node a has no backup from the last two days.
+              description: If the disk fails, you lose everything since the last backup, including opt-outs. Run `zajil backup FILE`, and check the backup timer.
               runbook_url: https://example.com/zajil/docs/ALERTS.md#zajilbackupold
 
   - name: ZajilBackupOld ignores a backup of yesterday, and a node with a database
@@ -1022,8 +1022,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page }
             exp_annotations:
-              summary: Nothing has been sent for 30 minutes after a restore or an import.
-              description: Messages wait until an operator runs `zajil restore release`.
+              summary: Zajil has sent no messages for 30 minutes, because somebody has not finished a restore or a data import.
+              description: Zajil deliberately sends nothing until you run `zajil restore release`. Complete the other steps of the restore first, or messages may be sent twice.
               runbook_url: docs/ALERTS.md#zajilheldafterrestore
 
   - name: ZajilHeldAfterRestore is silent after a release
@@ -1043,8 +1043,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, id: "7" }
             exp_annotations:
-              summary: Batch 7 comes from a backup, and sends nothing.
-              description: It waits until an operator confirms or cancels it.
+              summary: Campaign 7 was restored from a backup, and sends nothing until you confirm it.
+              description: Zajil cannot tell whether the campaign was sent after the backup. Find that out, and then confirm or cancel the campaign.
               runbook_url: docs/ALERTS.md#zajilbatchunconfirmed
 
   - name: ZajilBatchUnconfirmed is silent after a confirmation
@@ -1061,6 +1061,6 @@ tests:
         exp_alerts:
           - exp_labels: { severity: none }
             exp_annotations:
-              summary: Always fires, to show that alerts arrive.
-              description: Send it to an external service that reports when this alert stops arriving.
+              summary: This alert always fires, to show that alerting works. Nothing is wrong.
+              description: Route this alert to an external service that notifies you when the alert stops arriving.
               runbook_url: docs/ALERTS.md#zajilalarmswork

@@ -42,8 +42,8 @@ spec:
           for: 5m
           labels: { severity: page, cause: missing }
           annotations:
-            summary: A pod of {{ $name }} has been missing for 5 minutes.
-            description: Read the events of the StatefulSet and its pods with kubectl describe.
+            summary: A pod of {{ $name }} has been missing, or has had no IP address, for 5 minutes.
+            description: At least one Zajil node is not running. Run `kubectl describe` on the StatefulSet and its pods to find out why.
             runbook_url: "{{ "{{ $externalLabels.docs_url }}" }}docs/ALERTS.md#zajilnodedown"
 {{- end }}
 

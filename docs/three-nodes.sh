@@ -64,7 +64,7 @@ step "waiting 30 s until each node owns a third of the 1,024 shards"
 sleep 30
 zajil cluster status --data-dir node-1
 
-step "creating an account, an API key and nine instances, through different nodes"
+step "creating an account, an API key and nine numbers, through different nodes"
 zajil account create "Me" --data-dir node-1
 ZAJIL_API_KEY=$(zajil key create shop --permissions send_message,read_messages \
   --limit 100000 --data-dir node-2 | awk '$1 == "key" && $2 ~ /^sk_/ { print $2 }')
@@ -86,10 +86,14 @@ kill -9 "${nodes[2]}"
 wait "$batch"
 
 step "result"
-printf 'messages shown to recipients: '
-grep -c '"shown":true' ledger.ndjson
-printf 'messages shown twice: '
-grep '"shown":true' ledger.ndjson | cut -d'"' -f4 | sort | uniq -d | wc -l
+shown=$(grep -c '"shown":true' ledger.ndjson)
+twice=$(grep '"shown":true' ledger.ndjson | cut -d'"' -f4 | sort | uniq -d | wc -l)
+echo "messages shown to recipients: $shown"
+echo "messages shown twice: $twice"
+if [ "$shown" -ne 100000 ] || [ "$twice" -ne 0 ]; then
+  echo "Each of the 100,000 messages should have been shown exactly once." >&2
+  exit 1
+fi
 
 step "draining node 3"
 zajil cluster drain --data-dir node-3

@@ -3,12 +3,13 @@
 //! A row is a message in the log, with its text filled in, so it cannot change. A replacement takes
 //! three steps, and at no moment can both batches send:
 //!
-//! 1. The new batch is created and filled. It is *unfinished*, and cannot be started.
-//! 2. The old batch *gives way*: its actor cancels it, unless it has begun or changed meanwhile.
-//! 3. The new batch *takes over* the start time and the seal.
+//! 1. The new batch is created and filled. It is marked as unfinished, so it cannot be started.
+//! 2. The old batch gives way: its actor cancels it, unless it has begun or changed meanwhile.
+//! 3. The new batch gets the start time of the old one. If the old batch was sealed (closed to
+//!    further rows), the new one is sealed too.
 //!
-//! An interruption before the second step leaves the old batch as it was. After it, the next change
-//! of the old batch makes up for the third step.
+//! An interruption before the second step leaves the old batch as it was. If the interruption comes
+//! later, the next request that changes the old batch carries out the missing third step.
 
 use std::sync::Arc;
 

@@ -35,7 +35,7 @@ pub(crate) const BATCHES: TypedTable<AccountId, BatchId, BatchRecord> = TypedTab
     Kept::Forever("batches stay in the list, with their totals"),
     Personal::Yes(
         Export::HasTheOriginal,
-        OnErasure::Stays("the batch must know whose file it may no longer send"),
+        OnErasure::Stays("the campaign must know whose file it may no longer send"),
     ),
 );
 pub(crate) const PROGRESS: TypedTable<BatchId, (), Progress> = TypedTable::new(

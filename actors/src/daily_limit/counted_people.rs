@@ -15,7 +15,7 @@ pub(crate) const PEOPLE: ExpiringTable<(InstanceId, u64), Timestamp> = ExpiringT
     1,
     Age::Fixed(COUNTED_FOR),
     Personal::Yes(
-        Export::Omits("limits store only a hash of the address"),
+        Export::Omits("limits store only whom you wrote to and when"),
         OnErasure::Stays("the daily limit must still count the person"),
     ),
 );

@@ -36,7 +36,7 @@ pub(crate) const JOURNAL: ExpiringTable<((NodeId, u64), u32), JournalEntry> = Ex
             .saturating_add(USE_WITHIN),
     ),
     Personal::Yes(
-        Export::Omits("limits store only a hash of the address"),
+        Export::Omits("limits store only whom you wrote to and when"),
         OnErasure::Stays("the daily limit must still count the person"),
     ),
 );

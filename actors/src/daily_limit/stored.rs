@@ -46,7 +46,7 @@ pub(crate) const PEOPLE: ExpiringTable<(BusinessKey, u64), StoredContact> = Expi
     1,
     Age::Fixed(COUNTED_FOR),
     Personal::Yes(
-        Export::Omits("limits store only a hash of the address"),
+        Export::Omits("limits store only whom you wrote to and when"),
         OnErasure::Stays("the daily limit must still count the person"),
     ),
 );

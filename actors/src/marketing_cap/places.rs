@@ -38,7 +38,7 @@ pub(crate) const PLACES: TypedTable<(AccountId, u64), (Timestamp, u64), ()> = Ty
         Sweeper::AllRows(delete_expired),
     ),
     Personal::Yes(
-        Export::Omits("limits store only a hash of the address"),
+        Export::Omits("limits store only whom you wrote to and when"),
         OnErasure::Stays("the cap still protects the person"),
     ),
 );

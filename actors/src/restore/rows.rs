@@ -35,7 +35,7 @@ pub(crate) const BASE: TypedTable<(), Vec<u8>, BaseRow> = TypedTable::new(
     Kept::Until("the restore is released"),
     Personal::Yes(
         Export::HasTheOriginal,
-        OnErasure::Stays("the release of the restore deletes the copy"),
+        OnErasure::Stays("the copy is deleted when sending resumes"),
     ),
 )
 .prefixed("backup rows");

@@ -91,7 +91,7 @@ pub enum ContactAction {
         /// Phone number (with + and the country code), name or id of the contact.
         contact: String,
         /// New phone number.
-        #[arg(long, value_name = "PHONE")]
+        #[arg(long = "phone", alias = "number", value_name = "PHONE")]
         number: Option<String>,
         /// Other fields of the contact.
         #[command(flatten)]

@@ -11,7 +11,7 @@ use super::process::{Running, result, run, stderr, zajil};
 /// A released spelling, and today's spelling.
 const SPELLINGS: &str = "\
 instance show a = number show a
-instance pair a --number +1 = number pair a --number +1
+instance pair a --number +1 = number pair a --phone +1
 batch set 1 --name a = campaign update 1 --name a
 batch send a.csv --instance a b = campaign send a.csv --number a b
 batch send --instance a --from-batch 1:read = campaign send --number a --from-campaign 1:read
@@ -20,11 +20,13 @@ batch retry 1 --instance a = campaign retry 1 --number a
 suppression add +1 = opt-out create +1
 suppression remove +1 = opt-out delete +1
 contact add +1 = contact create +1
-contact set 1 --number +1 = contact update 1 --number +1
+contact set 1 --number +1 = contact update 1 --phone +1
 contact remove 1 = contact delete 1
 template add a b = template create a b
 template channel --instance a = template channel --number a
 template channel show a --instance b = template channel show a --number b
+template channel stop-button add a b --instance c = template channel stop-button create a b --number c
+template channel stop-button remove a b = template channel stop-button delete a b
 message status 1 = message show 1
 message send --instance a +1 Hi = message send --number a +1 Hi
 message list --instance a --batch 1 = message list --number a --campaign 1

@@ -26,7 +26,7 @@ pub(crate) const PAGES: TypedTable<(AccountId, u16), u16, Page> = TypedTable::pl
     "page of the marketing cap",
     Kept::For(Age::StatedInRow, Sweeper::EachAccount(super::delete_pages)),
     Personal::Yes(
-        Export::Omits("limits store only a hash of the address"),
+        Export::Omits("limits store only whom you wrote to and when"),
         OnErasure::Stays("the cap still protects the person"),
     ),
 )

@@ -44,7 +44,7 @@ pub enum PhoneAction {
         #[arg(value_name = "NAME")]
         instance: String,
         /// Accept only a phone that has this phone number.
-        #[arg(long, value_name = "PHONE")]
+        #[arg(long = "phone", alias = "number", value_name = "PHONE")]
         number: Option<String>,
     },
     /// Unlink the phone, and delete the keys of its session.

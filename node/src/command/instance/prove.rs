@@ -119,7 +119,7 @@ async fn ask(session: &Session<'_>) -> Result<()> {
         format!(
             "{first}
   - send the template {template} up to three times, edit it and delete it
-  - ask you to tap its stop button, which opts you out of marketing until you send START
+  - ask you to tap its opt-out button, which opts you out of marketing until you send START
 Meta's test number is free. With any other, Meta may bill these messages."
         )
     };

@@ -120,9 +120,10 @@ async fn everything(
     // Only the operator can tell an earlier copy from the folder on which the node ran last.
     if let Some(at) = old.last_attempt.filter(|_| old.waiting > 0) {
         output::warning(&format!(
-            "messages that still wait in this folder: {}; its last message was sent at {}. If \
-             the folder is an earlier copy, restore again without it, or these messages may \
-             arrive twice",
+            "messages that were still queued in the old folder: {}. According to that folder, \
+             the old node sent its last message at {}. If that is right, you can go on. If the \
+             node sent messages later, the folder is an outdated copy: restore again without it, \
+             or the queued messages may arrive twice",
             old.waiting,
             shown_time(ApiTime(at))
         ));

@@ -55,7 +55,8 @@ enum ChannelAction {
     /// List Meta's templates, with their status and their parameters.
     #[command(after_help = examples(&["zajil template channel list --number shop --sync"]))]
     List(ListArgs),
-    /// Show a template's content and stop buttons. If Meta has rejected it, also show what to do.
+    /// Show a template's content and opt-out buttons. If Meta has rejected the template, also show
+    /// what to do.
     #[command(after_help = examples(&["zajil template channel show autumn_offer --number shop"]))]
     Show(Named),
     /// Submit a new template to Meta for review. Needs --language and --category.
@@ -85,7 +86,7 @@ enum ChannelAction {
         #[command(flatten)]
         removals: Removals,
     },
-    /// Manage stop buttons: the quick reply buttons that opt a person out when they are tapped.
+    /// Manage opt-out buttons: the quick reply buttons that opt a person out when they are tapped.
     #[command(subcommand)]
     StopButton(StopButtonAction),
     /// Unpause a template that Meta has paused, and send the messages that are waiting for it.
@@ -222,7 +223,7 @@ async fn edit(
             || draft.delivery_ttl.is_some()
             || !draft.content.leave_unchanged(&old),
         "this changes no part of the template: give an option such as --body. To turn a button \
-         into a stop button without a review, use `zajil template channel stop-button add`"
+         into an opt-out button without a review, use `zajil template channel stop-button create`"
     );
     let content = draft.content.apply(client, kept).await?;
     let keeps_file = content

@@ -35,8 +35,8 @@ pub(super) struct ContentArgs {
     #[arg(long = "button", value_name = "BUTTON")]
     buttons: Vec<String>,
     /// Quick reply button that opts the person out. LABEL stops marketing, and LABEL=all stops
-    /// every message. The button is added if the template does not have it. An existing stop button
-    /// keeps its scope unless you give a new one. Can be repeated.
+    /// every message. The button is added if the template does not have it. An existing opt-out
+    /// button keeps its scope unless you give a new one. Can be repeated.
     #[arg(long = "stop-button", value_name = "LABEL[=SCOPE]", value_parser = stop_button)]
     stop_buttons: Vec<(String, Option<String>)>,
     /// Example value of a variable for Meta's review, such as name=Sara, header=May or

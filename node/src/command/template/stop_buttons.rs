@@ -19,13 +19,13 @@ const COLUMNS: &[Column<DeclaredStopButton>] = &[
 
 #[derive(Debug, Subcommand)]
 pub(super) enum StopButtonAction {
-    /// List all stop buttons, including those of templates that were edited or deleted since.
+    /// List all opt-out buttons, including those of templates that were edited or deleted since.
     List,
-    /// Make a quick reply button a stop button, so that tapping it opts the person out.
+    /// Turn a quick reply button into an opt-out button, so that tapping it opts the person out.
     ///
     /// This applies to all numbers, and also to people who tapped the button earlier. Meta does not
     /// need to review the change.
-    #[command(visible_alias = "create")]
+    #[command(name = "create", alias = "add")]
     Add {
         /// Name of the template.
         name: String,
@@ -35,13 +35,13 @@ pub(super) enum StopButtonAction {
         #[arg(long = "number", alias = "instance", value_name = "NAME")]
         instance: String,
         /// Which messages a tap stops [default: the button's current scope, or marketing for a new
-        /// stop button].
+        /// opt-out button].
         #[arg(long, value_parser = OptOutScope::WORDS.to_vec())]
         scope: Option<String>,
     },
-    /// Make a stop button an ordinary button again. If its label is a stop phrase such as STOP, a
-    /// tap still opts the person out.
-    #[command(visible_alias = "delete")]
+    /// Turn an opt-out button back into an ordinary button. If its label is a stop phrase such as
+    /// STOP, a tap still opts the person out.
+    #[command(name = "delete", alias = "remove")]
     Remove {
         /// Name of the template.
         name: String,

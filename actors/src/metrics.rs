@@ -20,39 +20,50 @@ pub use waits::WaitMetrics;
 
 zajil_model::metric_names! {
     counter FINISHED = "zajil_messages_finished_total",
-        "messages that failed or settled without an ack, by outcome";
+        "Messages that failed, or that reached a final status without an acknowledgement from \
+         WhatsApp, by `outcome`. Messages removed by purging a queue or cancelling a campaign are \
+         not counted.";
     counter FAILED = "zajil_messages_failed_total",
-        "messages that failed or that the channel rejected, by reason";
+        "Messages that failed or that WhatsApp rejected, by `reason`.";
     counter ACKS = "zajil_acks_total",
-        "messages that were sent, delivered or read; each counts once for each level";
+        "Messages that WhatsApp reported as `sent`, `delivered` or `read`, by `level`. A message \
+         counts once at each level that it reaches.";
     counter RETRIES = "zajil_retries_total",
-        "refused attempts that are retried, by reason";
+        "Send attempts that were refused and that Zajil retries, by `reason`.";
     counter HANDED_OVER = "zajil_pacing_tokens_granted_total",
-        "attempts submitted to transports";
+        "Send attempts that the rate limit allowed and that Zajil passed to a channel, such as the \
+         Cloud API.";
     counter AMBIGUOUS = "zajil_ambiguous_total",
-        "attempts with an unknown outcome";
+        "Send attempts after which Zajil could not tell whether WhatsApp had accepted the message.";
     counter UNKNOWN_IDS = "zajil_unknown_ids_total",
-        "events from channels for WhatsApp ids that Zajil did not create";
+        "Events from WhatsApp, such as receipts, that refer to a message id that Zajil did not \
+         create.";
     counter INBOUND = "zajil_inbound_messages_total",
-        "messages that people sent to instances";
+        "Messages that people sent to your WhatsApp numbers.";
     counter REFUSED_REPLIES = "zajil_inbound_refused_total",
-        "inbound messages that were refused because too many waited; the channel repeats them";
+        "Inbound messages that Zajil refused because too many were already waiting to be \
+         processed. WhatsApp delivers these messages again.";
     counter WARNINGS = "zajil_channel_warnings_total",
-        "warnings of channels before a restriction or ban, for each instance that they concern";
+        "Warnings from WhatsApp that a restriction or ban may follow, by `kind`. A warning counts \
+         once for each WhatsApp number that it concerns.";
     counter SLOWED = "zajil_sending_pauses_total",
-        "short pauses of sending because callbacks backed up";
+        "Times that Zajil briefly paused sending to catch up with Meta's callbacks. If this \
+         counter keeps rising, the node needs more CPU or faster storage.";
     counter UNROUTED = "zajil_webhook_events_unrouted_total",
-        "webhook events for numbers without an instance";
+        "Events in Meta's callbacks that concern a WhatsApp number that is not set up in Zajil.";
     counter REFUSED_CALLBACKS = "zajil_webhook_posts_refused_total",
-        "webhook requests from channels that were refused because of a wrong signature";
+        "Callbacks (webhook requests from Meta to Zajil) that were refused because their signature \
+         was wrong.";
     counter RESTARTS = "zajil_actor_restarts_total",
-        "restarts of instance actors after a failure";
+        "Times that the worker (actor) of a WhatsApp number crashed and was restarted.";
     counter QUARANTINED = "zajil_actors_quarantined_total",
-        "instance actors quarantined after repeated failures";
+        "Times that Zajil quarantined a WhatsApp number because its worker (actor) crashed \
+         repeatedly. The number stays stopped until an operator acts.";
     counter AUTO_PAUSES = "zajil_batch_auto_pauses_total",
-        "batches that paused by themselves, by rule";
+        "Times that Zajil paused a campaign automatically, by the `rule` that caused the pause.";
     counter TRANSITIONS = "zajil_instance_transitions_total",
-        "changes of session states, by new state; without sessions that a user closed";
+        "Times that the connection of a WhatsApp number changed its state, with the new state in \
+         the label `to`. Connections that a user closed are not counted.";
 }
 
 #[derive(Clone, Debug)]

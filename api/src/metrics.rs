@@ -12,17 +12,17 @@ pub(crate) mod keys;
 
 zajil_model::metric_names! {
     counter REQUESTS = "zajil_http_requests_total",
-        "Requests by route, method and status code.";
+        "HTTP requests by `route`, `method` and status `code`.";
     histogram DURATION = "zajil_http_request_duration_seconds",
-        "Time from the head of a request to its response.";
+        "Time from receiving the headers of an HTTP request until responding to it, by `route`.";
     gauge IN_FLIGHT = "zajil_http_in_flight",
-        "Requests in progress.";
+        "HTTP requests that the node is currently handling.";
     counter REJECTED = "zajil_http_rejected_total",
-        "Requests that were refused, by reason.";
+        "HTTP requests that the node refused, by `reason`.";
     gauge CONNECTIONS = "zajil_http_connections",
-        "Open connections.";
+        "HTTP connections that clients currently have open to this node.";
     counter ROWS = "zajil_http_upload_rows_total",
-        "Rows that were uploaded to batches.";
+        "Recipients that were uploaded to campaigns.";
 }
 
 /// Label `route` of requests that match no route.

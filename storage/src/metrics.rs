@@ -9,45 +9,57 @@ use crate::StoreError;
 
 zajil_model::metric_names! {
     histogram APPEND = "zajil_store_append_duration_seconds",
-        "time from an append request until it is durable and applied";
+        "Time until a write to the store's log is durably saved and applied.";
     counter GROUPS = "zajil_store_groups_total",
-        "groups of appends written to the log";
+        "Group commits to the store's log. A group commit saves several changes in one write to \
+         disk.";
     histogram GROUP_BYTES = "zajil_store_group_bytes",
-        "size of a group on disk, including padding";
+        "Size on disk of each group commit (changes that are written to the store's log together), \
+         including padding.";
     histogram SYNC = "zajil_store_sync_duration_seconds",
-        "time to write and sync a group";
+        "Time to write and sync one group commit (changes that are written to the store's log \
+         together) to disk.";
     counter ERRORS = "zajil_store_errors_total",
-        "failed calls of the store, by operation and reason";
+        "Failed operations of the store, by operation (`op`) and `reason`.";
     gauge LOG_BYTES = "zajil_store_log_bytes",
-        "size of the log, from its oldest record to its end";
+        "Size of the store's log, from its oldest record to its newest.";
     gauge LAG = "zajil_store_projection_lag_bytes",
-        "size of the log that a restart would replay";
+        "Size of the part of the store's log that the node would have to replay if it restarted \
+         now.";
     gauge FREE = "zajil_store_free_bytes",
-        "free space on the file system of the data directory";
+        "Free space on the file system that holds the data directory.";
     histogram FLUSH = "zajil_store_flush_duration_seconds",
-        "time to flush the projection";
+        "Time to flush the current state of messages, queues and other records from memory to \
+         disk. A restart replays only the log written since the last flush.";
     gauge BACKUP = "zajil_store_last_backup_time_seconds",
-        "Unix time of the last `zajil backup`, or 0 if there was none";
+        "Unix time of the last `zajil backup`, or 0 if there has been none. Snapshots of the disk \
+         or the database are not reflected.";
     counter CQL_SENT = "zajil_cql_requests_total",
-        "database requests, by kind and outcome";
+        "Requests to the cluster's database, by `kind` and `outcome`.";
     histogram CQL_SECONDS = "zajil_cql_request_duration_seconds",
-        "duration of database requests, by kind";
+        "Duration of requests to the cluster's database, by `kind`.";
     counter CQL_UNKNOWN = "zajil_cql_unknown_outcomes_total",
-        "conditional writes whose response was lost; their outcome was read back";
+        "Conditional database writes whose response was lost, so that Zajil had to read the data \
+         back to learn whether they were applied.";
     counter CQL_RETRIED = "zajil_cql_repeated_total",
-        "failed database requests that were retried";
+        "Failed database requests that Zajil retried.";
     gauge CQL_SHARDS = "zajil_cql_open_shards",
-        "shards of the database that this node serves";
+        "Shards (groups of WhatsApp numbers) that this node has opened in the database and is \
+         serving.";
     counter CQL_REPLAYED = "zajil_cql_replayed_appends_total",
-        "appends replayed when a shard was opened";
+        "Log entries that this node replayed from the database when it opened a shard (a group of \
+         WhatsApp numbers).";
     gauge CQL_STALLED = "zajil_cql_stalled_shards",
-        "shards whose database requests have failed for more than 10 s";
+        "Shards (groups of WhatsApp numbers) whose database requests have been failing for more \
+         than 10 seconds.";
     gauge CQL_INTERRUPTED = "zajil_cql_interrupted_writes_stalled",
-        "1 while interrupted writes of a node cannot be completed";
+        "The value is 1 while this node cannot finish database writes that a stopped node left \
+         incomplete, and 0 otherwise.";
     gauge CQL_PERSON_BACKLOG = "zajil_cql_person_index_backlog_seconds",
-        "time span of the logs that the index of people lacks, summed over the shards";
+        "How far the index that finds a person's messages lags behind the logs, summed over this \
+         node's shards. The index is up to date when the value is 0 on all nodes.";
     gauge CQL_IN_FLIGHT = "zajil_cql_requests_in_flight",
-        "database requests without a response yet, by kind";
+        "Database requests that are still waiting for a response, by `kind`.";
 }
 
 /// Operation labels of calls that can fail because the disk is full.

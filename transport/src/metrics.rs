@@ -23,8 +23,8 @@ const KINDS: [&str; 9] = [
 
 /// Registers the help texts. Call this after installing the metrics recorder.
 pub fn describe() {
-    describe_counter!(FRAMES, "Messages that transports accepted for sending.");
-    describe_counter!(EVENTS, "Events that transports reported, by kind.");
+    describe_counter!(FRAMES, "Messages that a channel accepted for sending.");
+    describe_counter!(EVENTS, "Events that channels reported, by `event`.");
 }
 
 /// Counter handles, looked up once because messages pass at a high rate.

@@ -6,13 +6,14 @@ use crate::media::MediaSource;
 
 zajil_model::metric_names! {
     counter FILES = "zajil_media_files_total",
-        "stored files, by their source";
+        "Media files that Zajil has stored, by `source`.";
     counter BYTES = "zajil_media_bytes_total",
-        "size of stored files, by their source";
+        "Total size of the media files that Zajil has stored, by `source`. Deleting a file does \
+         not lower this counter.";
     counter UPLOADS = "zajil_media_channel_uploads_total",
-        "files uploaded to channels";
+        "Media files that Zajil has uploaded to WhatsApp.";
     counter DOWNLOADS_FAILED = "zajil_media_downloads_failed_total",
-        "failed attempts to download the file of an inbound message";
+        "Failed attempts to download the media file of an inbound message.";
 }
 
 /// Labels in the order of [`MediaSource`].

@@ -7,7 +7,8 @@ use zajil_model::message::Chunk;
 
 zajil_model::metric_names! {
     counter ACCEPTED = "zajil_messages_accepted_total",
-        "accepted messages, by kind; rows of batches count when they are uploaded";
+        "Messages that Zajil accepted for sending, by `kind`. The messages of a campaign are \
+         counted when its recipients are uploaded.";
 }
 
 const KINDS: [&str; 15] = [

@@ -7,17 +7,24 @@ use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram};
 
 zajil_model::metric_names! {
     gauge OPEN = "zajil_claims_open",
-        "claimed attempts without a durable outcome; a crash would settle them as unknown";
+        "Send attempts that are saved as being sent (claims) and whose outcome is not saved yet. \
+         If the node crashed now, these messages would get the status `unknown`.";
     counter TAKEN = "zajil_claims_taken_total",
-        "attempts recorded before they are sent, because their channel cannot detect duplicates";
+        "Send attempts that Zajil saved as being sent (claims) before making them. Zajil does this \
+         to avoid double sends on channels that cannot detect duplicates.";
     counter FULL = "zajil_claims_full_total",
-        "times that an instance reached its limit of claims without an outcome";
+        "Times that a WhatsApp number reached its limit of open claims. An open claim is a send \
+         attempt that is saved as being sent and has no saved outcome yet.";
     counter FOUND = "zajil_claims_found_total",
-        "claims without an outcome that a new owner found, by what it does with the message";
+        "Send attempts that a node found saved as being sent (claims), but without an outcome, \
+         when it took over a WhatsApp number. The label `then` says whether the message is sent \
+         again (`resend`) or gets the status `unknown`.";
     counter WRITES = "zajil_claim_writes_total",
-        "appends of claims, by outcome; messages of failed ones are not submitted";
+        "Writes that save messages as being sent (claims) just before sending, by `outcome`. If \
+         such a write fails, its messages are not passed to WhatsApp.";
     histogram WRITE = "zajil_claim_write_duration_seconds",
-        "duration of appends of claims, until every later owner is certain to see them";
+        "Time to save messages as being sent (claims) just before sending. The time ends when any \
+         node that takes over later is certain to see the claims.";
 }
 
 #[derive(Clone, Debug)]

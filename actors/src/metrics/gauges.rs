@@ -10,40 +10,54 @@ use zajil_model::refusal::Reason;
 
 zajil_model::metric_names! {
     gauge RUNNING = "zajil_instances_running",
-        "instances with a running actor";
+        "Active WhatsApp numbers, which are those with a running worker (actor). An idle number \
+         has no worker.";
     gauge INSTANCES = "zajil_instances",
-        "instances by session state; `asleep` ones have no actor and start when they have work";
+        "WhatsApp numbers by the `state` of their connection. A number that is `asleep` is idle, \
+         and starts when it has work to do.";
     gauge DAMAGED = "zajil_instances_damaged",
-        "running instances with messages that cannot be read because stored data is damaged";
+        "Active WhatsApp numbers that have messages that cannot be read because the stored data is \
+         damaged.";
     gauge RESTRICTED = "zajil_instances_restricted",
-        "running instances that the channel restricts, by scope of the restriction";
+        "Active WhatsApp numbers that WhatsApp currently restricts, by the `scope` of the \
+         restriction.";
     gauge BLOCKED = "zajil_instances_blocked",
-        "running instances that cannot send until their token, permission or payment is repaired";
+        "Active WhatsApp numbers that cannot send until somebody fixes their access token, \
+         permission or payment, by `reason`.";
     gauge STALLED = "zajil_instances_stalled",
-        "instances that have due messages, know no reason to wait, and sent none for a minute";
+        "WhatsApp numbers that have sent nothing for a minute, although they have messages ready \
+         to send and no known reason to wait.";
     gauge AWAITING_REPEATS = "zajil_instances_awaiting_repeats",
-        "instances whose marketing waits for the callbacks that the channel has to repeat";
+        "WhatsApp numbers that are delaying their marketing messages until Meta has retried the \
+         callbacks that Zajil missed. The delay ends by itself.";
     gauge FAULTY = "zajil_instances_faulty",
-        "instances on which nothing leaves, nothing comes back or nearly all fails, by cause";
+        "WhatsApp numbers that have a fault, by `cause`. A number has a fault when it cannot send, \
+         receives no callbacks, or sees nearly all of its messages fail.";
     gauge LATE = "zajil_queue_late_messages",
-        "pending messages in queues that are over 30 s old, on instances that a fault or a \
-         restriction stops";
+        "Pending messages of WhatsApp numbers that have a fault or are restricted by WhatsApp. \
+         Only queues that have been waiting for more than 30 seconds are counted.";
     gauge DEVICES = "zajil_linked_phones",
-        "linked phones by the state of their session, or the reason why it is closed";
+        "Linked phones by the `state` of their connection. For a closed connection, the label \
+         gives the reason why it is closed.";
     gauge WINDOW_BYTES = "zajil_window_bytes",
-        "size of the messages in the send windows of all instances";
+        "Total size of the messages that all WhatsApp numbers on this node hold in memory because \
+         they are about to be sent.";
     gauge WAKE_UPS = "zajil_wake_ups_waiting",
-        "pending wake-ups of instance actors";
+        "Timers that are set to wake the worker (actor) of a WhatsApp number and have not fired \
+         yet.";
     gauge QUEUE = "zajil_queue_messages",
-        "unsettled messages, by state; those in `draft` wait for the start of their batch";
+        "Messages that have no final status yet, by `state`. Messages in `draft` are waiting for \
+         their campaign to start.";
     gauge OLDEST = "zajil_queue_oldest_age_seconds",
-        "waiting time of the oldest message that is due";
+        "How long the oldest message that is due to be sent has been waiting.";
     gauge HELD = "zajil_restore_hold",
-        "1 while nothing is sent after a restore or import";
+        "The value is 1 while sending is on hold after a restore or a data import, and 0 \
+         otherwise. The hold ends when you run `zajil restore release`.";
     gauge POSSIBLE_OPT_OUTS = "zajil_possible_opt_outs",
-        "people whose possible opt-out waits for a decision; take the maximum of the nodes";
+        "People whose reply may be an opt-out and still needs somebody's decision. Aggregate \
+         across nodes with `max` rather than `sum`.";
     gauge SHARDS = "zajil_shards_owned",
-        "shards that this node owns";
+        "Shards (groups of WhatsApp numbers) that this node owns and sends messages for.";
 }
 
 #[derive(Clone, Debug)]

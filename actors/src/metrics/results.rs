@@ -9,9 +9,9 @@ use zajil_model::results::{Charge, MessageResult, PriceCategory};
 
 zajil_model::metric_names! {
     counter BILLABLE = "zajil_billable_messages_total",
-        "delivered messages that the channel charges for, by category and country";
+        "Delivered messages that WhatsApp charges for, by `category` and `country`.";
     counter RESPONSES = "zajil_batch_responses_total",
-        "rows of batches whose recipient replied, tapped a button or opted out";
+        "Campaign recipients who replied, tapped a button or opted out, by `kind`.";
 }
 
 const UNKNOWN_COUNTRY: &str = "unknown";

@@ -10,13 +10,15 @@ use zajil_model::time::Mono;
 
 zajil_model::metric_names! {
     histogram STAGE = "zajil_stage_duration_seconds",
-        "time from the due time to the first attempt (`queue_wait`), and from an attempt to its \
-         ack (`server_ack`)";
+        "Time that messages spend in each `stage` of sending. `queue_wait` runs from when a \
+         message is due until its first send attempt, and `server_ack` from an attempt until \
+         WhatsApp acknowledges it.";
     histogram EXCESS = "zajil_excess_wait_seconds",
-        "delay between the earliest allowed send time and the actual send";
+        "How much later a message was sent than its rate limit and schedule allowed.";
     histogram DELIVERY = "zajil_delivery_duration_seconds",
-        "time until a message reached the phone, from its acceptance, its scheduled time or the \
-         start of its batch, by lane; measured for one message a second";
+        "Time until a message reached the recipient's phone, measured from its acceptance, its \
+         scheduled time or the start of its campaign. One message per second is sampled, and the \
+         label `lane` is its priority.";
 }
 
 /// Minimum time between two measured deliveries, because each measurement reads a message from the

@@ -6,17 +6,17 @@ use zajil_model::webhook::DeliveryOutcome;
 
 zajil_model::metric_names! {
     gauge BEHIND = "zajil_webhook_behind_seconds",
-        "time by which the slowest webhook endpoint is behind its events";
+        "How far the slowest webhook endpoint lags behind the events that Zajil has to post to it.";
     counter GAPS = "zajil_webhook_gaps_total",
-        "times that a webhook endpoint was so far behind that it may have missed events";
+        "Times that a webhook endpoint fell so far behind that it may have missed events.";
     counter DELIVERIES = "zajil_webhook_deliveries_total",
-        "attempts to post an event to a webhook endpoint of a customer, by result";
+        "Attempts to post an event to a customer's webhook endpoint, by `result`.";
     histogram DELAY = "zajil_webhook_delay_seconds",
-        "time from an event to its first post to a webhook endpoint";
+        "Time from an event until the first attempt to post it to a webhook endpoint.";
     gauge OUTAGES = "zajil_webhook_endpoints_in_outage",
-        "webhook endpoints that currently accept no events";
+        "Webhook endpoints that are currently not accepting any events.";
     gauge RETRIES = "zajil_webhook_retries_waiting",
-        "events that wait to be posted again";
+        "Events that are waiting for another attempt to post them to a webhook endpoint.";
 }
 
 const RESULTS: [&str; 4] = ["delivered", "failed", "given_up", "gone"];

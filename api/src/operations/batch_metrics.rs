@@ -29,20 +29,23 @@ pub(super) fn exposition(all: &[BatchFigures]) -> String {
             }
         }
     };
-    gauge(STATE, "Always 1, with the state of the batch.", |batch| {
+    gauge(STATE, "Always 1, with the campaign's `state`.", |batch| {
         vec![(Some(("state", batch.state.label())), 1.0)]
     });
-    gauge(MESSAGES, "Messages of the batch, by status.", |batch| {
+    gauge(MESSAGES, "Campaign messages, by `status`.", |batch| {
         let count = |status: Status| batch.counts[status as usize] as f64;
         Vec::from(Status::ALL.map(|status| (Some(("status", status.label())), count(status))))
     });
-    let help = "1 if the batch is planned or was sending, and needs `zajil restore confirm`.";
+    let help = "The value is 1 if the campaign was scheduled or sending before a restore, and now \
+                needs `zajil restore confirm`.";
     gauge(UNCONFIRMED, help, |batch| {
         vec![(None, f64::from(batch.awaits_confirmation))]
     });
-    let help = "Messages per second that got a final status during the last minute.";
+    let help = "Messages of the campaign that reached a final status, per second over the last \
+                minute.";
     gauge(RATE, help, |batch| vec![(None, batch.rate)]);
-    let help = "Rows of the batch with a reply, a button tap, an opt-out or a charge.";
+    let help = "Recipients of the campaign who replied, tapped a button, opted out or received a \
+                billable message, by `kind`.";
     gauge(RESULTS, help, |BatchFigures { results, .. }| {
         let counts = [
             ("reply", results.of(MessageResult::Replied)),

@@ -11,31 +11,33 @@ const RELEASED: [Released; 5] = [
     (
         "zajil_instance_rate",
         Kind::Gauge,
-        "Messages per second that the instance may send now.",
+        "Messages per second that the WhatsApp number is currently allowed to send.",
         |figures| figures.rate,
     ),
     (
         "zajil_instance_in_flight",
         Kind::Gauge,
-        "Messages submitted to WhatsApp without an ack or refusal yet.",
+        "Messages that the WhatsApp number has submitted and that WhatsApp has not yet \
+         acknowledged or refused.",
         |figures| f64::from(figures.in_flight),
     ),
     (
         "zajil_instance_depth",
         Kind::Gauge,
-        "Messages without a final status.",
+        "Messages of the WhatsApp number that have no final status yet.",
         |figures| figures.depth as f64,
     ),
     (
         "zajil_instance_sent_total",
         Kind::Counter,
-        "Messages acknowledged by WhatsApp since the node started.",
+        "Messages of the WhatsApp number that WhatsApp has acknowledged since the node started.",
         |figures| figures.sent as f64,
     ),
     (
         "zajil_instance_failed_total",
         Kind::Counter,
-        "Messages that failed, expired or have an unknown outcome since the node started.",
+        "Messages of the WhatsApp number that failed, expired or ended with an unknown outcome \
+         since the node started.",
         |figures| figures.failed as f64,
     ),
 ];
@@ -47,14 +49,16 @@ const METRICS: [Metric; 3] = [
     (
         "zajil_instance_state",
         Kind::Gauge,
-        "Always 1, with the state of the session, or `asleep` while there is nothing to do.",
+        "Always 1. The label `state` is the state of the WhatsApp number's connection, or `asleep` \
+         while the number is idle.",
         "state",
         |figures| vec![(figures.state(), 1.0)],
     ),
     (
         "zajil_instance_messages_total",
         Kind::Counter,
-        "Messages that were sent or failed since the node started, by outcome.",
+        "Messages of the WhatsApp number that were sent or failed since the node started, by \
+         `outcome`.",
         "outcome",
         |figures| {
             let (sent, failed) = (figures.sent as f64, figures.failed as f64);
@@ -64,7 +68,8 @@ const METRICS: [Metric; 3] = [
     (
         "zajil_instance_daily_cap_messages",
         Kind::Gauge,
-        "Messages of the daily cap that are used and left today. Only for instances with a cap.",
+        "How many messages of the WhatsApp number's daily cap are `used` and `left` today. Only \
+         numbers with a daily cap are reported.",
         "state",
         |figures| match figures.daily_cap {
             Some(usage) => {
@@ -119,8 +124,8 @@ pub(super) fn exposition(all: &[InstanceFigures]) -> String {
             }
         }
     }
-    let help = "Waiting time of the oldest message that is due. Only for the instances that wait \
-                longest.";
+    let help = "How long the WhatsApp number's oldest message that is due to be sent has been \
+                waiting. Only the numbers with the longest waits are reported.";
     page.begin(OLDEST_AGE, Kind::Gauge, help);
     for figures in all {
         if let Some(age) = figures.oldest_age {

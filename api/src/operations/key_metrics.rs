@@ -7,7 +7,8 @@ const REQUESTS: &str = "zajil_key_requests_total";
 
 pub(super) fn exposition(all: &[KeyFigures]) -> String {
     let mut page = Exposition::default();
-    let help = "Requests since the node started, by outcome: `allowed`, or `rate_limited` (429).";
+    let help = "Requests made with the API key since the node started, by `outcome`: `allowed`, or \
+                `rate_limited` (HTTP status 429).";
     page.begin(REQUESTS, Kind::Counter, help);
     for figures in all {
         let id = figures.key.to_string();

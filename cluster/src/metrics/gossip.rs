@@ -8,17 +8,22 @@ use metrics::{Counter, Gauge, counter, gauge};
 
 zajil_model::metric_names! {
     gauge MEMBERS = "zajil_gossip_members",
-        "other nodes known through gossip, by state";
+        "Other nodes that this node knows of through gossip (the cluster's membership protocol), \
+         by `state`.";
     counter CHANGES = "zajil_gossip_state_changes_total",
-        "peers that became live or were lost";
+        "Times that this node saw another node become `alive` or `lost`, according to gossip (the \
+         cluster's membership protocol).";
     counter DROPPED = "zajil_gossip_packets_dropped_total",
-        "gossip datagrams dropped, by reason";
+        "Packets of gossip (the cluster's membership protocol) that this node dropped, by \
+         `reason`.";
     counter PACKETS = "zajil_gossip_packets_total",
-        "gossip datagrams received and sent";
+        "Packets of gossip (the cluster's membership protocol) that this node sent and received, \
+         by `direction`.";
     gauge DETECTION = "zajil_gossip_detection_timeout_seconds",
-        "longest silence before a live peer is considered lost";
+        "The longest time that another node can stay silent before this node considers it lost.";
     gauge VIEW = "zajil_cluster_view_hash",
-        "hash of the set of live nodes; equal on all nodes that agree";
+        "A hash of the set of nodes that this node considers alive. Nodes that agree on this set \
+         report the same value.";
 }
 
 zajil_model::listed_enum! {

@@ -9,23 +9,24 @@ use crate::link::{HandshakeError, LinkError, TrafficClass};
 
 zajil_model::metric_names! {
     counter CALLS = "zajil_link_calls_total",
-        "calls to other nodes, by outcome";
+        "Requests that this node made to other nodes, by kind of traffic (`lane`) and `outcome`.";
     histogram DURATION = "zajil_link_call_duration_seconds",
-        "time from a call to its reply";
+        "Time from a request to another node until the reply, by kind of traffic (`lane`).";
     gauge IN_FLIGHT = "zajil_link_calls_in_flight",
-        "calls to other nodes that wait for a reply";
+        "Requests to other nodes that are still waiting for a reply, by kind of traffic (`lane`).";
     counter SERVED = "zajil_link_served_total",
-        "calls from other nodes, by outcome";
+        "Requests that this node received from other nodes, by `outcome`.";
     counter BYTES = "zajil_link_bytes_total",
-        "bytes read (in) and written (out)";
+        "Bytes that this node received from (`in`) and sent to (`out`) other nodes.";
     counter CONNECTIONS = "zajil_link_connections_total",
-        "successful handshakes to (out) and from (in) other nodes";
+        "Connections to (`out`) and from (`in`) other nodes that completed their handshake.";
     counter LOST = "zajil_link_connections_lost_total",
-        "connections that ended unexpectedly, by reason";
+        "Connections with other nodes that ended unexpectedly, by `reason`.";
     counter REFUSED = "zajil_link_handshake_failures_total",
-        "failed handshakes, by reason";
+        "Connections to (`out`) and from (`in`) other nodes whose handshake failed, by `reason`.";
     gauge CERTIFICATE = "zajil_link_certificate_end_time_seconds",
-        "end of the certificate of this node, as Unix time; missing without keys";
+        "Unix time at which this node's certificate for connections between nodes expires. The \
+         metric is absent if the node has no keys.";
 }
 
 /// Whether this node or the peer initiated an action.

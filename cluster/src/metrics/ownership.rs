@@ -6,35 +6,47 @@ use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram};
 
 zajil_model::metric_names! {
     counter RENEWALS = "zajil_lease_renewals_total",
-        "attempts to renew the lease of this node, by outcome";
+        "Attempts by this node to renew its lease (its permission to send), by `outcome`.";
     histogram RENEW_SECONDS = "zajil_lease_renew_duration_seconds",
-        "duration of lease renewals";
+        "Time that this node takes to renew its lease (its permission to send).";
     counter LOST = "zajil_lease_lost_total",
-        "incarnations of this node that were declared dead";
+        "Times that this node lost its lease (its permission to send) because it was declared \
+         dead.";
     counter JOINS = "zajil_lease_joins_total",
-        "incarnations that this node started";
+        "Times that this node joined or rejoined the cluster with a new lease (its permission to \
+         send).";
     counter CHALLENGES = "zajil_lease_challenges_total",
-        "attempts to declare a peer dead, by outcome";
+        "Attempts by this node to declare another node dead, by `outcome`. The outcome `renewed` \
+         means that the other node had renewed its lease (its permission to send).";
     gauge HELD_BACK = "zajil_lease_challenges_held_back",
-        "peers with an expired lease that get one more lease period";
+        "Other nodes whose lease (permission to send) has expired, but which this node has not \
+         declared dead yet. When most leases expire together, this node waits one more lease \
+         period, because it may have the problem itself.";
     counter TAKES = "zajil_shard_takes_total",
-        "shards that this node acquired, by outcome";
+        "Times that this node acquired a shard (a group of WhatsApp numbers), by `outcome`.";
     counter RELEASES = "zajil_shard_releases_total",
-        "shards that this node handed over, by outcome";
+        "Shards (groups of WhatsApp numbers) that this node handed over to another node. The \
+         `outcome` is `taken` if the next owner confirmed the handover, and `untold` otherwise.";
     counter SHARDS_LOST = "zajil_shards_lost_total",
-        "shards that this node dropped without a handover";
+        "Shards (groups of WhatsApp numbers) that this node lost without handing them over to \
+         another node.";
     gauge BUSY = "zajil_shards_in_motion",
-        "shards that this node is acquiring or handing over";
+        "Shards (groups of WhatsApp numbers) that this node is currently acquiring or handing \
+         over.";
     gauge UNOWNED = "zajil_shards_unowned",
-        "shards without a live owner";
+        "Shards (groups of WhatsApp numbers) that no live node owns. Their messages are neither \
+         accepted nor sent.";
     gauge EXPECTED = "zajil_shards_expected",
-        "shards that each node should own";
+        "How many shards (groups of WhatsApp numbers) each node should own.";
     histogram SCAN_SECONDS = "zajil_ownership_scan_duration_seconds",
-        "time to read the rows of all shards";
+        "Time to read the ownership records of all shards (groups of WhatsApp numbers) from the \
+         database.";
     histogram HANDOVER_SECONDS = "zajil_handover_duration_seconds",
-        "time from closing a shard until the next owner serves it";
+        "Time from when this node stops serving a shard (a group of WhatsApp numbers) until the \
+         next owner serves it.";
     histogram TAKEOVER_SECONDS = "zajil_takeover_duration_seconds",
-        "time from acquiring a shard until this node serves it";
+        "Time from when this node acquires a shard (a group of WhatsApp numbers) until it serves \
+         the shard.";
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -9,16 +9,18 @@ use zajil_model::time::Timestamp;
 
 zajil_model::metric_names! {
     counter SKIPPED = "zajil_cloud_webhook_skipped_total",
-        "Skipped parts of webhooks, by reason: `foreign` (status of a message that another program \
-         sent), `unknown` (kind that Zajil does not read) or `malformed`.";
+        "Parts of Meta's callbacks that Zajil skipped, by `reason`. The reason is `foreign` (the \
+         status of a message that another program sent), `unknown` (a kind of content that Zajil \
+         does not read) or `malformed`.";
     counter UNREAD = "zajil_cloud_unread_notices_total",
-        "Fields, events and restrictions in callbacks for which Zajil has no rule, by Meta's name.";
+        "Fields, events and restrictions in Meta's callbacks that Zajil does not know how to \
+         handle. The label `name` is Meta's name for them.";
     counter ENDING_TOKENS = "zajil_cloud_ending_tokens_total",
-        "Daily checks that found an access token that ends within 14 days. The log names its \
-         instance.";
+        "Daily checks that found a Cloud API access token that expires within 14 days. The node's \
+         log names the affected WhatsApp number.";
     gauge VERSION_END = "zajil_cloud_api_version_end_time_seconds",
-        "End of the version of the Graph API that this node uses, as Unix time; missing if Meta \
-         has not announced it.";
+        "Unix time at which Meta retires the Graph API version that this node uses. The metric is \
+         absent if Meta has not announced a date.";
 }
 
 /// Names that get a series of their own. Meta has about 30 fields, and as many events.

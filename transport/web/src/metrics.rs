@@ -6,15 +6,18 @@ use ::metrics::{counter, gauge};
 
 zajil_model::metric_names! {
     counter CONNECTS = "zajil_web_connects_total",
-        "Logins of linked phones, by result: `ok` or `failed`.";
+        "Attempts by linked phones to log in to WhatsApp, by `result` (`ok` or `failed`).";
     counter UNDECRYPTABLE = "zajil_web_undecryptable_total",
-        "Messages to linked phones that could not be decrypted at the first try.";
+        "Inbound messages to linked phones that could not be decrypted on the first attempt.";
     gauge VERSION_AGE = "zajil_web_client_version_age_seconds",
-        "Time since the client version of linked phones last changed; 0 without such phones.";
+        "Time since the WhatsApp Web version that Zajil uses for linked phones last changed. The \
+         value is 0 if there are no linked phones.";
     gauge EXPIRING = "zajil_web_client_expiring",
-        "1 if WhatsApp has announced the end of the client version, or refuses it.";
+        "The value is 1 if WhatsApp rejects the WhatsApp Web version that Zajil uses for linked \
+         phones, or has announced that it will.";
     counter REFUSALS = "zajil_web_refusals_total",
-        "Messages of linked phones that WhatsApp refused, by its code or `other`.";
+        "Messages from linked phones that WhatsApp refused, by WhatsApp's error `code`. Codes that \
+         Zajil does not track separately are counted as `other`.";
 }
 
 /// The server chooses the codes, so only these get a series of their own.

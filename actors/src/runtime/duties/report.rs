@@ -12,15 +12,21 @@ use super::{DamagedRow, Duties, Shared};
 
 zajil_model::metric_names! {
     gauge BACKLOG = "zajil_duty_backlog",
-        "pieces of background work that wait on this node, by duty";
+        "Background tasks that are waiting or running on this node. The label `duty` names the \
+         kind of task.";
     gauge LAST_SUCCESS = "zajil_duty_last_success_time_seconds",
-        "when a duty last finished some work; 0 if it has not since the start";
+        "Unix time at which a background task of this kind (`duty`) last succeeded. The value is 0 \
+         if none has succeeded since the node started.";
     gauge LAST_ERROR = "zajil_duty_last_error_time_seconds",
-        "when an attempt of a duty last failed; 0 if none has since the start";
+        "Unix time at which a background task of this kind (`duty`) last failed. The value is 0 if \
+         none has failed since the node started.";
     gauge FAILING = "zajil_duty_failing_seconds",
-        "how long some work of a duty has been failing; 0 if none is";
+        "How long the oldest failing background task of this kind (`duty`) has been failing. The \
+         value is 0 if no task is failing.";
     gauge DAMAGED = "zajil_duty_damaged_rows",
-        "rows of a duty that could not be read, and were set aside in the last 30 days";
+        "Stored background tasks that could not be read and were set aside in the last 30 days, by \
+         kind of task (`duty`). Every node reports the count for the whole cluster, so aggregate \
+         with `max` rather than `sum`.";
 }
 
 /// Number of damaged rows that a report names, so that it fits on a screen. The log names them all.

@@ -171,10 +171,10 @@ pub struct Settings {
     #[arg(long, global = true, value_name = "FOLDER", help_heading = "Settings")]
     pub data_dir: Option<String>,
     /// Log level: error, warn, info, debug or trace. To set the level for one part of Zajil, add
-    /// target=level, as in info,access=info.
+    /// PART=LEVEL after a comma. For example, `info,access=info` also logs every HTTP request.
     #[arg(long, global = true, value_name = "LEVEL", help_heading = "Settings")]
     pub log_level: Option<String>,
-    /// Override any setting, such as log.level=debug. Can be repeated.
+    /// Override any setting, such as `log.level=debug`. Can be repeated.
     #[arg(
         long,
         global = true,

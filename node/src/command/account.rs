@@ -108,9 +108,9 @@ pub enum AccountAction {
         /// replaces your previous list, and an empty text clears it.
         #[arg(long, value_name = "WORDS")]
         stop_words: Option<String>,
-        /// Which messages a reply such as "cancel" stops. Such a reply may refer to an order
-        /// instead. With `marketing`, the default, it becomes a possible opt-out that you confirm
-        /// or dismiss.
+        /// Which messages a reply such as "cancel" stops. Such a reply is ambiguous, because the
+        /// person may only want to cancel an order. With `marketing`, the default, the reply
+        /// becomes a possible opt-out that you confirm or dismiss.
         #[arg(long, value_parser = OptOutScope::WORDS.to_vec(), value_name = "SCOPE")]
         ambiguous_words_stop: Option<String>,
         /// Which messages a possible opt-out stops until you confirm or dismiss it.

@@ -33,8 +33,8 @@ pub enum ClusterAction {
     ///
     /// Nodes on different machines authenticate each other with certificates, and encrypt their
     /// gossip with a shared key. This command writes both to a folder, with a subfolder for each
-    /// node. It contacts no node and never overwrites a file. Nodes on one machine need no keys if
-    /// they listen on loopback.
+    /// node. It contacts no node and never overwrites a file. You need no keys if all nodes run on
+    /// one machine and listen only on 127.0.0.1.
     #[command(after_help = examples(&[
         "zajil cluster init --dir zajil-cluster --nodes 3",
         "zajil cluster init --dir zajil-cluster --add 4",
@@ -46,9 +46,10 @@ pub enum ClusterAction {
     /// The table shows the view of the node that you ask. A node is `live`, `draining` (it is
     /// handing its shards over), `silent` (it still has its lease, but the other nodes do not hear
     /// from it), `suspended` (it could not renew its lease, and sends nothing), `joining`, or
-    /// `dead` (other nodes have taken over its shards). The age of the lease is shown only for the
-    /// node that you ask. Below the table are the shards that are moving or have no owner, the
-    /// reasons why the asked node is not ready, and its latest problems.
+    /// `dead` (other nodes have taken over its shards). A lease is a node's permission to send,
+    /// which it renews every few seconds. The age of the lease is shown only for the node that you
+    /// ask. Below the table, the command lists the shards that are moving or have no owner. It also
+    /// shows the latest problems of the node that you ask, and why that node is not ready.
     #[command(after_help = examples(&[
         "zajil cluster status --data-dir /var/lib/zajil",
         "zajil cluster status --operations-url http://10.0.0.7:8081",

@@ -60,8 +60,8 @@ pub enum ContactAction {
         #[command(flatten)]
         fields: Fields,
     },
-    /// Create a contact for each row of a file, with the person's name and the columns `label` and
-    /// `group_id`.
+    /// Create a contact for each row of a file. Zajil reads the phone number, the name, and the
+    /// optional columns `label` and `group_id`.
     ///
     /// If a person is a contact already, that contact is added to the group. The exit code is 1 if
     /// some rows were refused.
@@ -118,7 +118,8 @@ pub struct Fields {
     /// Free-text label. An empty text clears it.
     #[arg(long)]
     pub label: Option<String>,
-    /// Name or id of the contact's first group. As an id, you can choose any whole number.
+    /// Name or id of the contact's first group. If you give an id that no group has yet, such as 7,
+    /// the contact becomes the first member of a group with that id.
     #[arg(long, allow_negative_numbers = true)]
     pub group: Option<String>,
     /// Country to assume if the phone number has no country code, such as SA [default: the

@@ -91,8 +91,8 @@ pub enum InstanceAction {
     ///
     /// Use Meta's test number or a linked phone. The exit code is 1 unless every check passes.
     Prove(prove::ProveArgs),
-    /// Print what a number exchanges with WhatsApp, for troubleshooting. The output has only names
-    /// and codes, and no personal data.
+    /// Print the traffic between a number and WhatsApp, for troubleshooting. The output has only
+    /// technical names and codes, and no personal data.
     Trace(trace::TraceArgs),
     /// Register a new number for the Cloud API. Meta allows ten attempts in 72 hours.
     #[command(after_help = examples(&["zajil number register shop --pin @pin.txt"]))]

@@ -14,8 +14,9 @@ const COLUMNS: &[Column<LogLevel>] = &[("level", |log| shown(&log.level))];
 /// Options of `zajil log-level`.
 #[derive(Args, Debug)]
 pub struct LogLevelArgs {
-    /// New log level, such as debug or info,access=info. `default` returns to the setting
-    /// log.level.
+    /// New log level, such as `debug`. You can add a level for one part of Zajil: for example,
+    /// `info,access=info` also logs every HTTP request. `default` returns to the level in the
+    /// setting `log.level`.
     pub level: Option<String>,
     /// Node to connect to.
     #[command(flatten)]

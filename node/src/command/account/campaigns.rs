@@ -54,7 +54,7 @@ pub struct CampaignOptions {
     #[arg(long, value_name = "MESSAGES/DAYSd", value_parser = marketing_cap)]
     pub marketing_cap: Option<CapChoice>,
     /// Language in which amounts and dates from a workbook are written, such as pt-BR, or `none`.
-    /// It applies to cells whose format has no language.
+    /// The option applies only to cells whose format in the workbook does not specify a language.
     #[arg(long, value_name = "LANGUAGE")]
     pub list_language: Option<String>,
     /// Currency of the prices, such as USD. If you change the currency, the earlier prices are

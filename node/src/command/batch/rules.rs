@@ -39,9 +39,12 @@ pub struct RuleOptions {
     /// numbers apply too.
     #[arg(long, value_parser = |text: &str| or_none(text, rate::parse))]
     pub rate: Option<OrNone<Rate>>,
-    /// When to pause a campaign automatically, such as
-    /// failed=25%,limited=50%,opt-out=2%,restriction, or `none`. Even without these rules, Zajil
-    /// pauses a campaign when nearly all its messages fail for the same reason.
+    /// When to pause a campaign automatically. For example, `failed=25%,opt-out=2%` pauses it when
+    /// a quarter of its recent messages have failed, or when 2 % of its recipients have opted out.
+    /// The other rules are `limited=50%` (messages that hit Meta's marketing limit for one person)
+    /// and `restriction` (Meta restricts the number or the template). `none` removes all rules.
+    /// Even without these rules, Zajil pauses a campaign when nearly all its messages fail for the
+    /// same reason.
     #[arg(long, value_name = "RULES", value_parser = |text: &str| or_none(text, auto_pause::parse))]
     pub auto_pause: Option<OrNone<AutoPauseRules>>,
 }

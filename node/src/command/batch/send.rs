@@ -92,8 +92,9 @@ pub struct SendArgs {
     /// account's country].
     #[arg(long)]
     pub country: Option<String>,
-    /// Language in which amounts and dates from a workbook are written, such as pt-BR. It applies
-    /// to cells whose format has no language [default: the account's setting, or English].
+    /// Language in which amounts and dates from a workbook are written, such as pt-BR. The option
+    /// applies only to cells whose format in the workbook does not specify a language [default: the
+    /// account's setting, or English].
     #[arg(long, value_name = "LANGUAGE", conflicts_with = "resume")]
     pub list_language: Option<String>,
     /// Name of the campaign [default: the name of the file].

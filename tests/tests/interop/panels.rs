@@ -71,9 +71,13 @@ async fn panels_match_the_ledger_of_a_campaign() -> Result<()> {
         ("overview", "Messages", vec![100.0, 70.0, 70.0, 90.0]),
         ("delivery", "Share delivered", vec![70.0 / 90.0]),
         ("delivery", "Failures by reason", vec![30.0]),
-        ("delivery", "Settled without acknowledgement", vec![30.0]),
-        ("channels", "Sent, busiest instances", vec![90.0]),
-        ("channels", "Failed, by instance", vec![30.0]),
+        (
+            "delivery",
+            "Ended without confirmation from WhatsApp",
+            vec![30.0],
+        ),
+        ("channels", "Sent, busiest numbers", vec![90.0]),
+        ("channels", "Failed, by number", vec![30.0]),
     ];
     for (dashboard, title, expected) in panels {
         let values = async || {

@@ -120,7 +120,7 @@ impl Deref for ApiState {
 #[derive(Debug, Clone, Copy)]
 pub struct Peer(pub IpAddr);
 
-/// Lets a handler write `call.batches()` for `call.batches()`.
+/// Lets a handler write `call.batches()` instead of `call.api.engine.batches()`.
 impl Deref for ApiStateInner {
     type Target = Engine;
 

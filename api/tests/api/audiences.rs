@@ -304,6 +304,25 @@ async fn wrong_sources_are_refused_by_name() {
 }
 
 #[tokio::test]
+async fn shown_exclusion_can_be_copied_into_another_batch() {
+    let server = TestServer::new().await;
+    join_group(&server, "+966501234560", "Buyer", 5).await;
+    let earlier = filled(&server, batch("Hi"), GUESTS).await;
+    let excluding = async |exclusion: Value| {
+        let mut new = batch("Hi");
+        new["exclude"] = exclusion;
+        let id = create(&server, new).await;
+        server.get(&format!("/batches/{id}")).await.data()["exclude"].clone()
+    };
+
+    for exclusion in [json!({ "group_id": 5 }), rows_of(earlier, "all")] {
+        let shown = excluding(exclusion).await;
+        assert!(shown.is_object());
+        assert_eq!(excluding(shown.clone()).await, shown);
+    }
+}
+
+#[tokio::test]
 async fn excluding_a_group_needs_the_permission_for_contacts() {
     let server = TestServer::new().await;
     join_group(&server, "+966501234560", "Buyer", 5).await;

@@ -26,9 +26,9 @@ request_body! {
         /// Ids of up to 20 groups.
         #[schema(max_items = 20)]
         group_ids: Option<AudienceGroups>,
-        /// Rows of 1 to 20 earlier batches.
+        /// Rows of up to 20 earlier batches.
         #[schema(max_items = 20)]
-        batches: Items<EarlierRows, MAX_SOURCES>,
+        batches: Items<EarlierRows, MAX_SOURCES, 0>,
     }
 }
 

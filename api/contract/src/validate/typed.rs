@@ -116,24 +116,24 @@ impl<T: FromObject> FromMember for Setting<T> {
     }
 }
 
-/// An optional list of at most `MAX` items. Unknown fields in them are refused.
+/// An optional list of `MIN` to `MAX` items. Unknown fields in them are refused.
 #[derive(Debug)]
-pub struct Items<T, const MAX: usize>(pub Option<Vec<T>>);
+pub struct Items<T, const MAX: usize, const MIN: usize = 1>(pub Option<Vec<T>>);
 
-impl<T, const MAX: usize> Default for Items<T, MAX> {
+impl<T, const MAX: usize, const MIN: usize> Default for Items<T, MAX, MIN> {
     fn default() -> Self {
         Self(None)
     }
 }
 
-impl<T: FromObject, const MAX: usize> FromMember for Items<T, MAX> {
+impl<T: FromObject, const MAX: usize, const MIN: usize> FromMember for Items<T, MAX, MIN> {
     fn take(form: &mut ObjectReader<'_, '_>, name: &str) -> Self {
         let items = form.items(name, |value, path, report| {
             Some(read_strictly(&mut ObjectReader::new(value, path, report)))
         });
         if items
             .as_ref()
-            .is_some_and(|items| !(1..=MAX).contains(&items.len()))
+            .is_some_and(|items| !(MIN..=MAX).contains(&items.len()))
         {
             form.error(name, problem::wrong_count(MAX));
         }

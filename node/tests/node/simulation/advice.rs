@@ -51,9 +51,7 @@ impl World {
             },
             verb @ ("resume" | "cancel") => self.succeeds(&format!("{verb}_batch"), choices),
             "send" => {
-                let mut sources = detail["incomplete_audience"].as_object().unwrap().clone();
-                sources.retain(|_, ids| ids.get(0).is_some());
-                choices.insert("audience", Value::from(sources).to_string());
+                choices.insert("audience", detail["incomplete_audience"].to_string());
                 self.succeeds("add_batch_audience", choices) && self.succeeds("seal_batch", choices)
             }
             "retry" => {

@@ -22,7 +22,7 @@ export interface AnswerColumn {
  */
 export interface Audience {
     /**
-     * Rows of 1 to 20 earlier batches.
+     * Rows of up to 20 earlier batches.
      */
     batches?: Array<EarlierRows> | null;
     /**

@@ -20,7 +20,7 @@ class Audience(BaseModel):
     """
     Everybody who is in at least one of these groups and batches.
     """ # noqa: E501
-    batches: Optional[Annotated[List[EarlierRows], Field(max_length=20)]] = Field(default=None, description="Rows of 1 to 20 earlier batches.")
+    batches: Optional[Annotated[List[EarlierRows], Field(max_length=20)]] = Field(default=None, description="Rows of up to 20 earlier batches.")
     group_id: Optional[StrictInt] = Field(default=None, description="Id of a group of contacts. For several, use `group_ids`.")
     group_ids: Optional[Annotated[List[StrictInt], Field(max_length=20)]] = Field(default=None, description="Ids of up to 20 groups.")
     additional_properties: Dict[str, Any] = {}

@@ -118,7 +118,7 @@ pub enum Command {
     /// Write a backup of a running node's data to a new file.
     #[command(after_help = examples(&["zajil backup /var/backups/zajil-monday"]))]
     Backup(backup::BackupArgs),
-    /// Restore a backup into an empty data folder, or allow sending after a restore.
+    /// Restore a backup into an empty data folder, or let a restored node start sending again.
     ///
     /// Stop any node that uses the folder first. A node that starts on restored data sends nothing
     /// until you run `zajil restore release`, because the backup does not show which messages were
@@ -135,17 +135,17 @@ pub enum Command {
     Export(export::ExportArgs),
     /// Import a file from `zajil export` into an empty store.
     ///
-    /// The command writes to the store that `zajil serve` would use with the same settings. That
-    /// must be a data folder that does not exist yet, or an unused keyspace. A node that starts on
-    /// the imported data sends nothing until you run `zajil restore release`, because the old store
-    /// may still be in use.
+    /// The command writes to the store that `zajil serve` would use with the same settings. The
+    /// store must be new: either a data folder that does not exist yet, or an unused keyspace in
+    /// ScyllaDB or Cassandra. A node that starts on the imported data sends nothing until you run
+    /// `zajil restore release`, because the old store may still be in use.
     Import(import::ImportArgs),
     /// Show the log level of a running node, or change it until the node restarts.
     LogLevel(log_level::LogLevelArgs),
     /// Check the settings, and print each value and where it comes from.
     #[command(after_help = examples(&["zajil check --config zajil.toml"]))]
     Check(check::CheckArgs),
-    /// Create the keys of a cluster, and show or drain its nodes.
+    /// Create the keys of a cluster, show its nodes, or shut a node down gracefully.
     Cluster(cluster::ClusterArgs),
     /// Print a completion script for a shell.
     #[command(after_help = examples(&[

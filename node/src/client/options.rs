@@ -22,10 +22,11 @@ const KEY_VARIABLE: &str = "ZAJIL_API_KEY";
 #[derive(Args, Clone, Debug, Default)]
 #[command(next_help_heading = "Node")]
 pub struct NodeOptions {
-    /// URL of the node's API [default: that of the node that runs on the data folder].
+    /// URL of the node's API [default: the URL of the node that is using the data folder].
     #[arg(long, global = true, value_name = "URL", env = "ZAJIL_URL")]
     pub url: Option<String>,
-    /// URL of the node's operations API [default: that of the node that runs on the data folder].
+    /// URL of the node's operations API [default: the URL of the node that is using the data
+    /// folder].
     #[arg(long, global = true, value_name = "URL", env = "ZAJIL_OPERATIONS_URL")]
     pub operations_url: Option<String>,
     /// PEM file of a private certificate authority to trust for https, in addition to the system's

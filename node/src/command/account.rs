@@ -103,25 +103,28 @@ pub enum AccountAction {
         /// message can override this choice.
         #[arg(long, value_enum, required_unless_present_any = OTHER_SETTINGS)]
         on_ambiguous: Option<OnAmbiguous>,
-        /// Your own words that opt a person out, separated by commas. They apply in addition to the
-        /// built-in words such as STOP, and also to replies that have already arrived. The list
-        /// replaces your previous list, and an empty text clears it.
+        /// Your own words that opt a person out, separated by commas. The built-in words, such as
+        /// STOP, keep working. Your words also apply to replies that have already arrived. The list
+        /// replaces your previous list. To clear the list, give an empty value ("").
         #[arg(long, value_name = "WORDS")]
         stop_words: Option<String>,
-        /// Which messages a reply such as "cancel" stops. Such a reply is ambiguous, because the
-        /// person may only want to cancel an order. With `marketing`, the default, the reply
-        /// becomes a possible opt-out that you confirm or dismiss.
+        /// What to block when a person replies with an ambiguous word such as "cancel", which could
+        /// mean "unsubscribe" or just "cancel my order". With `all`, Zajil opts the person out of
+        /// all messages at once. With `marketing`, the default, Zajil lists the reply as a possible
+        /// opt-out for you to confirm or dismiss. Until you decide, Zajil blocks marketing, unless
+        /// you have set --possible-opt-outs-stop to `nothing`.
         #[arg(long, value_parser = OptOutScope::WORDS.to_vec(), value_name = "SCOPE")]
         ambiguous_words_stop: Option<String>,
-        /// Which messages a possible opt-out stops until you confirm or dismiss it.
+        /// What to block while a possible opt-out is waiting for you to confirm or dismiss it. A
+        /// possible opt-out is a reply that probably asks you to stop.
         #[arg(long, value_parser = ["marketing", "nothing"], value_name = "WHAT")]
         possible_opt_outs_stop: Option<String>,
         /// Confirmation that Zajil sends once to a person whose reply has opted them out. An empty
-        /// text turns it off.
+        /// value ("") turns it off.
         #[arg(long, value_name = "TEXT")]
         opt_out_confirmation: Option<String>,
-        /// Country to assume for phone numbers without a country code, such as SA. An empty text
-        /// clears it.
+        /// Country to assume for phone numbers without a country code, such as SA. An empty value
+        /// ("") clears it.
         #[arg(long)]
         country: Option<String>,
         /// Maximum number of requests per hour for each API key of the account, including existing

@@ -26,7 +26,8 @@ const COLUMNS: &[Column<AuditLine>] = &[
 /// Options of `zajil audit`.
 #[derive(Args, Debug)]
 pub struct AuditArgs {
-    /// Show only this action, such as user.login_failed, or this group of actions, such as user.
+    /// Show only this action, such as `user.login_failed`. To show a whole group of actions, give
+    /// only the part before the dot, such as `user`.
     #[arg(long)]
     pub action: Option<String>,
     /// Show only what this user or key did. Give an email address, the name of an API key, key:ID,
@@ -39,7 +40,8 @@ pub struct AuditArgs {
     /// Show only entries that were made within this time, such as 2h or 7d.
     #[arg(long, value_name = "TIME", value_parser = duration, conflicts_with_all = ["from", "to"])]
     pub since: Option<Duration>,
-    /// Show only entries made at or after this UTC day or time (RFC 3339).
+    /// Show only entries from this UTC day or this time onwards, such as 2027-03-12 or
+    /// 2027-03-12T09:00:00+03:00.
     #[arg(long, value_name = "DAY|TIME")]
     pub from: Option<String>,
     /// Show only entries before this UTC day or time.

@@ -98,8 +98,9 @@ pub enum BatchAction {
         /// automatically, the exit code is 1.
         #[arg(long)]
         follow: bool,
-        /// Include the campaign's retries and follow-up campaigns. Each row of the list is counted
-        /// once, with its best result.
+        /// Include the campaign's retries and follow-up campaigns. Each recipient in the list is
+        /// counted once, with their best result. For example, if a message failed but its retry was
+        /// delivered, the recipient counts as delivered.
         #[arg(long, conflicts_with = "follow")]
         with_attempts: bool,
     },
@@ -128,8 +129,8 @@ pub enum BatchAction {
         #[arg(long, value_name = "COUNT")]
         max_people: Option<u64>,
     },
-    /// Prepare a new campaign that sends the failed and expired messages of an ended campaign
-    /// again.
+    /// Prepare a new campaign that retries the failed and expired messages of a campaign that has
+    /// ended.
     ///
     /// The new campaign is a draft until you start it. It never includes a message that may have
     /// been delivered, or a message that another retry already includes.
@@ -176,10 +177,12 @@ pub enum BatchAction {
         /// Write only the messages with this status, such as failed.
         #[arg(long, conflicts_with = "refused")]
         status: Option<String>,
-        /// Write a file that Excel opens correctly.
+        /// Write the CSV for Excel, so that phone numbers and Arabic text display correctly and no
+        /// cell is run as a formula.
         #[arg(long)]
         excel: bool,
-        /// Write the rows in the order of the list [default: newest first].
+        /// Write the rows in the order of the uploaded list. Without this option, the newest
+        /// message comes first.
         #[arg(long, conflicts_with = "refused")]
         list_order: bool,
         /// Add the columns of the uploaded list, and write the rows in the order of that list.
@@ -189,8 +192,8 @@ pub enum BatchAction {
         /// understand.
         #[arg(long, value_name = "ZONE", conflicts_with = "refused")]
         time_zone: Option<String>,
-        /// Include the campaign's retries and follow-up campaigns, and write the best result for
-        /// each row.
+        /// Include the campaign's retries and follow-up campaigns, and write only the best result
+        /// for each recipient in the list.
         #[arg(long, conflicts_with = "refused")]
         with_attempts: bool,
     },

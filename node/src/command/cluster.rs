@@ -18,7 +18,7 @@ mod status;
 
 pub(super) use status::notes;
 
-/// Create the keys of a cluster, and show or drain its nodes.
+/// Create the keys of a cluster, show its nodes, or shut a node down gracefully.
 #[derive(Args, Debug)]
 pub struct ClusterArgs {
     /// Subcommand to run.
@@ -31,10 +31,11 @@ pub struct ClusterArgs {
 pub enum ClusterAction {
     /// Create the keys and certificates of a cluster, or of one more node.
     ///
-    /// Nodes on different machines authenticate each other with certificates, and encrypt their
-    /// gossip with a shared key. This command writes both to a folder, with a subfolder for each
-    /// node. It contacts no node and never overwrites a file. You need no keys if all nodes run on
-    /// one machine and listen only on 127.0.0.1.
+    /// Nodes on different machines authenticate each other with certificates, and use a shared key
+    /// to encrypt their gossip (the messages by which they keep track of each other). This command
+    /// writes the certificates and the key to a folder, with a subfolder for each node. It contacts
+    /// no node and never overwrites a file. You need no keys if all nodes run on one machine and
+    /// listen only on 127.0.0.1.
     #[command(after_help = examples(&[
         "zajil cluster init --dir zajil-cluster --nodes 3",
         "zajil cluster init --dir zajil-cluster --add 4",
@@ -43,13 +44,14 @@ pub enum ClusterAction {
     Init(init::InitArgs),
     /// Show the nodes of a cluster, with their state, shards, lease, connection and version.
     ///
-    /// The table shows the view of the node that you ask. A node is `live`, `draining` (it is
-    /// handing its shards over), `silent` (it still has its lease, but the other nodes do not hear
-    /// from it), `suspended` (it could not renew its lease, and sends nothing), `joining`, or
-    /// `dead` (other nodes have taken over its shards). A lease is a node's permission to send,
-    /// which it renews every few seconds. The age of the lease is shown only for the node that you
-    /// ask. Below the table, the command lists the shards that are moving or have no owner. It also
-    /// shows the latest problems of the node that you ask, and why that node is not ready.
+    /// The command asks one node, and the table shows the cluster as that node sees it. A lease is
+    /// a node's permission to send, which it renews every few seconds. The age of the lease is
+    /// shown only for the node that you ask. A node's state is `joining`, `live`, `draining`,
+    /// `silent`, `suspended` or `dead`. A `draining` node is handing its shards over. A `silent`
+    /// node still has its lease, but the other nodes do not hear from it. A `suspended` node could
+    /// not renew its lease, and sends nothing. The shards of a `dead` node have been taken over by
+    /// other nodes. Below the table, the command lists the shards that are moving or have no owner.
+    /// It also shows the latest problems of the node that you ask, and why that node is not ready.
     #[command(after_help = examples(&[
         "zajil cluster status --data-dir /var/lib/zajil",
         "zajil cluster status --operations-url http://10.0.0.7:8081",
@@ -58,8 +60,9 @@ pub enum ClusterAction {
     /// Shut a node down gracefully, and wait until it has stopped.
     ///
     /// This does the same as SIGTERM. The node finishes the messages that it is sending, and hands
-    /// its shards over to other nodes. Then it exits with code 0, after `node.drain_timeout` at the
-    /// latest. If a supervisor restarts the process whenever it exits, the node starts again.
+    /// its shards over to other nodes. The setting `node.drain_timeout` limits how long this may
+    /// take. Then the node exits with code 0. If a supervisor restarts the process whenever it
+    /// exits, the node starts again.
     #[command(after_help = examples(&[
         "zajil cluster drain --data-dir /var/lib/zajil",
         "zajil cluster drain --operations-url http://10.0.0.7:8081 --token TOKEN",

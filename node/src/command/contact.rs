@@ -63,8 +63,8 @@ pub enum ContactAction {
     /// Create a contact for each row of a file. Zajil reads the phone number, the name, and the
     /// optional columns `label` and `group_id`.
     ///
-    /// If a person is a contact already, that contact is added to the group. The exit code is 1 if
-    /// some rows were refused.
+    /// If a person is a contact already, the existing contact joins the group that you give in
+    /// --group or in the row's `group_id`. The exit code is 1 if some rows were refused.
     #[command(after_help = examples(&["zajil contact import customers.xlsx --group Regulars"]))]
     Import {
         /// The list.
@@ -112,14 +112,15 @@ pub enum ContactAction {
 /// Fields of a contact that are optional.
 #[derive(Args, Debug)]
 pub struct Fields {
-    /// Name of the person. An empty text clears it.
+    /// Name of the person. An empty value ("") clears it.
     #[arg(long)]
     pub name: Option<String>,
-    /// Free-text label. An empty text clears it.
+    /// Free-text label. An empty value ("") clears it.
     #[arg(long)]
     pub label: Option<String>,
-    /// Name or id of the contact's first group. If you give an id that no group has yet, such as 7,
-    /// the contact becomes the first member of a group with that id.
+    /// Name or id of a group to put the contact in. If the contact is in groups already, this group
+    /// replaces the first of them, and the contact stays in the others. If you give an id that no
+    /// group has yet, such as 7, the contact becomes the first member of a group with that id.
     #[arg(long, allow_negative_numbers = true)]
     pub group: Option<String>,
     /// Country to assume if the phone number has no country code, such as SA [default: the

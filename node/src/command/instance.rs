@@ -143,8 +143,9 @@ pub enum InstanceAction {
         /// Maximum rate, such as 10/s, 12/min or 500/h.
         #[arg(value_parser = rate::parse, required_unless_present = "singles_percent")]
         rate: Option<Rate>,
-        /// Percentage of WhatsApp's daily limit of recipients that is reserved for single messages,
-        /// so that campaigns cannot use it up.
+        /// Reserve this percentage of the daily limit for single messages, such as login codes, so
+        /// that campaigns cannot use it up. The daily limit is how many people Meta lets your
+        /// business contact in 24 hours.
         #[arg(long, value_name = "0..90")]
         singles_percent: Option<u8>,
     },
@@ -154,11 +155,11 @@ pub enum InstanceAction {
     /// Resume a paused number.
     #[command(after_help = examples(&["zajil number resume shop"]))]
     Resume(Named),
-    /// Resume marketing messages now, instead of waiting for Meta to resend the callbacks that
-    /// Zajil has missed.
+    /// Resume a number's marketing messages now, without waiting for missed callbacks from Meta.
     ///
-    /// A missed callback may contain a STOP reply, so a person who has opted out may then get
-    /// marketing.
+    /// When Zajil has missed callbacks, it delays marketing until Meta resends them, because one of
+    /// them may contain a STOP reply. If you skip this wait, a person who has replied STOP may
+    /// still get marketing.
     SkipWait(Named),
     /// Connect a number to WhatsApp again, after you have disconnected it or Zajil has stopped it
     /// because of repeated errors.

@@ -51,7 +51,7 @@ pub enum KeyAction {
         /// lower].
         #[arg(long)]
         limit: Option<u64>,
-        /// Time when the API key expires (RFC 3339) [default: never].
+        /// Time when the API key expires, such as 2027-03-12T09:00:00+03:00 [default: never].
         #[arg(long, value_name = "TIME")]
         expires_at: Option<String>,
         /// IP addresses or networks that may use the API key [default: all].

@@ -54,7 +54,8 @@ const ERASED: &[Column<Erasure>] = &[
 /// Subcommands of `zajil person`.
 #[derive(Debug, Subcommand)]
 pub enum PersonAction {
-    /// Show a person's opt-outs, open reply windows and latest messages, oldest message first.
+    /// Show a person's opt-outs, open 24-hour windows and latest messages. The messages are listed
+    /// oldest first.
     #[command(after_help = examples(&["zajil person show +966501234567"]))]
     Show {
         /// The person.

@@ -45,12 +45,15 @@ pub struct RestoreArgs {
 /// Subcommands of `zajil restore`.
 #[derive(Debug, Subcommand)]
 pub enum RestoreAction {
-    /// Mark a database or a copied data folder as restored. Run this before any node starts on it.
+    /// Prevent sending from a database or data folder that you have restored from a snapshot or a
+    /// copy. Run this before any node starts on the restored data.
     ///
-    /// Nodes then send nothing until you run `zajil restore release`. The sessions of linked phones
-    /// are deleted.
+    /// Nodes then send nothing until you run `zajil restore release`. The command also deletes the
+    /// sessions of linked phones, because their encryption keys are out of date, so you must pair
+    /// the phones again.
     Hold,
-    /// Copy what happened after the backup to the restored node, which must be running.
+    /// Update a restored node with the changes that were made after the backup. The node must be
+    /// running.
     ///
     /// If you still have the old data folder, the command copies its messages, replies, limits,
     /// settings, opt-outs and erasures. Without that folder, you can give lists of opt-outs and
@@ -58,8 +61,8 @@ pub enum RestoreAction {
     CarryOver(Box<carry_over::CarryOverArgs>),
     /// Allow sending after a restore or an import.
     ///
-    /// Messages that may have been sent after the backup get the status `unknown`, and are not sent
-    /// again.
+    /// A message that was still waiting when the backup was made may have been sent since then.
+    /// Such messages get the status `unknown`, and are not sent again.
     Release(release::ReleaseArgs),
     /// Allow campaigns to send after a restore. With this command, you confirm that nobody started,
     /// resumed, cancelled or retried them after the backup was made.

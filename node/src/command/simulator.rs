@@ -26,8 +26,8 @@ pub struct SimulatorArgs {
     /// Address to listen on. Port 0 selects a free port.
     #[arg(long, default_value = "127.0.0.1:9090", value_name = "HOST:PORT")]
     pub listen: SocketAddr,
-    /// Simulate Meta's Graph API at this address instead, for numbers that use the transport
-    /// `cloud`.
+    /// Simulate Meta's Cloud API (the Graph API) at this address, to test numbers that you create
+    /// with `--transport cloud`. Use this option instead of --listen.
     #[arg(long, conflicts_with = "listen", value_name = "HOST:PORT")]
     pub graph: Option<SocketAddr>,
     /// Base URL of the node to which the simulated Graph API posts its callbacks.
@@ -41,16 +41,16 @@ pub struct SimulatorArgs {
     /// How many phone numbers the simulated business account has.
     #[arg(long, requires = "graph", default_value_t = 10)]
     pub numbers: u32,
-    /// Post each status in a callback of its own, as Meta usually does [default: statuses of the
-    /// same moment share a callback].
+    /// Post each status in a callback of its own, as Meta usually does. Without this option,
+    /// statuses that change at the same time are posted in one callback.
     #[arg(long, requires = "graph")]
     pub separate_posts: bool,
     /// File in which the simulator records everything that it sends and receives. An existing file
     /// is continued.
     #[arg(long, default_value = "ledger.ndjson", value_name = "FILE")]
     pub ledger: PathBuf,
-    /// File that defines how the simulator behaves, or `-` for standard input [default: all
-    /// messages are delivered].
+    /// File that defines how the simulator behaves, or `-` for standard input [default: no script,
+    /// so all messages are delivered].
     #[arg(long, value_name = "FILE")]
     pub script: Option<PathBuf>,
     /// Random seed. The same seed gives the same outcome for each message.

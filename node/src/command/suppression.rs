@@ -88,7 +88,7 @@ pub enum SuppressionAction {
 /// Options of `zajil opt-out create` and `import`.
 #[derive(Args, Debug)]
 pub struct OptOut {
-    /// Which messages to stop: all of them, or only marketing.
+    /// Whether the opt-out blocks all messages or only marketing.
     #[arg(long, default_value = "all", value_parser = OptOutScope::WORDS.to_vec())]
     pub scope: String,
     /// Reason, for your records.

@@ -52,7 +52,7 @@ pub enum UserAction {
         #[arg(long)]
         name: Option<String>,
         /// What the user may do. A viewer can only read, a sender can also send, and an admin can
-        /// also manage the account [default: admin].
+        /// also manage the account [default: the role `admin`].
         #[arg(long, value_parser = Role::WORDS.to_vec())]
         role: Option<String>,
         /// Read the password from standard input.

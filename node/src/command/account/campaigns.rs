@@ -53,8 +53,9 @@ pub struct CampaignOptions {
     /// allows two messages in seven days. `none` removes the cap.
     #[arg(long, value_name = "MESSAGES/DAYSd", value_parser = marketing_cap)]
     pub marketing_cap: Option<CapChoice>,
-    /// Language in which amounts and dates from a workbook are written, such as pt-BR, or `none`.
-    /// The option applies only to cells whose format in the workbook does not specify a language.
+    /// Language for formatting the amounts and dates that Zajil inserts from a workbook into
+    /// messages, such as pt-BR. If a cell's format in the workbook specifies a language, Zajil uses
+    /// that language instead. `none` removes the setting.
     #[arg(long, value_name = "LANGUAGE")]
     pub list_language: Option<String>,
     /// Currency of the prices, such as USD. If you change the currency, the earlier prices are
@@ -62,8 +63,8 @@ pub struct CampaignOptions {
     #[arg(long, requires = "prices")]
     pub currency: Option<String>,
     /// What you pay for one message, such as marketing:SA=0.05. Without a country, as in
-    /// marketing=0.06, the price applies to all other countries. `none` in place of the amount
-    /// deletes the price. Can be repeated.
+    /// marketing=0.06, the price applies to all other countries. To delete a price, give `none` as
+    /// the amount, as in marketing:SA=none. Can be repeated.
     #[arg(long = "price", value_name = "CATEGORY[:COUNTRY]=PRICE", value_parser = price)]
     pub prices: Vec<Price>,
 }

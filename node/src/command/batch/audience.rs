@@ -22,10 +22,12 @@ pub struct AudienceOptions {
     /// {{label}}. Can be repeated.
     #[arg(long, value_name = "NAME|ID", allow_negative_numbers = true)]
     group: Vec<String>,
-    /// Send to recipients of an earlier campaign instead of a file, such as 4711:not-read. The
-    /// message can use the columns of the earlier list. OUTCOME is all, delivered, read, not-read,
-    /// replied, tapped, tapped=LABEL (the first button that the person tapped), last-tapped=LABEL,
-    /// cancelled, failed or expired. Can be repeated.
+    /// Take the recipients from an earlier campaign instead of a file. For example, 4711:not-read
+    /// selects the people who have not read their message from campaign 4711. The message can use
+    /// the columns of the earlier list. OUTCOME is all, delivered, read, not-read, replied, tapped,
+    /// tapped=LABEL, last-tapped=LABEL, cancelled, failed or expired. If a person tapped several
+    /// buttons, tapped=LABEL looks only at the first tap, and last-tapped=LABEL only at the last.
+    /// Can be repeated.
     #[arg(long = "from-campaign", alias = "from-batch")]
     #[arg(value_name = "ID:OUTCOME", value_parser = earlier_rows)]
     from_batch: Vec<NamedRows>,
@@ -33,23 +35,24 @@ pub struct AudienceOptions {
     /// When you update a campaign, the exclusions that you give replace all earlier ones.
     #[arg(long, value_name = "NAME|ID", allow_negative_numbers = true)]
     exclude_group: Vec<String>,
-    /// Skip these recipients of an earlier campaign. The value has the same form as for
-    /// --from-campaign. Can be repeated.
+    /// Skip the people who had this outcome in an earlier campaign, such as 4711:replied. The value
+    /// has the same form as for --from-campaign. Can be repeated.
     #[arg(long = "exclude-campaign", alias = "exclude-batch")]
     #[arg(value_name = "ID:OUTCOME", value_parser = earlier_rows)]
     exclude_batch: Vec<NamedRows>,
-    /// For --from-campaign and --exclude-campaign, also look at the retries and follow-ups of the
-    /// earlier campaign, and use the best result of each recipient.
+    /// Make --from-campaign and --exclude-campaign use each person's best result from the earlier
+    /// campaign, its retries and its follow-ups. For example, if a message failed but its retry was
+    /// delivered, the person counts as delivered.
     #[arg(long)]
     with_attempts: bool,
-    /// Include cancelled, failed or expired messages even if a retry or follow-up has already sent
-    /// them or will send them. Those recipients then get the message twice.
+    /// When --from-campaign selects cancelled, failed or expired messages, also send to the people
+    /// whom a retry or follow-up already covers. Those recipients then get the message twice.
     #[arg(long, requires = "from_batch")]
     again: bool,
-    /// What happens when groups change after you have created the campaign. `checked` skips people
-    /// who have left the group or become excluded before their message is sent. `growing` does the
-    /// same, and also adds people who join the group before the start. `fixed` ignores all changes
-    /// [default: checked].
+    /// What happens when groups change after you have created the campaign. With `checked`, Zajil
+    /// checks each person again before sending, and skips anyone who has left the group or now
+    /// matches one of the campaign's exclusions. `growing` does the same, and also adds people who
+    /// join the group before the start. `fixed` ignores all changes [default: the mode `checked`].
     #[arg(long, value_name = "MODE", value_parser = ["checked", "growing", "fixed"])]
     pub(super) audience_mode: Option<String>,
     /// Refuse to start if the campaign has more recipients than this. `none` removes the limit.

@@ -20,15 +20,15 @@ pub struct RetryArgs {
     #[arg(value_name = "CAMPAIGN")]
     pub campaign: String,
     /// Retry only messages that failed with this reason or error code. `expired` and `cancelled`
-    /// select the messages with that status. Can be repeated [default: expired messages and
-    /// temporary failures].
+    /// select the messages with that status. Can be repeated [default: retry the expired messages
+    /// and the temporary failures].
     #[arg(long = "reason", value_name = "REASON|CODE", value_delimiter = ',')]
     pub reasons: Vec<String>,
     /// Start the retry at this time, such as 2027-03-12T09:00:00+03:00.
     #[arg(long, value_name = "TIME")]
     pub start_at: Option<String>,
-    /// Send the retry from this number. Can be repeated [default: the campaign's numbers that still
-    /// exist].
+    /// Send the retry from this number. Can be repeated [default: send from the original campaign's
+    /// numbers, except deleted ones].
     #[arg(long = "number", alias = "instance", value_name = "NAME")]
     pub instances: Vec<String>,
     /// Show how many messages would be retried, without creating the retry.

@@ -24,8 +24,8 @@ pub struct RuleOptions {
     /// removes the restriction. Can be repeated.
     #[arg(long, value_name = "DAYS FROM-TO", value_parser = |text: &str| or_none(text, hours::parse))]
     pub hours: Vec<OrNone<SendingWindow>>,
-    /// Time zone of --hours, such as Asia/Riyadh. `recipient` uses each recipient's own time zone
-    /// [default: recipient].
+    /// Time zone of --hours, such as Asia/Riyadh. The value `recipient` means each recipient's own
+    /// time zone [default: the value `recipient`].
     #[arg(long, value_name = "ZONE")]
     pub time_zone: Option<String>,
     /// Time zone for recipients whose own time zone is unknown [default: the main time zone of
@@ -56,8 +56,8 @@ pub struct TimeOptions {
     /// time.
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub start_at: Option<OrNone<Timestamp>>,
-    /// Stop sending at this time. Messages that are still unsent then expire. `none` removes the
-    /// end time.
+    /// Stop sending at this time. Any message that has not been sent by this time expires. `none`
+    /// removes the end time.
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub end_at: Option<OrNone<Timestamp>>,
 }

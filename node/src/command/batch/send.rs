@@ -48,11 +48,12 @@ pub struct SendArgs {
     #[arg(long, value_name = "CHOICE", default_value = "skip")]
     pub hidden_rows: HiddenRows,
     /// Use only the rows that have this value in this column, such as Consent=yes. Can be repeated.
-    /// `COLUMN=*` uses every row, even if the column says that a person has not consented.
+    /// Zajil normally skips a row if a column says that the person has not consented. To make Zajil
+    /// ignore such a column, give `COLUMN=*`.
     #[arg(long, value_name = "COLUMN=VALUE", conflicts_with = "resume")]
     pub only: Vec<String>,
-    /// Names or ids of the numbers that send the campaign. If you give several, each recipient
-    /// always gets messages from the same number.
+    /// Names or ids of the numbers that send the campaign. If you give several, Zajil divides the
+    /// recipients among them, and a given recipient always hears from the same one.
     #[arg(long = "number", alias = "instance", value_name = "NAME")]
     #[arg(required_unless_present = "resume", num_args = 1..)]
     pub instance: Vec<String>,
@@ -92,16 +93,16 @@ pub struct SendArgs {
     /// account's country].
     #[arg(long)]
     pub country: Option<String>,
-    /// Language in which amounts and dates from a workbook are written, such as pt-BR. The option
-    /// applies only to cells whose format in the workbook does not specify a language [default: the
-    /// account's setting, or English].
+    /// Language for formatting the amounts and dates that Zajil inserts from a workbook into
+    /// messages, such as pt-BR. If a cell's format in the workbook specifies a language, Zajil uses
+    /// that language instead [default: the account's --list-language, or else English].
     #[arg(long, value_name = "LANGUAGE", conflicts_with = "resume")]
     pub list_language: Option<String>,
     /// Name of the campaign [default: the name of the file].
     #[arg(long)]
     pub name: Option<String>,
-    /// How long after the campaign's start a message may still be sent. After that, unsent messages
-    /// expire [default: 7d].
+    /// Time limit for sending, counted from the campaign's start. Messages that have not been sent
+    /// within this time expire [default: a limit of 7d].
     #[arg(long, value_parser = duration, value_name = "TIME")]
     pub ttl: Option<Duration>,
     /// Send a message for every row, even if a phone number occurs several times.
@@ -111,8 +112,10 @@ pub struct SendArgs {
     /// the same recipient.
     #[arg(long, requires = "keep_duplicates", conflicts_with = "resume")]
     pub skip_identical: bool,
-    /// What the text is for. Service messages, such as delivery updates, also reach people who have
-    /// opted out of marketing only. For a template, its category decides [default: marketing].
+    /// Whether the campaign's text is marketing or a service message, such as a delivery update. A
+    /// person who has opted out of marketing, but not of all messages, still gets service messages.
+    /// If you send a template, Zajil takes the purpose from the template's category instead
+    /// [default: a text counts as marketing].
     #[arg(long, value_parser = ["marketing", "service"], conflicts_with = "resume")]
     pub purpose: Option<String>,
     /// Start and end.
@@ -128,8 +131,8 @@ pub struct SendArgs {
     /// later.
     #[arg(long, conflicts_with = "start_at")]
     pub draft: bool,
-    /// Do not ask for confirmation. The command asks only on a terminal, before it sends 100
-    /// messages or more.
+    /// Do not ask for confirmation. Without this option, the command asks if it runs on a terminal
+    /// and is about to send 100 messages or more.
     #[arg(long, short)]
     pub yes: bool,
     /// Continue the interrupted upload of the campaign with this id.

@@ -17,14 +17,16 @@ const MAX_DAYS: i64 = 36_500;
 /// Options of `zajil cluster init`.
 #[derive(Args, Debug)]
 pub struct InitArgs {
-    /// Folder to create. With --add or --secrets-key, the folder of the existing cluster.
+    /// Folder to create. With --add or --secrets-key, give the folder that you created for the
+    /// cluster earlier.
     #[arg(long, value_name = "DIR")]
     pub dir: PathBuf,
     /// Number of nodes. They are numbered from 1.
     #[arg(long, value_name = "N", required_unless_present_any = ["add", "secrets_key", "shared"],
           value_parser = clap::value_parser!(u64).range(1..=MAX_NODES))]
     pub nodes: Option<u64>,
-    /// Add a node with this number to an existing cluster.
+    /// Create the keys for one more node of an existing cluster. For example, `--add 4` creates
+    /// them for node 4.
     #[arg(long, value_name = "N", conflicts_with_all = ["nodes", "name"],
           value_parser = clap::value_parser!(u64).range(1..))]
     pub add: Option<u64>,
@@ -36,7 +38,8 @@ pub struct InitArgs {
     /// key yet. The certificates do not change.
     #[arg(long, conflicts_with_all = ["nodes", "name", "add"])]
     pub secrets_key: bool,
-    /// Name of the cluster: a-z, 0-9 and - [default: zajil- and a random number].
+    /// Name of the cluster, made of lowercase letters (a-z), digits and hyphens [default: `zajil-`
+    /// followed by a random number].
     #[arg(long, value_name = "NAME")]
     pub name: Option<ClusterId>,
     /// Validity of the certificates in days.

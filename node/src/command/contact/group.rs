@@ -60,8 +60,8 @@ pub enum GroupAction {
         #[arg(allow_negative_numbers = true)]
         group: String,
     },
-    /// Delete the name of a group. The group keeps its id and its members, unless you clear it
-    /// first.
+    /// Delete the name of a group. The group keeps its id and its members. To remove the members
+    /// too, run `zajil contact group clear` first.
     Delete {
         /// Name or id of the group.
         #[arg(allow_negative_numbers = true)]

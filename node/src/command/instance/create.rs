@@ -34,7 +34,8 @@ pub struct CreateArgs {
     /// and KEY=- from a prompt or standard input. Can be repeated.
     #[arg(long = "secret", value_name = "KEY=@FILE", value_parser = secrets::pair)]
     pub secrets: Vec<(String, String)>,
-    /// Maximum sending rate, such as 10/s, 12/min or 500/h [default: depends on the transport].
+    /// Maximum sending rate, such as 10/s, 12/min or 500/h [default: a rate that depends on
+    /// --transport].
     #[arg(long, value_parser = rate::parse)]
     pub rate: Option<Rate>,
     /// Address of a `zajil simulator` [default: a simulator inside the node].

@@ -57,7 +57,7 @@ pub enum PhoneAction {
         /// Id of a group, such as 120363000000000001@g.us.
         group: Option<String>,
     },
-    /// Check through a linked phone whether phone numbers use WhatsApp. You can check 50 at once,
+    /// Use a linked phone to check whether phone numbers are on WhatsApp. You can check 50 at once,
     /// and 500 a day.
     CheckNumbers {
         /// Name or id of the number.

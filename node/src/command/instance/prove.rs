@@ -53,8 +53,8 @@ pub struct ProveArgs {
     /// anywhere.
     #[arg(long, value_name = "FILE", value_parser = input::named_file())]
     report: PathBuf,
-    /// Continue the test in the report file, if it had to stop because Meta was still reviewing its
-    /// template.
+    /// Continue an earlier test that stopped because Meta was still reviewing the test's template.
+    /// Give the report file of that test in --report.
     #[arg(long = "continue")]
     continues: bool,
     /// How long to wait for each answer from Meta or from you.

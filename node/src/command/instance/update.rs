@@ -17,14 +17,16 @@ pub struct UpdateArgs {
     /// Maximum number of messages per day, or `none` to remove the cap.
     #[arg(long, group = "change", value_name = "COUNT", value_parser = daily_cap)]
     daily_cap: Option<OrNone<u64>>,
-    /// Time zone in which the day of the daily cap begins, such as Asia/Riyadh.
+    /// Time zone of the daily cap, such as Asia/Riyadh. The count starts again at midnight in this
+    /// time zone.
     #[arg(long, group = "change", value_name = "ZONE")]
     time_zone: Option<String>,
     /// Maximum sending rate, such as 10/s, 12/min or 500/h.
     #[arg(long, group = "change", value_parser = rate::parse)]
     rate: Option<Rate>,
-    /// Percentage of WhatsApp's daily limit of recipients that is reserved for single messages, so
-    /// that campaigns cannot use it up.
+    /// Reserve this percentage of the daily limit for single messages, such as login codes, so that
+    /// campaigns cannot use it up. The daily limit is how many people Meta lets your business
+    /// contact in 24 hours.
     #[arg(long, group = "change", value_name = "0..90")]
     singles_percent: Option<u8>,
 }

@@ -59,7 +59,8 @@ pub struct ImportFile {
     #[arg(long, value_name = "CHOICE")]
     pub hidden_rows: Option<HiddenRows>,
     /// Use only the rows that have this value in this column, such as Consent=yes. Can be repeated.
-    /// `COLUMN=*` uses every row, even if the column says that a person has not consented.
+    /// Zajil normally skips a row if a column says that the person has not consented. To make Zajil
+    /// ignore such a column, give `COLUMN=*`.
     #[arg(long, value_name = "COLUMN=VALUE")]
     pub only: Vec<String>,
 }

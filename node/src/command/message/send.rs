@@ -55,10 +55,11 @@ pub struct SendArgs {
     /// Show a preview of the first link in the text.
     #[arg(long, conflicts_with_all = ["media", "channel_template"])]
     link_preview: bool,
-    /// Send the message before waiting messages of normal priority, for example a login code.
+    /// Give the message high priority, so that it is sent before waiting messages of normal
+    /// priority. Use this for urgent messages such as login codes.
     #[arg(long)]
     high: bool,
-    /// Earliest time to send the message (RFC 3339).
+    /// Earliest time to send the message, such as 2027-03-12T09:00:00+03:00.
     #[arg(long, value_name = "TIME")]
     send_at: Option<String>,
     /// Your own reference for the message, such as an order number. You can search for it later.

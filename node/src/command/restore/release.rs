@@ -47,8 +47,8 @@ pub struct ReleaseArgs {
     /// Node to connect to.
     #[command(flatten)]
     target: NodeOptions,
-    /// Also send the messages that may have been sent after the backup. Some people then get them
-    /// twice.
+    /// Also send the messages that were waiting in the backup, although they may have been sent
+    /// since then. Some people may get them twice.
     #[arg(long)]
     resend: bool,
     /// Show what the command would do and which campaigns need a confirmation, without changing
@@ -67,8 +67,9 @@ pub struct ConfirmArgs {
     /// any account.
     #[arg(required = true, value_name = "ID")]
     batches: Vec<u64>,
-    /// Also send the campaigns' messages that may have been sent after the backup. Some people then
-    /// get them twice. This works only before `zajil restore release`.
+    /// Also send the campaigns' messages that were waiting in the backup, although they may have
+    /// been sent since then. Some people may get them twice. This works only before
+    /// `zajil restore release`.
     #[arg(long)]
     resend: bool,
     /// Node to connect to.

@@ -26,8 +26,8 @@ pub enum DoubtfulAction {
         #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
         limit: u32,
     },
-    /// Remove a doubtful opt-out, because the reply meant something else. An opt-out by a clear
-    /// STOP is not removed.
+    /// Remove an opt-out that an ambiguous reply such as "Cancel" caused by mistake. If the person
+    /// has also clearly asked you to stop, for example with STOP, they stay opted out.
     Lift(Person),
 }
 

@@ -36,7 +36,7 @@ pub enum PossibleAction {
     Confirm {
         #[command(flatten)]
         person: Person,
-        /// Which messages to stop: all of them, or only marketing.
+        /// Whether the opt-out blocks all messages or only marketing.
         #[arg(long, default_value = "all", value_parser = OptOutScope::WORDS.to_vec())]
         scope: String,
     },

@@ -24,7 +24,8 @@ pub(super) struct ContentArgs {
     /// Line above the text, with at most one variable.
     #[arg(long, value_name = "TEXT", conflicts_with = "media")]
     header: Option<String>,
-    /// Example of the picture, video or PDF above the text: a path, or the id of an uploaded file.
+    /// Sample picture, video or PDF for the template's header, which Meta uses in its review. Give
+    /// a path, or the id of an uploaded file.
     #[arg(long, value_name = "FILE|ID")]
     media: Option<String>,
     /// Line below the text.
@@ -34,9 +35,10 @@ pub(super) struct ContentArgs {
     /// call. Can be repeated.
     #[arg(long = "button", value_name = "BUTTON")]
     buttons: Vec<String>,
-    /// Quick reply button that opts the person out. LABEL stops marketing, and LABEL=all stops
-    /// every message. The button is added if the template does not have it. An existing opt-out
-    /// button keeps its scope unless you give a new one. Can be repeated.
+    /// Quick reply button that opts the person out. If you give only LABEL, a tap opts the person
+    /// out of marketing. With LABEL=all, a tap opts them out of all messages. The button is added
+    /// if the template does not have it. An existing opt-out button keeps its scope (marketing or
+    /// all) unless you give a new one. Can be repeated.
     #[arg(long = "stop-button", value_name = "LABEL[=SCOPE]", value_parser = stop_button)]
     stop_buttons: Vec<(String, Option<String>)>,
     /// Example value of a variable for Meta's review, such as name=Sara, header=May or

@@ -14,7 +14,8 @@ pub(super) struct SpecialArgs {
     /// library_template_button_inputs).
     #[arg(long, value_name = "JSON", value_parser = json, requires = "library")]
     library_buttons: Option<Value>,
-    /// Optional sentences of the library template (Meta's field library_template_body_inputs).
+    /// JSON that selects the optional sentences to include from the library template (Meta's field
+    /// `library_template_body_inputs`).
     #[arg(long, value_name = "JSON", value_parser = json, requires = "library")]
     library_body: Option<Value>,
     /// Meta's subcategory for the template, such as ORDER_STATUS.
@@ -23,8 +24,8 @@ pub(super) struct SpecialArgs {
     /// Meta's display format for the template, such as ORDER_DETAILS.
     #[arg(long, value_name = "WORD")]
     display_format: Option<String>,
-    /// Which changes Meta may make to the pictures and texts (Meta's field
-    /// degrees_of_freedom_spec).
+    /// JSON that allows or forbids automatic changes by Meta to the template's pictures and texts
+    /// (Meta's field `degrees_of_freedom_spec`).
     #[arg(long, value_name = "JSON", value_parser = json)]
     degrees_of_freedom: Option<Value>,
 }

@@ -19,7 +19,7 @@ const COLUMNS: &[Column<DeclaredStopButton>] = &[
 
 #[derive(Debug, Subcommand)]
 pub(super) enum StopButtonAction {
-    /// List all opt-out buttons, including those of templates that were edited or deleted since.
+    /// List all opt-out buttons, even if their template has since been edited or deleted.
     List,
     /// Turn a quick reply button into an opt-out button, so that tapping it opts the person out.
     ///
@@ -34,8 +34,8 @@ pub(super) enum StopButtonAction {
         /// Name or id of a number that has the template.
         #[arg(long = "number", alias = "instance", value_name = "NAME")]
         instance: String,
-        /// Which messages a tap stops [default: the button's current scope, or marketing for a new
-        /// opt-out button].
+        /// Whether a tap on the button opts the person out of all messages or only of marketing
+        /// [default: the button's current scope, or marketing for a new opt-out button].
         #[arg(long, value_parser = OptOutScope::WORDS.to_vec())]
         scope: Option<String>,
     },

@@ -17,8 +17,8 @@ pub struct CreateArgs {
     // Not named `url`, because the option `--url` selects the node.
     #[arg(value_name = "URL")]
     pub receiver: String,
-    /// Format of the posts. Use `meta` for a program that expects the webhooks of Meta's Cloud API
-    /// [default: zajil].
+    /// Format in which events are posted to the URL. Use `meta` for a program that expects the
+    /// webhooks of Meta's Cloud API [default: Zajil's own format, `zajil`].
     #[arg(long, value_parser = WebhookFormat::WORDS.to_vec())]
     pub format: Option<String>,
     /// Events and headers.

@@ -34,7 +34,8 @@ pub struct DeliveriesArgs {
     /// Maximum number of events.
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..))]
     pub limit: u32,
-    /// Show only attempts before this time (RFC 3339).
+    /// Show only the delivery attempts that were made before this time, such as
+    /// 2027-03-12T09:00:00+03:00.
     #[arg(long, value_name = "TIME")]
     pub before: Option<String>,
 }

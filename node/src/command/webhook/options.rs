@@ -9,16 +9,16 @@ use crate::command::{explain_instances, secrets};
 /// Events and headers of a webhook.
 #[derive(Args, Debug)]
 pub struct EventOptions {
-    /// Types of events to post, such as message.received. An empty text selects all types.
+    /// Types of events to post, such as message.received. An empty value ("") selects all types.
     #[arg(long, value_delimiter = ',', value_name = "EVENT,…")]
     pub events: Option<Vec<String>>,
-    /// Post only the events of these numbers. Give their names or ids. An empty text selects all
-    /// numbers.
+    /// Post only the events of these numbers. Give their names or ids. An empty value ("") selects
+    /// all numbers.
     #[arg(long = "numbers", alias = "instances")]
     #[arg(value_delimiter = ',', value_name = "NAME,…")]
     pub instances: Option<Vec<String>>,
-    /// Which status changes of messages to post: `each` of them, only `final` ones (all except
-    /// `sent`), or `none`.
+    /// Choose the message statuses that are posted: `each` posts every status change, `final` posts
+    /// all except `sent`, and `none` posts no statuses.
     #[arg(long, value_parser = StatusEvents::WORDS.to_vec(), value_name = "WHICH")]
     pub statuses: Option<String>,
     /// Do not post the status changes of campaign messages.
@@ -26,16 +26,17 @@ pub struct EventOptions {
     #[arg(value_name = "BOOL", num_args = 0..=1, require_equals = true)]
     #[arg(default_missing_value = "true")]
     pub skip_batch_statuses: Option<bool>,
-    /// With the format `meta`, also post Meta's other notifications, such as message echoes, calls
-    /// and template updates.
+    /// With the format `meta`, also post Meta's other notifications, such as calls, template
+    /// updates, and copies of the messages that your staff send in the WhatsApp Business app.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
     #[arg(default_missing_value = "true")]
     pub all_changes: Option<bool>,
-    /// With the format `meta`, send Meta's verification request to the URL, with this token. @FILE
-    /// reads the token from a file, and `-` from a prompt.
+    /// With the format `meta`, make Zajil verify the URL as Meta does, by sending it a verification
+    /// request that contains this token. @FILE reads the token from a file, and `-` from a prompt.
     #[arg(long, value_name = "@FILE")]
     pub verify_token: Option<String>,
-    /// Post up to this many events at once, from 1 to 100. With more than 1, each body is a list.
+    /// Post up to this many events at once, from 1 to 100. If COUNT is more than 1, the body of
+    /// every post is a list of events.
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u8).range(1..=100))]
     pub events_per_post: Option<u8>,
     /// Treat the responses 302 and 303 as success. Google Apps Script needs this.

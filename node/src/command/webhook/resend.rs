@@ -17,7 +17,8 @@ pub struct ResendArgs {
     pub id: u64,
     /// Id of a delivery, as `zajil webhook deliveries` lists it.
     pub delivery: Option<String>,
-    /// Send all events since this time again (RFC 3339). The time must be within the last 7 days.
+    /// Resend all events since this time, such as 2027-03-12T09:00:00+03:00. The time must be
+    /// within the last 7 days.
     #[arg(long, value_name = "TIME", conflicts_with = "delivery")]
     pub since: Option<String>,
 }

@@ -19,7 +19,7 @@ const COLUMNS: &[Column<DoubtfulOptOut>] = &[
 
 #[derive(Debug, Subcommand)]
 pub enum DoubtfulAction {
-    /// List doubtful opt-outs, newest first. These were caused by a word such as "Cancel", which
+    /// List unclear opt-outs, newest first. These were caused by a word such as "Cancel", which
     /// may have meant something else.
     Doubtful {
         /// Maximum number of people.

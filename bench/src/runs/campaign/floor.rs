@@ -14,10 +14,9 @@ use http::{Method, Request};
 use http_body_util::Full;
 use ring::hmac;
 use serde::Deserialize;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, mpsc};
 use tokio_util::task::TaskTracker;
 use zajil_graph_simulator::credentials::APP_SECRET;
-use zajil_model::send_window::MAX_IN_FLIGHT;
 use zajil_tests::load::phone_number;
 
 use super::{Campaign, Sent, TEMPLATE};
@@ -26,6 +25,11 @@ use crate::graph::{self, Graph};
 use crate::measure::Measurement;
 use crate::receivers::Receivers;
 use crate::steady::send_at_rate;
+
+/// Maximum number of requests in flight, which is enough for 10,000 messages a second. Above the
+/// highest rate, connections would otherwise pile up until the simulator has no open files left: it
+/// needs three for each connection with TLS.
+const MAX_CONNECTIONS: usize = 1_500;
 
 #[derive(Deserialize)]
 struct Callback {
@@ -69,22 +73,29 @@ pub(super) async fn send(
     graph.post_statuses_to(server.address).await?;
     let client = Client::with_tls(graph.tls.as_ref().context("the simulator has no TLS")?)?;
     let (client, tasks) = (Arc::new(client), TaskTracker::new());
-    // As in a node. Above the highest rate, connections would otherwise pile up without end.
-    let slots = Arc::new(Semaphore::new(MAX_IN_FLIGHT * campaign.numbers));
+    let slots = Arc::new(Semaphore::new(MAX_CONNECTIONS));
+    // The bare sender does not retry, so the first failed request ends the run.
+    let (failures, mut failure) = mpsc::channel(1);
     let measurement = Measurement::begin()?;
     let rate = campaign.numbers as f64 * f64::from(campaign.rate);
     let sending = send_at_rate(rate, |n| {
         if n < campaign.messages as usize {
             let path = format!("/v25.0/{}/messages", graph::number(n % campaign.numbers));
-            let (client, slots) = (Arc::clone(&client), Arc::clone(&slots));
+            let (client, slots, failures) =
+                (Arc::clone(&client), Arc::clone(&slots), failures.clone());
             tasks.spawn(async move {
-                let _slot = slots.acquire().await?;
-                client.call(Method::POST, &path, body(n as u32)).await
+                let _slot = slots.acquire().await;
+                if let Err(error) = client.call(Method::POST, &path, body(n as u32)).await {
+                    let _ = failures.try_send(error);
+                }
             });
         }
     });
     let counts = tokio::select! {
         counts = campaign.await_statuses(&graph, receiver) => counts?,
+        Some(error) = failure.recv() => {
+            return Err(error.context("a request of the bare sender failed; check `ulimit -n`"));
+        }
         never = sending => match never {},
     };
     let read = read.load(Ordering::Relaxed);

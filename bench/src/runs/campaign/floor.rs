@@ -86,7 +86,8 @@ pub(super) async fn send(
             tasks.spawn(async move {
                 let _slot = slots.acquire().await;
                 if let Err(error) = client.call(Method::POST, &path, body(n as u32)).await {
-                    let _ = failures.try_send(error);
+                    // The channel is full only if another request has failed first.
+                    failures.try_send(error).ok();
                 }
             });
         }

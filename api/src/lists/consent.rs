@@ -82,7 +82,7 @@ impl ConsentCheck {
         }
         let only = &*only;
         let undecided = cells.filter(|(column, text)| !only.decides(column, text));
-        let mut objection = self.check_answers(undecided);
+        let mut objection = self.check_answers(undecided, unmet.is_none());
         if let Some(name) = unmet
             && !objection.as_ref().is_some_and(Objection::is_left_out)
         {
@@ -155,9 +155,12 @@ impl ConsentCheck {
         all.into_iter().flatten()
     }
 
+    /// `is_selected` is false for a row that `only` leaves out. Such a row creates no opt-out, so
+    /// it must cause no warning about one.
     fn check_answers<'r>(
         &mut self,
         cells: impl Iterator<Item = (&'r Column, &'r str)> + Clone,
+        is_selected: bool,
     ) -> Option<Objection> {
         let ignores_sms = cells.clone().any(is_answer_for_whatsapp);
         let mut cells =
@@ -168,8 +171,9 @@ impl ConsentCheck {
         });
         let (consent, is_for_all, name) = answers.max()?;
         let wants_opt_outs = self.wants_opt_outs();
-        self.has_dated_opt_ins |= wants_opt_outs && consent == Consent::Dated;
-        self.has_widened_scope |= self.wanted == Wanted::OptedOut(OptOutScope::All)
+        self.has_dated_opt_ins |= is_selected && wants_opt_outs && consent == Consent::Dated;
+        self.has_widened_scope |= is_selected
+            && self.wanted == Wanted::OptedOut(OptOutScope::All)
             && consent == Consent::Denied
             && !is_for_all;
         if wants_opt_outs

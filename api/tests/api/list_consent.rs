@@ -247,6 +247,20 @@ async fn refusal_of_marketing_warns_of_a_wider_scope() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn dated_opt_in_warns_only_if_it_is_imported() {
+    let server = TestServer::new().await;
+    let list = "phone,Opt-in\n+966501110001,no\n+966501110002,2023-01-01\n";
+    for (query, warns) in [("?only=Opt-in%3Dno", false), ("", true)] {
+        let path = format!("/suppressions/import{query}");
+
+        let imported = send(&server, &path, "text/csv", list).await;
+
+        assert_eq!(imported.data()["added"], 1);
+        assert_eq!(imported.has_cause("opt_ins_as_opt_outs"), warns);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn refusal_covers_later_rows_and_warns_of_earlier_ones() {
     let server = TestServer::new().await;
     let path = batch(&server, "{{Opted For}}").await;

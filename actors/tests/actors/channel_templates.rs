@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::support::whatsapp::CALL_LIMIT;
-use crate::support::{World, opt_out, per_second, simulated, text};
+use crate::support::{World, fast_forward, opt_out, per_second, simulated, text};
 use zajil_actors::opt_outs::Suppression;
 use zajil_model::channel_template::{ChannelTemplate, TemplateCategory, TemplateStatus};
 use zajil_model::id::MessageId;
@@ -137,7 +137,7 @@ async fn new_category_applies_after_a_day() {
     let before = world.offer().await;
     assert_eq!(before, Some((TemplateCategory::Utility, status)));
 
-    seconds(86_400).await;
+    fast_forward(86_400).await;
     world.offer().await;
     seconds(1).await;
     let after = world.offer().await;

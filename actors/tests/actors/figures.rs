@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use crate::support::test_cluster::TestCluster;
-use crate::support::{World, per_second, text};
+use crate::support::{World, fast_forward, per_second, text};
 use zajil_actors::instance::InstanceFigures;
 use zajil_model::lifecycle::Status;
 use zajil_model::pace::PaceSpec;
@@ -77,7 +77,7 @@ async fn usage_of_the_daily_cap_is_shown_until_the_day_ends() {
     assert_eq!(used().await, Some(3));
     seconds(600).await;
     assert_eq!(used().await, Some(3), "the instance is asleep");
-    seconds(86_400).await;
+    fast_forward(86_400).await;
     assert_eq!(used().await, Some(0), "another day has begun");
 }
 

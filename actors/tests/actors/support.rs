@@ -45,7 +45,7 @@ use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::{Append, Entry, MemoryStore, Store};
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 
-pub(crate) use clocks::{TokioClock, WrongClock};
+pub(crate) use clocks::{TokioClock, WrongClock, fast_forward};
 pub(crate) use whatsapp::{Frame, WhatsApp};
 
 /// An engine, its WhatsApp and one account with one instance.

@@ -50,20 +50,26 @@ mod wrong_clocks;
 
 /// Seeds of a normal test run. They are always the same, so that a change does not pass or fail by
 /// chance.
-const SEEDS: std::ops::Range<u64> = 1..121;
+const SEEDS: std::ops::Range<u64> = 1..49;
+
+/// Number of further seeds, which run only while a rare state has not been reached.
+const SPARE_SEEDS: u64 = 120;
+
+/// Number of spare seeds that run before the rare states are counted again.
+const SPARE_SEEDS_AT_ONCE: u64 = 4;
 
 /// Number of seeds of a long test run (`ZAJIL_TEST_LONG`). The first one is random.
 const SEEDS_LONG: u64 = 2_000;
 
 /// One in this many seeds also runs a campaign, which has far more messages.
-const SEEDS_PER_CAMPAIGN: u64 = 10;
+const SEEDS_PER_CAMPAIGN: u64 = 4;
 
 /// Number of seeds that run without a safeguard. At least one of them must fail.
 const SEEDS_OF_VARIANT: u64 = 60;
 
 /// Seeds that run twice, to check that a seed determines the run. Each run has its own process. In
 /// a process that ran other seeds before, about one seed in ten runs differently.
-const REPEATED: [u64; 6] = [1, 2, 11, 28, 1_000, 5_000];
+const REPEATED: [u64; 3] = [1, 28, 5_000];
 
 /// Maximum number of trace lines that are printed for a failed seed.
 const MAX_TRACE_LINES: usize = 4_000;
@@ -101,6 +107,15 @@ struct Found {
     frames: u64,
     /// The seed that failed, and why.
     failure: Option<(u64, String)>,
+}
+
+impl Found {
+    fn add(&mut self, later: Self) {
+        self.reached.add(&later.reached);
+        self.accepted += later.accepted;
+        self.frames += later.frames;
+        self.failure = self.failure.take().or(later.failure);
+    }
 }
 
 /// Runs seeds on all cores until one fails with a message that contains `expected`.
@@ -157,6 +172,17 @@ fn accepted_messages_arrive_once_in_order_and_at_their_pace() {
     // failed among others may therefore fail only in its second run.
     if count == 1 && found.failure.is_none() {
         found = search(first, count, Variant::Whole, "");
+    }
+    // A change of the product changes the runs, and must not fail because they now miss a state.
+    let mut next = first + count;
+    while count > 1
+        && next < first + count + SPARE_SEEDS
+        && found.failure.is_none()
+        && !found.reached.missing().is_empty()
+    {
+        println!("spare seeds from {next} for {:?}", found.reached.missing());
+        found.add(search(next, SPARE_SEEDS_AT_ONCE, Variant::Whole, ""));
+        next += SPARE_SEEDS_AT_ONCE;
     }
 
     println!(

@@ -36,6 +36,10 @@ const RESUME_INTERVAL: Duration = Duration::from_secs(8);
 /// Interval between requests for batches after the faults.
 const BATCH_INTERVAL: Duration = Duration::from_millis(250);
 
+/// Interval at which the simulation checks whether all messages have settled. The check reads every
+/// shard, so at each tick it would take a tenth of the time of a run.
+const SETTLED_CHECK_INTERVAL: Duration = Duration::from_millis(60);
+
 /// Delay between reads of the change feed, in milliseconds.
 const READ_INTERVAL: std::ops::Range<u64> = 50..900;
 
@@ -127,6 +131,7 @@ impl Nemesis {
         let now = self.now();
         let end = now + SETTLE_TIMEOUT;
         let mut resume_at = now + Duration::from_secs(1);
+        let mut check_at = now;
         let mut quiet_since = None;
         while self.now() < end && self.world.oracle.failure().is_none() {
             if self.now() >= resume_at {
@@ -138,6 +143,10 @@ impl Nemesis {
                 self.act_on_batch(true);
             }
             self.pass();
+            if self.now() < check_at {
+                continue;
+            }
+            check_at = self.now() + SETTLED_CHECK_INTERVAL;
             let rests = self.world.unsettled() == 0
                 && self.world.is_balanced()
                 && self.customers.all_answered()

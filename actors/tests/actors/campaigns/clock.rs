@@ -2,7 +2,7 @@
 
 use super::rules::per_minute;
 use super::*;
-use crate::support::{phone, text};
+use crate::support::{fast_forward, phone, text};
 
 const YEAR: i64 = 365 * 86_400;
 
@@ -61,7 +61,7 @@ async fn daily_cap_ends_with_the_real_day() {
 
     seconds(3_600).await;
     assert_eq!(world.whatsapp.frames().len(), 1);
-    seconds(16 * 3_600).await;
+    fast_forward(16 * 3_600).await;
     assert_eq!(world.whatsapp.frames().len(), 2);
 }
 

@@ -16,7 +16,7 @@ use super::identity::{LISTED, USER, WA_ID, address};
 use super::*;
 use crate::support::faulty_store::store_with_faults;
 use crate::support::test_cluster::TestCluster;
-use crate::support::{WhatsApp, silent, text};
+use crate::support::{WhatsApp, fast_forward, silent, text};
 
 mod cluster;
 
@@ -98,7 +98,7 @@ async fn cap_outlasts_a_crash_spares_service_and_ends() {
     assert!(!world.is_skipped(offer(LISTED)).await);
     world.crash_and_restart().await;
 
-    seconds(DAY - 10).await;
+    fast_forward(DAY - 10).await;
     assert!(world.is_skipped(offer(LISTED)).await);
     assert!(!world.is_skipped(text(LISTED, "Code")).await);
     seconds(70).await;

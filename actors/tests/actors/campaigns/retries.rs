@@ -1,7 +1,6 @@
 //! The retry of a batch sends each row again that nobody has got, once.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use zajil_actors::batch::{BatchError, BatchView, RetryPlan, RetryRequest};
 use zajil_actors::directory::PageRequest;
@@ -18,7 +17,7 @@ use super::{like_meta, seconds};
 use crate::support::clocks::WrongClock;
 use crate::support::faulty_store::store_with_faults;
 use crate::support::whatsapp::PERSON_LIMITED;
-use crate::support::{World, opt_out, per_second};
+use crate::support::{World, fast_forward, opt_out, per_second};
 
 impl World {
     pub(super) async fn retry(
@@ -155,7 +154,7 @@ async fn limited_people_wait_a_day_and_get_two_retries() {
             .batches()
             .command(world.account, id, BatchCommand::Start);
         assert!(matches!(early.await, Err(BatchError::NotPossible(_))));
-        tokio::time::sleep(Duration::from_secs(86_400)).await;
+        fast_forward(86_400).await;
         assert_eq!(world.recipients_of(&retry).await, [0]);
     }
 

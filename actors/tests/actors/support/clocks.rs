@@ -1,6 +1,7 @@
 //! Clocks for tests: tokio's paused time, and a wall clock that tests can set wrong.
 
 use std::sync::atomic::{AtomicI64, Ordering};
+use std::time::Duration;
 
 use zajil_model::time::{Clock, Mono, Timestamp};
 
@@ -55,4 +56,20 @@ impl Clock for WrongClock {
     fn mono(&self) -> Mono {
         self.time.mono()
     }
+}
+
+/// Lets many seconds pass, and runs the engine only once in each minute of that time.
+///
+/// In an ordinary sleep, every periodic timer of the engine fires each time, which costs about ten
+/// seconds of CPU time for each day. Use this function if a test only waits for a later time. The
+/// last minute passes as usual, so that the engine has caught up when this function returns.
+pub(crate) async fn fast_forward(seconds: u64) {
+    const STEP: Duration = Duration::from_secs(60);
+    let end = tokio::time::Instant::now() + Duration::from_secs(seconds);
+    while tokio::time::Instant::now() + 2 * STEP <= end {
+        tokio::time::advance(STEP).await;
+        // A sleep ends only after all tasks have done the work that is due.
+        tokio::time::sleep(Duration::from_millis(1)).await;
+    }
+    tokio::time::sleep_until(end).await;
 }

@@ -50,8 +50,13 @@ pub(crate) async fn assert_matches_model(world: &World, naive: &Naive) {
     changes(world, naive).await;
 }
 
+/// Maximum number of messages that are read one by one. Each such read decodes a whole chunk, which
+/// is slow in a test build. A read of many messages then checks all of them.
+const MAX_SINGLE_READS: usize = 500;
+
 async fn messages(world: &World, naive: &Naive) {
-    for (id, known) in &naive.messages {
+    let distance = naive.messages.len() / MAX_SINGLE_READS + 1;
+    for (id, known) in naive.messages.iter().step_by(distance) {
         let found = world.store.message(*id).await.unwrap();
         let found = found.unwrap_or_else(|| panic!("message {id} is gone"));
         assert_eq!((found.id(), found.state), (*id, known.state));
@@ -64,14 +69,15 @@ async fn messages(world: &World, naive: &Naive) {
     let ids: Vec<MessageId> = naive.messages.keys().rev().copied().collect();
     let ids = [&ids[..], &[unknown]].concat();
     let found = world.store.messages(&ids).await.unwrap();
-    let known = |message: &MessageRecord| (message.id(), message.state);
-    let found: Vec<_> = found
-        .iter()
-        .map(|record| record.as_ref().map(known))
-        .collect();
-    let state_of = |id: &MessageId| Some((*id, naive.messages.get(id)?.state));
-    let expected: Vec<_> = ids.iter().map(state_of).collect();
-    assert_eq!(found, expected);
+    assert_eq!(found.len(), ids.len());
+    for (id, found) in ids.iter().zip(&found) {
+        let found = found.as_ref();
+        let known = naive.messages.get(id);
+        assert_eq!(
+            found.map(|record| (record.id(), record.state, record.message())),
+            known.map(|known| (*id, known.state, &known.chunk.messages[known.index]))
+        );
+    }
 }
 
 async fn totals(world: &World, naive: &Naive) {

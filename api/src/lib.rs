@@ -54,6 +54,6 @@ pub use config::{ACCESS_LOG, ApiConfig, LeftOutChannel, OperatorToken, ServerLim
 pub use events::ApiEventFormat;
 pub use middleware::Middleware;
 pub use operations::{LogFilter, MetricsRecorder, OpsState, operations_router};
-pub use routes::integration_router;
+pub use routes::{integration_router, served_routes};
 pub use server::{CallbackPath, ServerReport, serve};
 pub use state::{ApiState, Peer};

@@ -6,6 +6,7 @@ use axum::response::Response;
 use axum::routing::get;
 use http::StatusCode;
 use serde_json::Value;
+use zajil_contract::route::RouteInfo;
 use zajil_model::problem;
 
 use crate::error::ApiError;
@@ -15,8 +16,8 @@ use crate::router::Router;
 use crate::state::ApiState;
 use crate::{
     accounts, audit, batches, callbacks, channel_templates, cluster, contacts, docs, events, graph,
-    inbound, instances, keys, linked_phones, media, messages, openapi, opt_outs, overview, people,
-    replies, response, sends, stats, templates, users, webhooks,
+    inbound, instances, keys, linked_phones, media, messages, openapi, operations, opt_outs,
+    overview, people, replies, response, sends, stats, templates, users, webhooks,
 };
 
 /// Callbacks have the format of their channel, so they are not part of the contract.
@@ -88,20 +89,8 @@ fn serve_document(url: &RequestUrl, json: &str) -> Response {
     response::raw_json(StatusCode::OK, json)
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::operations;
-
-    #[test]
-    fn every_route_of_the_contract_has_one_handler() {
-        let served = [features().routes(), operations::commands().routes()].concat();
-
-        let names = |routes: Vec<&'static zajil_contract::route::RouteInfo>| {
-            let mut names = Vec::from_iter(routes.iter().map(|route| route.name));
-            names.sort_unstable();
-            names
-        };
-        assert_eq!(names(served), names(zajil_contract::ROUTES.concat()));
-    }
+/// Returns the routes of the contract that have a handler, on the API's port or on the port for
+/// operations. A route with two handlers appears twice.
+pub fn served_routes() -> Vec<&'static RouteInfo> {
+    [features().routes(), operations::commands().routes()].concat()
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use axum::body::Body;
 use serde_json::Value;
+use zajil_contract::route::RouteInfo;
 
 use crate::support::{TestServer, request};
 
@@ -286,4 +287,18 @@ async fn every_reference_leads_to_a_described_schema() {
             );
         }
     }
+}
+
+#[test]
+fn every_route_of_the_contract_has_one_handler() {
+    let names = |routes: Vec<&'static RouteInfo>| {
+        let mut names = Vec::from_iter(routes.iter().map(|route| route.name));
+        names.sort_unstable();
+        names
+    };
+
+    assert_eq!(
+        names(zajil_api::served_routes()),
+        names(zajil_contract::ROUTES.concat())
+    );
 }

@@ -1,5 +1,5 @@
 # Test cases for rules.yml. Each alert has a case that fires it, and one that does not. To run them:
-# promtool test rules rules_test.yml
+# promtool test rules rules_test.yml rules_days_test.yml
 rule_files: [rules.yml]
 evaluation_interval: 1m
 
@@ -36,30 +36,6 @@ tests:
     alert_rule_test:
       - { eval_time: 75m, alertname: ZajilRequestsFailFast, exp_alerts: [ { exp_labels: { severity: page }, exp_annotations: { summary: "More than 1.4 % of the API requests in the last hour got a 5xx response.", description: "If this continues, a month's error budget will be used up in two days. Read `/readyz` on each node.", runbook_url: docs/ALERTS.md#zajilrequestsfailfast } } ] }
       - { eval_time: 90m, alertname: ZajilRequestsFailFast, exp_alerts: [] }
-
-  - name: ZajilRequestsFailSlowly fires at 0.5 % of failures, ZajilRequestsFailFast does not
-    interval: 10m
-    input_series:
-      - { series: 'zajil_http_requests_total{code="201",instance="a"}', values: 0+995x200 }
-      - { series: 'zajil_http_requests_total{code="500",instance="a"}', values: 0+5x200 }
-    alert_rule_test:
-      - eval_time: 26h
-        alertname: ZajilRequestsFailSlowly
-        exp_alerts:
-          - exp_labels: { severity: ticket }
-            exp_annotations:
-              summary: More than 0.3 % of the API requests in the last day got a 5xx response.
-              description: If this continues, a month's error budget will be used up in ten days. Find out which routes fail.
-              runbook_url: docs/ALERTS.md#zajilrequestsfailslowly
-      - { eval_time: 26h, alertname: ZajilRequestsFailFast, exp_alerts: [] }
-
-  - name: ZajilRequestsFailSlowly is silent at 0.2 %
-    interval: 10m
-    input_series:
-      - { series: 'zajil_http_requests_total{code="201",instance="a"}', values: 0+998x200 }
-      - { series: 'zajil_http_requests_total{code="500",instance="a"}', values: 0+2x200 }
-    alert_rule_test:
-      - { eval_time: 26h, alertname: ZajilRequestsFailSlowly, exp_alerts: [] }
 
   - name: ZajilSendsAcceptedSlowly fires when 5 % of sends take longer
     interval: 1m
@@ -549,13 +525,6 @@ tests:
               description: The number cannot send once its token has expired. Search the log for `the access token ends` to find the number, and replace the token.
               runbook_url: docs/ALERTS.md#zajilaccesstokenends
 
-  - name: ZajilAccessTokenEnds ends a day after the last check that found an expiring token
-    interval: 1h
-    input_series:
-      - { series: 'zajil_cloud_ending_tokens_total{instance="a"}', values: 0 1x40 }
-    alert_rule_test:
-      - { eval_time: 40h, alertname: ZajilAccessTokenEnds, exp_alerts: [] }
-
   - name: ZajilWebhooksRefused fires when many events are refused
     interval: 1m
     input_series:
@@ -755,21 +724,6 @@ tests:
               summary: The background job erasures has been failing for an hour, or has found a stored task that it cannot read.
               description: Run `zajil status` to see the error and the affected task.
               runbook_url: docs/ALERTS.md#zajildutyfails
-
-  - name: ZajilDutyFails fires for a day after a row was set aside
-    interval: 5m
-    input_series:
-      - { series: 'zajil_duty_damaged_rows{instance="a",duty="downloads"}', values: 1x310 }
-    alert_rule_test:
-      - eval_time: 23h
-        alertname: ZajilDutyFails
-        exp_alerts:
-          - exp_labels: { severity: ticket, duty: downloads }
-            exp_annotations:
-              summary: The background job downloads has been failing for an hour, or has found a stored task that it cannot read.
-              description: Run `zajil status` to see the error and the affected task.
-              runbook_url: docs/ALERTS.md#zajildutyfails
-      - { eval_time: 25h, alertname: ZajilDutyFails, exp_alerts: [] }
 
   - name: ZajilDutyFails is silent for a failure that has lasted half an hour
     interval: 1m

@@ -96,8 +96,9 @@ missing_packages() {
     web) missing_commands node=nodejs npm=npm ;;
     console)
       missing_commands node=nodejs npm=npm
-      # CHROMIUM names a browser that is installed elsewhere.
-      [ -n "${CHROMIUM:-}" ] || missing_commands chromium=chromium
+      # The headless shell is Chromium without its windows and menus, and needs a third less CPU
+      # time. CHROMIUM names another build of Chromium.
+      [ -n "${CHROMIUM:-}" ] || missing_commands chromium-headless-shell=chromium-headless-shell
       ;;
     kubernetes) missing_modules yaml=python3-yaml ;;
     release)

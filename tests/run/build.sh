@@ -12,8 +12,7 @@ cargo_in_build() {
   if [ "$build" = quick ]; then
     cargo "$1" --locked --no-default-features --profile=dev "${@:2}"
   else
-    # clippy-driver is the compiler with further lints. So linting needs no pass of its own.
-    RUSTC_WORKSPACE_WRAPPER=$(command -v clippy-driver) \
+    RUSTC_WORKSPACE_WRAPPER=$PWD/tests/run/compiler \
       cargo "$1" --locked --all-features --profile=test "${@:2}"
   fi
 }

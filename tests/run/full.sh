@@ -38,9 +38,10 @@ install_and_lint_files() {
   group=lint lint_files
 }
 
+# The simulations come last, because they can use both cores when all other tests have ended.
 check_without_clock() {
-  run_group sim
   group=lint lint_rust
+  run_group sim
 }
 
 # Runs a command that gets the CPU only while no other process wants it: COMMAND [ARGUMENT ...]

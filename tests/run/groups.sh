@@ -114,7 +114,7 @@ group_console() {
     start_database
     files+=(tests/console/{week,settings,cluster}.test.js)
   fi
-  CHROMIUM=${CHROMIUM:-$(command -v chromium)} PROGRAM=$(program_under_test) \
+  CHROMIUM=${CHROMIUM:-$(command -v chromium-headless-shell)} PROGRAM=$(program_under_test) \
     ZAJIL_TEST_CQL=$database step browser \
     timeout --foreground "$time_limit" node --test --test-concurrency=1 --test-reporter=spec \
     --test-name-pattern="${filter[0]:-.}" "${files[@]}"

@@ -23,6 +23,7 @@ use parking_lot::Mutex;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
+use crate::nemesis::schedule::WrongClocks;
 use crate::rare::Reached;
 use crate::variant::Variant;
 use crate::verdict::Verdict;
@@ -242,7 +243,7 @@ fn stops_limits_and_events_hold_through_all_faults() {
     let mut refused_stops = 0;
 
     for seed in first..first + count.div_ceil(3 * SEEDS_PER_CAMPAIGN) {
-        let refused = campaign::business::run(seed);
+        let refused = campaign::business::run(seed, WrongClocks::Rare);
         refused_stops += refused.unwrap_or_else(|what| panic!("ZAJIL_TEST_SEED={seed}: {what}"));
     }
 
@@ -250,6 +251,15 @@ fn stops_limits_and_events_hold_through_all_faults() {
         count == 1 || refused_stops > 0,
         "no node has refused a STOP"
     );
+}
+
+#[test]
+fn limits_hold_when_numbers_move_between_wrong_clocks() {
+    let (first, count) = seeds();
+    for seed in first..first + count.div_ceil(6 * SEEDS_PER_CAMPAIGN) {
+        campaign::business::run(seed, WrongClocks::Frequent)
+            .unwrap_or_else(|what| panic!("ZAJIL_TEST_SEED={seed}: {what}"));
+    }
 }
 
 /// Runs a seed in a new process and returns its trace. The lines are sorted because events at the

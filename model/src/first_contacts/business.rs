@@ -7,6 +7,7 @@
 //! the limit.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use rustc_hash::FxHashMap;
 
@@ -122,7 +123,11 @@ impl BusinessCount {
     /// Counts a person, even beyond the limit. Returns what to store, unless nobody is counted.
     pub fn count(&mut self, person: u64, mut contact: Contact) -> Option<Contact> {
         if let Some(before) = self.remove(person) {
-            contact.use_by = contact.use_by.max(before.use_by);
+            // The new owner of a number may have a clock that is behind that of the former owner.
+            // The time must still rise, so that a late return of the former owner frees nothing.
+            if contact.use_by < before.use_by {
+                contact.use_by = before.use_by + Duration::from_micros(1);
+            }
             contact.only_message = contact
                 .only_message
                 .filter(|id| before.only_message == Some(*id));
@@ -251,5 +256,15 @@ mod tests {
         });
 
         assert_eq!(freed, [false, false, false, true]);
+    }
+
+    #[test]
+    fn place_that_was_taken_again_by_a_late_clock_is_not_given_back() {
+        let mut count = counted(&[(1, 11, 1), (1, 11, 0)]);
+        let message = MessageId::new(11).unwrap();
+
+        let freed = [1, 2].map(|at| count.give_back(1, message, hour(at)).is_some());
+
+        assert_eq!(freed, [false, true]);
     }
 }

@@ -26,6 +26,7 @@ use zajil_model::phone::Phone;
 use super::meta::Fault;
 use super::{Campaign, PROGRESS_WITHIN};
 use crate::nemesis::FAULTS_DURATION;
+use crate::nemesis::schedule::WrongClocks;
 use crate::receiver::Receiver;
 use crate::world::World;
 use setup::Drafts;
@@ -86,8 +87,9 @@ struct Business {
 }
 
 /// Returns the number of STOPs that had to hold although their post was refused.
-pub(crate) fn run(seed: u64) -> Result<usize, String> {
+pub(crate) fn run(seed: u64, wrong_clocks: WrongClocks) -> Result<usize, String> {
     let mut business = Business::set_up(seed);
+    business.campaign.world.faults.wrong_clocks = wrong_clocks;
     business.send_to_contacts()?;
     let retry = business.prepare_follow_ups()?;
     business.send_through_hang(retry, HANGS[seed as usize % HANGS.len()])?;
@@ -150,7 +152,8 @@ impl Business {
         self.fail_messages();
         self.campaign.pass(FAULTS_DURATION / 2);
         self.campaign.world.end_faults();
-        self.demand_use_of_limit()
+        self.demand_use_of_limit()?;
+        self.check_count()
     }
 
     /// Returns when the last fault may begin.
@@ -185,7 +188,7 @@ impl Business {
         Ok(())
     }
 
-    /// Ends the faults, demands that the batches finish, and judges the STOPs.
+    /// Ends the faults, demands that the batches finish, and judges the STOPs and the count.
     fn finish(&mut self, batches: &[BatchId]) -> Result<(), String> {
         self.campaign.world.end_faults();
         let calm_at = self.now();
@@ -193,7 +196,8 @@ impl Business {
             self.campaign.batch.1 = id;
             self.campaign.demand_progress()?;
         }
-        self.judge_stops(calm_at)
+        self.judge_stops(calm_at)?;
+        self.check_count()
     }
 
     /// Repeats a request on any nodes until it succeeds. A request of many steps may never get

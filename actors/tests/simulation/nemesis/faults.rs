@@ -6,7 +6,7 @@ use std::time::Duration;
 use rand::Rng;
 use zajil_model::lease::NodeId;
 
-use super::schedule::Recovery;
+use super::schedule::{Recovery, WrongClocks};
 use crate::rare::Rare;
 use crate::wire::End;
 use crate::world::World;
@@ -35,6 +35,9 @@ impl World {
         self.oracle
             .trace(|| format!("node {}: fault {dice} for {lasts:?}", node.0));
         match dice {
+            _ if self.faults.wrong_clocks == WrongClocks::Frequent && dice % 3 == 0 => {
+                self.set_clock_wrong(node, until);
+            }
             ..20 => self.crash(node, until),
             20..36 => self.freeze(node, until),
             36..54 => self.disturb_database_link(node, until),
@@ -44,11 +47,7 @@ impl World {
                 self.faults.gossip.disturb(node, nonsense);
                 self.faults.pending.push((until, Recovery::Gossip(node)));
             }
-            76..80 => {
-                let off = [CLOCK_OFF, -CLOCK_OFF][self.random.random_range(0..2)];
-                self.nodes[&node].clock.wall_off(off);
-                self.faults.pending.push((until, Recovery::Clock(node)));
-            }
+            76..80 => self.set_clock_wrong(node, until),
             _ => self.drain(node),
         }
     }
@@ -59,6 +58,12 @@ impl World {
         if new <= MAX_NODES {
             self.start(NodeId(new));
         }
+    }
+
+    fn set_clock_wrong(&mut self, node: NodeId, until: Duration) {
+        let off = [CLOCK_OFF, -CLOCK_OFF][self.random.random_range(0..2)];
+        self.nodes[&node].clock.wall_off(off);
+        self.faults.pending.push((until, Recovery::Clock(node)));
     }
 
     fn crash(&mut self, node: NodeId, until: Duration) {

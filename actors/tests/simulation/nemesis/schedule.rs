@@ -25,10 +25,20 @@ const FAULT_INTERVAL: std::ops::Range<u64> = 300..5_000;
 pub(crate) struct FaultSchedule {
     pub(super) pending: Vec<(Duration, Recovery)>,
     pub(super) gossip: GossipRounds,
+    pub(crate) wrong_clocks: WrongClocks,
     /// No fault begins after this time.
     until: Duration,
     next_fault: Duration,
     next_round: Duration,
+}
+
+/// How many of the faults are wrong clocks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum WrongClocks {
+    /// One fault in 25.
+    Rare,
+    /// About one fault in three, so that a shard often moves between nodes whose clocks differ.
+    Frequent,
 }
 
 /// End of a fault.
@@ -51,6 +61,7 @@ impl FaultSchedule {
         Self {
             pending: Vec::new(),
             gossip: GossipRounds::new(gossip),
+            wrong_clocks: WrongClocks::Rare,
             until: Duration::ZERO,
             next_fault: Duration::ZERO,
             next_round: Duration::ZERO,

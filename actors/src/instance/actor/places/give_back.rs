@@ -1,6 +1,9 @@
 //! Gives back the places of messages that were not sent, or that the channel has not delivered.
 
+use std::future::poll_fn;
+use std::pin::Pin;
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 
 use zajil_model::backoff::Backoff;
@@ -159,6 +162,11 @@ impl InstanceState {
 }
 
 /// Gives back the places of `tickets`, and of those `ended` messages that have reached nobody.
+///
+/// The messages of `tickets` may still be sent. Once this node has lost the shard, the next owner
+/// may take their places again, and its clock may be behind the clock of this node. A late return
+/// would then free a place that is in use. So from then on, the stored state of each message
+/// decides.
 fn send_returns(
     me: &ActorContext,
     limit: LimitClient,
@@ -171,9 +179,10 @@ fn send_returns(
     let caps = context
         .marketing_caps
         .for_numbers(me.instance.is_simulated());
+    let (shard, epoch) = (me.handle.shard(), me.epoch());
     me.context.node.tasks.spawn(async move {
-        let give_back = || async {
-            let mut tickets = tickets.clone();
+        let (context, caps, limit, send) = (&context, &caps, &limit, &send);
+        let send_group = |mut tickets: Vec<Ticket>, ended: Vec<MessageId>| async move {
             let records = context.node.store.messages(&ended).await?;
             for record in records.into_iter().flatten() {
                 let (message, recipient) = (record.id(), record.message().recipient.clone());
@@ -195,6 +204,20 @@ fn send_returns(
             }
             Ok::<_, EngineError>(())
         };
+        let holds_shard = || {
+            let node = &context.node;
+            node.ownership
+                .may_answer_for(shard, epoch, node.clock.mono())
+        };
+        let give_back = || async {
+            let all = Box::pin(send_group(tickets.clone(), ended.clone()));
+            if let Some(result) = run_while(holds_shard, all).await {
+                return result;
+            }
+            let unused = tickets.iter().map(|ticket| ticket.message);
+            let messages = unused.chain(ended.iter().copied()).collect();
+            Box::pin(send_group(Vec::new(), messages)).await
+        };
         // A drain waits only for the first attempt.
         let Err(error) = give_back().await else {
             return;
@@ -204,4 +227,17 @@ fn send_returns(
             tracing::warn!(%account, ?error, ?count, "unsent messages still count");
         }
     });
+}
+
+/// Runs `work`, and checks `condition` before each of its steps. Returns `None` and abandons the
+/// work as soon as the condition is false.
+async fn run_while<T>(
+    condition: impl Fn() -> bool,
+    mut work: impl Future<Output = T> + Unpin,
+) -> Option<T> {
+    poll_fn(move |context| match condition() {
+        true => Pin::new(&mut work).poll(context).map(Some),
+        false => Poll::Ready(None),
+    })
+    .await
 }

@@ -55,6 +55,25 @@ impl Business {
         Ok(people.len())
     }
 
+    /// Checks that the count has at least the people to whom Meta has delivered. This finds a place
+    /// that was freed by mistake long before the numbers get to their limit.
+    pub(super) fn check_count(&mut self) -> Result<(), String> {
+        let reached = self.reached_people()?;
+        let number = self.campaign.instances.values().next().cloned();
+        let number = number.ok_or("the business has no number")?;
+        let usage = self.persist("read the daily limit", |engine| {
+            let number = number.clone();
+            async move { engine.daily_limits().usage(&number).await.ok_or("no count") }
+        })?;
+        if (usage.used as usize) < reached {
+            return Err(format!(
+                "the daily limit counts only {} of {reached} people",
+                usage.used
+            ));
+        }
+        Ok(())
+    }
+
     /// Returns how many strangers have a place for an `unknown` message that Meta has not
     /// delivered.
     fn unknown_strangers(&mut self) -> Result<usize, String> {

@@ -1,8 +1,9 @@
 # Prometheus alerts for Zajil. The label `severity` is `page` to wake a person, `ticket` if the
 # problem can wait until the morning, and `none` for alerts that only machines read. Each alert has
-# a section in docs/ALERTS.md, and test cases in rules_test.yml: one that fires the alert, and
-# one that does not. The scrape job of the nodes must have the name `zajil`. To make the links to
-# the sections absolute, set the external label `docs_url` to the URL above `docs/`, with its `/`.
+# a section in docs/ALERTS.md, and test cases in rules_test.yml or rules_days_test.yml: one that
+# fires the alert, and one that does not. The scrape job of the nodes must have the name `zajil`. To
+# make the links to the sections absolute, set the external label `docs_url` to the URL above
+# `docs/`, with its `/`.
 groups:
   - name: zajil-objectives
     rules:

@@ -165,8 +165,8 @@ impl InstanceState {
 ///
 /// The messages of `tickets` may still be sent. Once this node has lost the shard, the next owner
 /// may take their places again, and its clock may be behind the clock of this node. A late return
-/// would then free a place that is in use. So from then on, the stored state of each message
-/// decides.
+/// would then free a place that is in use. So a node without the shard returns a place only if the
+/// stored state of its message shows that the message has ended without reaching anybody.
 fn send_returns(
     me: &ActorContext,
     limit: LimitClient,
@@ -229,8 +229,8 @@ fn send_returns(
     });
 }
 
-/// Runs `work`, and checks `condition` before each of its steps. Returns `None` and abandons the
-/// work as soon as the condition is false.
+/// Runs `work`, and checks `condition` before each of its steps. If the condition is false before
+/// a step, abandons the work and returns `None`. A change of the condition does not wake the task.
 async fn run_while<T>(
     condition: impl Fn() -> bool,
     mut work: impl Future<Output = T> + Unpin,

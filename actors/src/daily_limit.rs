@@ -24,7 +24,6 @@ use crate::runtime::context::NodeContext;
 use crate::runtime::group_queues::{GroupQueues, Request};
 use crate::runtime::read_cache::{Lifetime, ReadCache};
 use crate::runtime::shard_router::READ_TIMEOUT;
-use crate::runtime::stored_format::UpgradeCheck;
 pub use change::Counted;
 use change::{CountPeople, LoadedCount};
 use holdings::Holdings;
@@ -51,7 +50,6 @@ pub struct DailyLimits {
     /// A group takes its count out, and puts it back only if all its changes are stored.
     counts: Arc<Mutex<FxHashMap<Business, LoadedCount>>>,
     holdings: Arc<Holdings>,
-    upgrade: Arc<UpgradeCheck>,
 }
 
 /// The numbers of an account that have the same business account at their channel. Those of other
@@ -86,7 +84,6 @@ impl DailyLimits {
                 &node.clock,
                 &node.tasks,
             )),
-            upgrade: Arc::new(UpgradeCheck::new(&node)),
             node,
             directory,
             holdings: Arc::default(),

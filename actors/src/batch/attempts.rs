@@ -40,7 +40,7 @@ pub(crate) const RELATIVES: TypedTable<BatchId, (), Relatives> = TypedTable::new
 
 impl Batches {
     pub async fn relatives(&self, record: &BatchRecord) -> Result<Relatives, BatchError> {
-        // Only an ended batch has retries, which a node of version 0.4 may just have made.
+        // Only an ended batch has retries.
         if record.life.state.is_ended() && !self.has_converted_attempts().await? {
             Box::pin(self.link_earlier(std::slice::from_ref(record))).await?;
         }
@@ -56,7 +56,6 @@ impl Batches {
         for rows in &audience.batches {
             let source = self.record(record.account, rows.batch).await?;
             if is_attempt(record, rows, &source) {
-                self.note_earlier_follow_up(source.id, record.id).await?;
                 let attempt = Attempt {
                     batch: record.id,
                     selection: None,

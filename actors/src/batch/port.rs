@@ -174,7 +174,6 @@ pub trait BatchInstances: Send + Sync + fmt::Debug {
     /// Returns when that is durable. Repeated calls change nothing.
     async fn skip_rows(
         &self,
-        account: AccountId,
         instance: InstanceId,
         rows: Vec<(MessageId, Reason)>,
     ) -> Result<(), Problem>;

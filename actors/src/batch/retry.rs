@@ -71,8 +71,6 @@ impl Batches {
         let mut rows = store::new_rows(&record);
         let list = RELATIVES.row(source.id, ());
         rows.push(list.replace(plan.version.clone(), &relatives));
-        let earlier_list = plan.earlier_version.clone();
-        rows.extend(earlier_list.map(|read| earlier::list_retries(source.id, read, &relatives)));
         if self.store().write(rows).await? != WriteResult::Applied {
             return Err(BatchError::Outdated);
         }

@@ -52,10 +52,6 @@ impl Callbacks {
             tracing::warn!(instance = %instance.id, %error, "cannot count replies for their batches");
             Vec::new()
         });
-        // A node of 0.4 could not read a last tap. Its rows keep only their first.
-        let stores_last_taps = rows.iter().any(Option::is_some)
-            && replies.iter().any(|reply| tapped_button(reply).is_some())
-            && Box::pin(self.webhooks.is_upgraded()).await == Ok(true);
         let (mut found, mut seen) = (Attribution::default(), FxHashSet::default());
         for (reply, row) in replies.iter().zip(rows) {
             found
@@ -70,9 +66,7 @@ impl Callbacks {
             // Every tap is stored, because only the row can tell which was the last.
             let taps = after.button.zip(tapped_button(reply));
             let tap = taps.map(|(first, last)| MessageResult::LastTap { first, last });
-            let events = news
-                .chain(tap.filter(|_| stores_last_taps))
-                .map(MessageEvent::Result);
+            let events = news.chain(tap).map(MessageEvent::Result);
             found
                 .outcomes
                 .extend(events.map(|event| Outcome { id, at, event }));

@@ -61,22 +61,7 @@ impl Callbacks {
                 relaying.insert(*account);
             }
         }
-        if relaying.is_empty() && !dispatched.events.values().flatten().any(is_echo_or_call) {
-            return Ok(());
-        }
-        let is_upgraded = Box::pin(self.webhooks.is_upgraded()).await;
-        dispatched.is_incomplete = is_upgraded.is_err();
-        if is_upgraded != Ok(true) {
-            // A node of 0.4 would take an echo for a reply, so the cluster still works as 0.4 did.
-            for ((_, instance), events) in &mut dispatched.events {
-                let count = events
-                    .extract_if(.., |event| is_echo_or_call(event))
-                    .count();
-                if count > 0 {
-                    tracing::info!(%instance, count, "echoes and calls are not stored until all nodes have version 0.5");
-                }
-            }
-        } else if !relaying.is_empty() {
+        if !relaying.is_empty() {
             let notices = callback.read_changes(post.body);
             let changes = Box::pin(self.dispatch(post, verified, &notices)).await?;
             merge(dispatched, changes, &relaying);
@@ -231,8 +216,4 @@ fn merge(dispatched: &mut Dispatched, changes: Dispatched, relaying: &BTreeSet<A
             dispatched.events.entry(key).or_default().extend(events);
         }
     }
-}
-
-fn is_echo_or_call(event: &TransportEvent) -> bool {
-    matches!(event, TransportEvent::Inbound(message) if !message.origin.is_listed())
 }

@@ -67,7 +67,6 @@ owner_request!(
         /// The limit or share of an earlier actor. It applies if no other is known.
         pub(crate) saved: Option<u32>,
         pub(crate) changes: Vec<Change>,
-        /// An owner of version 0.4 ignores this, and so grants no block.
         #[serde(default)]
         pub(crate) block: Option<BlockChange>,
     }
@@ -166,10 +165,7 @@ impl DailyLimits {
         let apply = |request: &CountPeople| request.apply(count, changed, now);
         let mut answers: Vec<_> = group.iter().map(apply).collect();
         for (request, answer) in group.iter().zip(&mut answers) {
-            // An owner of version 0.4 would overlook the blocks after a takeover.
-            if let Some(BlockChange::Reserve(id, kept_percent)) = request.block
-                && self.upgrade.has_passed(&self.node).await
-            {
+            if let Some(BlockChange::Reserve(id, kept_percent)) = request.block {
                 let nodes = self.node.ownership.nodes().len() as u32;
                 answer.block = count.grant(id, kept_percent, nodes, now);
             }

@@ -1,11 +1,9 @@
 //! Begins the count of a business with the people whom its numbers have counted in their shares.
 //!
-//! Before format 4, each number counted by itself in an equal share of the limit. A node of version
-//! 0.4 continues to do so until it notices that format 4 has begun.
+//! Before format 4, each number counted by itself in an equal share of the limit.
 
 use zajil_model::first_contacts::business::{BusinessCount, Contact};
 use zajil_model::id::{AccountId, InstanceId};
-use zajil_model::problem;
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 
@@ -14,10 +12,10 @@ use super::{Business, DailyLimits, Numbers, counted_people};
 use crate::directory::stored_instances;
 use crate::rows::read_all;
 use crate::runtime::EngineError;
-use crate::runtime::shard_router::{READ_TIMEOUT, owner_request};
+use crate::runtime::shard_router::owner_request;
 
 owner_request!(
-    /// Asks whether a node has stopped counting in shares. Only a node of version 0.4 can say no.
+    /// A node of version 0.5 asks this before it begins a count: whether no node counts in shares.
     pub struct HaveSharesEnded {}
 
     #[retry(Always)]
@@ -46,15 +44,7 @@ impl DailyLimits {
         business: Business,
         changed: &mut Changed,
     ) -> Result<BusinessCount, EngineError> {
-        let (router, mut have_ended) = (&self.node.shard_router, true);
-        for other in self.node.other_live_nodes().await? {
-            have_ended &= router
-                .call_node(other, &HaveSharesEnded {}, READ_TIMEOUT)
-                .await?;
-        }
-        if !have_ended {
-            return Err(EngineError::Unavailable(problem::upgrade_not_noticed()));
-        }
+        let router = &self.node.shard_router;
         let (mut count, mut reads) = (BusinessCount::default(), Vec::new());
         for id in self.numbers_of(business).await? {
             reads.push(router.execute(id.shard(), GetPeopleOfShare(id), self));

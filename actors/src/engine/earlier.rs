@@ -1,14 +1,11 @@
 //! Converts what earlier versions stored: the opt-outs and inbound messages of 0.1 and 0.2, and the
 //! retries, follow-ups and a default of accounts up to 0.4.
 
-use std::sync::Arc;
-
 use zajil_storage::{DiskPressure, StoreError};
 
 use super::Engine;
 use crate::directory::{Account, DirectoryError};
 use crate::inbound;
-use crate::runtime::stored_format::all_nodes_read_newest;
 
 mod ambiguous_words;
 
@@ -34,13 +31,16 @@ impl Engine {
         Ok(result? && has_attempts)
     }
 
-    /// Waits until the nodes of 0.4 have left, which a node that does not respond may be. Any node
-    /// may convert all accounts, because the conversion can be repeated.
+    /// Deletes rows that a frozen node of 0.4 would still read, so it waits for the end of the
+    /// upgrade. Any node may convert all accounts, because the conversion can be repeated.
     async fn convert_attempts(&self) -> Result<bool, DirectoryError> {
+        // This comes first, because it also stores the mark that `prepare_to_join` looks for.
+        if !self.0.node.is_upgraded().await {
+            return Ok(false);
+        }
         let batches = self.batches();
         if !batches.has_converted_attempts().await?
             && self.rows().disk_pressure() == DiskPressure::None
-            && all_nodes_read_newest(Arc::clone(&self.0.node)).await == Ok(true)
         {
             let converted = batches.convert_attempts().await;
             converted.map_err(|error| StoreError::io("convert the attempts of batches", error))?;

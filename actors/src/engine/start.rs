@@ -44,6 +44,7 @@ use crate::runtime::context::{MAX_CHANGES, NodeContext, Runtimes};
 use crate::runtime::duties::{self, Driver, Duties};
 use crate::runtime::ids::{OpenMode, ShardClocks};
 use crate::runtime::shard_router::{RoutedStore, ShardRouter};
+use crate::runtime::stored_format::UpgradeCheck;
 use crate::webhooks::Webhooks;
 
 impl Features {
@@ -213,6 +214,7 @@ async fn create_context(ports: &EnginePorts, sending: Handle) -> Result<NodeCont
             tasks.clone(),
             stop.clone(),
         ),
+        upgrade: UpgradeCheck::new(&clock, &tasks),
         runtimes: Runtimes { sending, main },
         clocks: ShardClocks::new(store.clone(), clock.clone(), tasks.clone(), opening),
         wa_key: wa_key(store.as_ref()).await?,

@@ -1,8 +1,7 @@
-//! Checks the versions of the other nodes before this node joins, and begins the stored format.
+//! Checks the versions of the other nodes before this node joins.
 //!
-//! This version and version 0.4 both read format 4, which older versions do not. A node joins only
-//! if no older node is running, so the engine can use format 4 from its first write.
-//! [Format 5](crate::runtime::stored_format) waits until the nodes of 0.4 have left.
+//! This version and version 0.5 both read format 5, which older versions do not. A node joins only
+//! if no older node is running, so the engine can use format 5 from its first write.
 
 use futures_util::future::join_all;
 use zajil_cluster::OwnershipStoreError;
@@ -13,10 +12,9 @@ use zajil_storage::{StoreError, Table};
 use super::Engine;
 use crate::rows::{Kept, Personal, TypedTable};
 use crate::runtime::shard_router::{READ_TIMEOUT, StoredOwnership};
-use crate::runtime::stored_format::GetStoredFormat;
+use crate::runtime::stored_format::{GetStoredFormat, UPGRADED};
 
-/// Says that all nodes before version 0.4 have left. A node of 0.4 waits for this mark before it
-/// writes format 4.
+/// Versions 0.4 and 0.5 store this mark when all nodes before 0.4 have left.
 pub(crate) const FORMAT_4: TypedTable<(), (), ()> = TypedTable::plain(
     Table::Meta,
     "mark of format 4",
@@ -25,7 +23,7 @@ pub(crate) const FORMAT_4: TypedTable<(), (), ()> = TypedTable::plain(
 )
 .prefixed("format_4");
 
-/// Holds the number 3. A node of 0.4 reads it when it joins, as this version reads [`FORMAT_4`].
+/// Versions 0.3 to 0.5 store the number 3 here.
 pub(crate) const FORMAT_3: TypedTable<(), (), u32> = TypedTable::plain(
     Table::Meta,
     "stored format",
@@ -38,29 +36,29 @@ pub(crate) const FORMAT_3: TypedTable<(), (), u32> = TypedTable::plain(
 #[derive(Debug, thiserror::Error)]
 pub enum JoinError {
     #[error(
-        "node {} runs version 0.3 or older: upgrade a running cluster one version at a time, to 0.4 \
+        "node {} runs version 0.4 or older: upgrade a running cluster one version at a time, to 0.5 \
          before this one, or stop all older nodes first",
         .0.0
     )]
     TooOld(NodeId),
     #[error(
-        "node {} is running and may have version 0.3 or older, but it does not tell ({reason}): let \
+        "node {} is running and may have version 0.4 or older, but it does not tell ({reason}): let \
          this node reach its cluster.link, or stop it",
         node.0
     )]
     UnknownVersion { node: NodeId, reason: LinkError },
     #[error("cannot check the versions of the other nodes")]
     Leases(#[from] OwnershipStoreError),
-    #[error("cannot check or raise the stored format")]
+    #[error("cannot check the stored format")]
     Store(#[from] StoreError),
 }
 
 impl Engine {
-    /// Checks that no node of version 0.3 or older is running, and then marks the store as format 4.
-    /// Call this before the node joins its cluster, serves requests or runs its maintenance.
+    /// Checks that no node of version 0.4 or older is running. Call this before the node joins its
+    /// cluster, serves requests or runs its maintenance.
     ///
     /// # Errors
-    /// Such a node runs, or a running node does not tell its version. Nothing was written then.
+    /// Such a node runs, or a running node does not tell its version.
     pub async fn prepare_to_join(&self) -> Result<(), JoinError> {
         let node = &self.0.node;
         let ownership = StoredOwnership::new(node.store.clone(), node.clock.clone());
@@ -86,11 +84,6 @@ impl Engine {
             }
             silent.retain(|(member, _)| member.node != live.node);
         }
-        if !self.has_format_mark().await? {
-            FORMAT_3.row((), ()).set(self.rows(), &3).await?;
-            FORMAT_4.row((), ()).set(self.rows(), &()).await?;
-            tracing::info!("all nodes read stored format 4");
-        }
         Ok(())
     }
 
@@ -108,7 +101,7 @@ impl Engine {
     }
 
     async fn has_format_mark(&self) -> Result<bool, StoreError> {
-        Ok(FORMAT_4.row((), ()).get(self.rows()).await?.is_some())
+        Ok(UPGRADED.row((), ()).get(self.rows()).await?.is_some())
     }
 }
 
@@ -122,5 +115,6 @@ mod tests {
         let (third, fourth) = (FORMAT_3.row((), ()).key, FORMAT_4.row((), ()).key);
         assert_key(&third, Table::Meta, &[b"written_format"], &[]);
         assert_key(&fourth, Table::Meta, &[b"format_4"], &[]);
+        assert_key(&UPGRADED.row((), ()).key, Table::Meta, &[b"format_5"], &[]);
     }
 }

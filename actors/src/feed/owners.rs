@@ -51,9 +51,6 @@ owner_request!(
         pub reach: Option<u64>,
         /// Node that wants to be notified of the next item, if there is none now.
         pub watcher: Option<NodeId>,
-        /// Always true. Without it, an owner of version 0.4 fails instead of skipping a lost shard.
-        #[serde(default)]
-        pub may_skip: bool,
     }
 
     #[retry(Always)]
@@ -215,7 +212,6 @@ impl Feed {
                 query,
                 reach,
                 watcher,
-                may_skip: true,
             };
             (shards, ask_node(self, owner, request).await)
         });

@@ -63,11 +63,10 @@ impl BatchInstances for Instances {
 
     async fn skip_rows(
         &self,
-        account: AccountId,
         instance: InstanceId,
         rows: Vec<(MessageId, Reason)>,
     ) -> Result<(), Problem> {
-        self.skip_or_cancel(account, instance, rows).await
+        self.skip(instance, rows).await
     }
 
     async fn part_state(

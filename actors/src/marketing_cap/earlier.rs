@@ -1,14 +1,14 @@
 //! The places that version 0.4 keeps in [pages], and the change from pages to rows.
 //!
-//! A node of 0.4 knows only pages, which the owner of the account's shard changes through its log.
-//! So all nodes go on asking that owner, until it finds that the nodes of 0.4 have left. The owner
-//! then *closes* the pages of the account. Closed pages never change, and every node reads them
-//! beside the rows. When their places count no more, the retention sweep deletes them.
+//! A node of 0.5 changes the pages until the owner of the account's shard has *closed* them, so all
+//! nodes ask that owner until then. This version closes them at the first request. Closed pages
+//! never change, and every node reads them beside the rows. When their places count no more, the
+//! retention sweep deletes them.
 
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use zajil_model::id::{AccountId, Epoch, MessageId};
+use zajil_model::id::{AccountId, MessageId};
 use zajil_model::marketing_cap::{Candidate, MarketingCap, USE_WITHIN};
 use zajil_model::time::Timestamp;
 use zajil_storage::{Entry, StoreError, Table};
@@ -21,13 +21,8 @@ use crate::runtime::context::NodeContext;
 use crate::runtime::group_queues::{GroupQueues, Request};
 use crate::runtime::read_cache::{Lifetime, ReadCache};
 use crate::runtime::shard_router::owner_request;
-use crate::runtime::stored_format::UpgradeCheck;
-use pages::{PageId, Pages};
 
 pub(crate) mod pages;
-
-/// Maximum number of pages in one log record. The largest caps make these 2 MiB.
-const RECORD_PAGES: usize = 64;
 
 pub(crate) const CLOSED: TypedTable<AccountId, (), Closed> = TypedTable::new(
     Table::People,
@@ -46,7 +41,6 @@ pub(crate) struct Closed {
 #[derive(Debug)]
 pub(super) struct EarlierPlaces {
     closed: ReadCache<AccountId, Closed>,
-    upgrade: UpgradeCheck,
     queues: Arc<GroupQueues<AccountId, Request<ChangePlaces, Vec<bool>>>>,
 }
 
@@ -54,8 +48,6 @@ pub(super) struct EarlierPlaces {
 pub(super) enum Change {
     Take(Person, MessageId, Timestamp),
     GiveBack(Person, MessageId, Timestamp),
-    /// The sweep of version 0.4 removes old places so. This version deletes whole pages instead.
-    Tidy(PageId),
 }
 
 owner_request!(
@@ -84,7 +76,6 @@ impl EarlierPlaces {
     pub(super) fn new(node: &NodeContext) -> Self {
         Self {
             closed: ReadCache::new(CACHED_ACCOUNTS, Lifetime::FOREVER, &node.clock, &node.tasks),
-            upgrade: UpgradeCheck::new(node),
             queues: Arc::default(),
         }
     }
@@ -135,44 +126,25 @@ impl MarketingCaps {
         account: AccountId,
         group: Vec<ChangePlaces>,
     ) -> Result<Vec<Vec<bool>>, EngineError> {
-        // Get the epoch before the reads. An append succeeds only in this epoch, so no other owner
-        // can have changed or closed a page in between.
-        let (node, shard) = (&self.node, account.shard());
-        let (epoch, mut results) = (node.open_epoch(shard).await?, Vec::new());
-        if self.close_pages(account, epoch).await? {
-            let changed = group.into_iter().map(|request| self.change_rows(request));
-            return read_all(changed).await;
-        }
-        let changes = group.iter().flat_map(|request| &request.changes);
-        let wanted = changes.flat_map(Change::pages).collect();
-        let mut pages = Pages::read(&*node.store, account, wanted).await?;
-        for ChangePlaces { cap, changes, .. } in group {
-            let apply = |change: &Change| change.apply(&mut pages, cap, node.clock.now());
-            results.push(changes.iter().map(apply).collect());
-        }
-        let entries = Entry::of_rows(pages.into_writes(account), RECORD_PAGES);
-        if !entries.is_empty() {
-            node.append(shard, epoch, entries).await?;
-        }
-        Ok(results)
+        self.close_pages(account).await?;
+        read_all(group.into_iter().map(|request| self.change_rows(request))).await
     }
 
-    /// Closes the pages if that is possible by now. Returns whether they are closed.
-    async fn close_pages(&self, account: AccountId, epoch: Epoch) -> Result<bool, EngineError> {
+    async fn close_pages(&self, account: AccountId) -> Result<(), EngineError> {
+        // Get the epoch before the reads. An append succeeds only in this epoch, so no other owner
+        // can have changed or closed a page in between.
         let node = &self.node;
-        if self.closed_pages(account).await?.is_some() {
-            return Ok(true);
-        }
+        let epoch = node.open_epoch(account.shard()).await?;
         // While sending is on hold after a restore, a carry-over may still add pages.
-        if node.is_sending_held() || !self.earlier.upgrade.has_passed(node).await {
-            return Ok(false);
+        if node.is_sending_held() || self.closed_pages(account).await?.is_some() {
+            return Ok(());
         }
         let has_pages = pages::exist(&*node.store, account).await?;
         // Twice, because the clock of another node may be ahead.
         let latest = has_pages.then(|| node.clock.now() + USE_WITHIN * 2);
         let mark = Entry::Rows(vec![CLOSED.row(account, ()).put(&Closed { latest })]);
         node.append(account.shard(), epoch, vec![mark]).await?;
-        Ok(true)
+        Ok(())
     }
 
     /// Serves a node that has not seen yet that the pages are closed. All changes of a request are
@@ -180,7 +152,7 @@ impl MarketingCaps {
     async fn change_rows(&self, request: ChangePlaces) -> Result<Vec<bool>, EngineError> {
         let (account, cap, count) = (request.account, request.cap, request.changes.len());
         let is_take = matches!(request.changes.first(), Some(Change::Take(..)));
-        let claims = request.changes.into_iter().filter_map(Change::into_claim);
+        let claims = request.changes.into_iter().map(Change::into_claim);
         if is_take {
             return self.take_rows(account, cap, claims.collect()).await;
         }
@@ -212,51 +184,15 @@ impl MarketingCaps {
 }
 
 impl Change {
-    fn pages(&self) -> Vec<PageId> {
-        match self {
-            Self::Take(person, ..) | Self::GiveBack(person, ..) => {
-                person.keys().iter().map(|(page, _)| *page).collect()
-            }
-            Self::Tidy(_) => Vec::new(),
-        }
-    }
-
-    fn into_claim(self) -> Option<Claim> {
-        let (Self::Take(person, message, use_by) | Self::GiveBack(person, message, use_by)) = self
-        else {
-            return None;
-        };
+    fn into_claim(self) -> Claim {
+        let (Self::Take(person, message, use_by) | Self::GiveBack(person, message, use_by)) = self;
         // The request does not tell whether an earlier attempt may have arrived.
         let candidate = Candidate {
             message,
             use_by,
             is_doubtful: true,
         };
-        Some((person, candidate))
-    }
-
-    fn apply(&self, pages: &mut Pages, cap: MarketingCap, now: Timestamp) -> bool {
-        pages.remove(self.pages(), |place| !cap.counts(place, now));
-        match *self {
-            Self::Take(ref person, message, use_by) => {
-                let (own, others): (Vec<_>, Vec<_>) = pages
-                    .places_of(person)
-                    .partition(|place| place.message == message);
-                if cap.is_reached(others.into_iter(), now) {
-                    return false;
-                }
-                let use_by = own.iter().map(|place| place.use_by).fold(use_by, Ord::max);
-                pages.remove(self.pages(), |place| place.message == message);
-                pages.add(person, message, use_by);
-            }
-            Self::GiveBack(_, message, use_by) => {
-                pages.remove(self.pages(), |place| {
-                    place.message == message && place.use_by <= use_by
-                });
-            }
-            Self::Tidy(_) => {}
-        }
-        true
+        (person, candidate)
     }
 }
 

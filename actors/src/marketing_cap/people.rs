@@ -29,7 +29,7 @@ const LIFETIME: Lifetime = Lifetime {
 };
 
 /// The hash of each address of a person, with its page in the earlier format. New places are stored
-/// under the first hash. Nodes of version 0.4 exchange this type, too.
+/// under the first hash. Nodes exchange this type, too.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Person(Vec<(PageId, u64)>);
 

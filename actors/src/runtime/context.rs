@@ -23,6 +23,7 @@ use super::EngineError;
 use super::duties::Duties;
 use super::ids::{IdGenerator, ShardClocks};
 use super::shard_router::ShardRouter;
+use super::stored_format::UpgradeCheck;
 use crate::metrics::Metrics;
 
 /// Maximum number of changes that run [to their end](NodeContext::run_to_end) at a time: twice the
@@ -63,6 +64,7 @@ pub struct NodeContext {
     /// Whether sending is on hold after a restore or import.
     pub sending_held: AtomicBool,
     pub duties: Duties,
+    pub(crate) upgrade: UpgradeCheck,
     pub metrics: Metrics,
     /// Seed of the next random choice.
     pub(crate) seed: AtomicU64,

@@ -1,15 +1,14 @@
 //! Finds out whether all nodes read the newest stored format.
 //!
-//! Format 5 adds what a node of 0.4 would misread: relayed changes in the feed, and echoes and
-//! calls among the inbound messages. Nothing of it is written while such a node is running.
-//! The same holds for the last tap of a row, for the option `only` of a batch, for the blocks of
-//! the daily limit, and for the rows of the marketing cap.
+//! Whatever a node of an earlier format would misread waits for [`NodeContext::is_upgraded`]. That
+//! is the only way to ask, because asking the running nodes would overlook a frozen one.
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use tokio_util::task::TaskTracker;
 use zajil_model::lease::NodeState;
-use zajil_model::time::Mono;
+use zajil_model::time::{Clock, Mono};
 use zajil_storage::Table;
 
 use super::EngineError;
@@ -21,10 +20,10 @@ use crate::rows::{Kept, Personal, TypedTable, read_all};
 /// Number of the newest stored format that this version reads.
 const NEWEST_FORMAT: u32 = 5;
 
-/// Short, because a callback may wait for the response.
+/// A node that needs longer is asked again at the next check.
 const TIMEOUT: Duration = Duration::from_millis(500);
 
-/// A node of 0.4 that has crashed or is frozen joins again by itself. After this time, it is taken
+/// An older node that has crashed or is frozen joins again by itself. After this time, it is taken
 /// to be removed.
 const ABSENT_FOR_GOOD: Duration = Duration::from_secs(3_600);
 
@@ -47,48 +46,47 @@ owner_request!(
     }
 );
 
-/// Tells whether the nodes of 0.4 have left for good, for work that can also go on in the earlier
-/// way.
+/// The state behind [`NodeContext::is_upgraded`].
 #[derive(Debug)]
 pub(crate) struct UpgradeCheck {
     has_passed: ReadCache<(), bool>,
-    /// When this node has first found that only nodes without a lease may still have version 0.4.
-    awaits_absent_since: Arc<OnceLock<Mono>>,
+    /// When this node has first found that only nodes without a lease may still be older.
+    awaits_absent_since: OnceLock<Mono>,
 }
 
 impl UpgradeCheck {
-    pub(crate) fn new(node: &NodeContext) -> Self {
+    pub(crate) fn new(clock: &Arc<dyn Clock>, tasks: &TaskTracker) -> Self {
         Self {
-            has_passed: ReadCache::new(1, Lifetime::SETTINGS, &node.clock, &node.tasks),
-            awaits_absent_since: Arc::default(),
+            has_passed: ReadCache::new(1, Lifetime::SETTINGS, clock, tasks),
+            awaits_absent_since: OnceLock::new(),
         }
-    }
-
-    /// A node that does not respond may have the earlier version. Once the result is `true`, it
-    /// stays so, because a cluster cannot go back.
-    pub(crate) async fn has_passed(&self, node: &Arc<NodeContext>) -> bool {
-        let check = || {
-            let checked = check(Arc::clone(node), Arc::clone(&self.awaits_absent_since));
-            async move { Ok(checked.await == Ok(true)) }
-        };
-        self.has_passed.peek(&()) == Some(true) || self.has_passed.get(&(), check).await == Ok(true)
     }
 }
 
-async fn check(
-    node: Arc<NodeContext>,
-    awaits_absent_since: Arc<OnceLock<Mono>>,
-) -> Result<bool, EngineError> {
+impl NodeContext {
+    /// Whether the nodes of earlier formats have left for good. A node that does not respond may be
+    /// one of them. Once the result is `true`, it stays so, because a cluster cannot go back.
+    pub(crate) async fn is_upgraded(self: &Arc<Self>) -> bool {
+        let check = || {
+            let node = Arc::clone(self);
+            async move { Ok(check(&node).await == Ok(true)) }
+        };
+        let has_passed = &self.upgrade.has_passed;
+        has_passed.peek(&()) == Some(true) || has_passed.get(&(), check).await == Ok(true)
+    }
+}
+
+async fn check(node: &NodeContext) -> Result<bool, EngineError> {
     let mark = UPGRADED.row((), ());
     if node.ownership.is_alone() || mark.get(&*node.store).await?.is_some() {
         return Ok(true);
     }
-    if !all_nodes_read_newest(Arc::clone(&node)).await? {
+    if !live_nodes_read_newest(node).await? {
         return Ok(false);
     }
     let (leases, now) = (node.lease_rows().await?, node.clock.mono());
     if leases.values().any(|lease| lease.state == NodeState::Dead)
-        && now.since(*awaits_absent_since.get_or_init(|| now)) < ABSENT_FOR_GOOD
+        && now.since(*node.upgrade.awaits_absent_since.get_or_init(|| now)) < ABSENT_FOR_GOOD
     {
         return Ok(false);
     }
@@ -96,11 +94,7 @@ async fn check(
     Ok(true)
 }
 
-/// Asks every other node that has a lease.
-///
-/// # Errors
-/// The leases cannot be read, or a node does not respond.
-pub(crate) async fn all_nodes_read_newest(node: Arc<NodeContext>) -> Result<bool, EngineError> {
+async fn live_nodes_read_newest(node: &NodeContext) -> Result<bool, EngineError> {
     let mut calls = Vec::new();
     for other in node.other_live_nodes().await? {
         calls.push(

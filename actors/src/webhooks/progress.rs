@@ -248,8 +248,6 @@ mod tests {
 
         assert_eq!(stored.deliveries.retry_count(), 2);
         assert_eq!(stored.cursor_time(&record), NOW);
-        let health = &released["deliveries"]["health"];
-        assert_eq!(health["successes_after_pause"], 0, "version 0.4 needs it");
     }
 
     #[test]

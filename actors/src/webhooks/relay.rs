@@ -11,10 +11,8 @@ use zajil_storage::StoreError;
 use super::context::EndpointContext;
 use super::list::EndpointList;
 use super::{EventDetails, Webhooks};
-use crate::runtime::EngineError;
 use crate::runtime::context::NodeContext;
 use crate::runtime::read_cache::{Lifetime, ReadCache};
-use crate::runtime::stored_format::all_nodes_read_newest;
 
 /// Enough for 5,000 numbers that each have an account of their own.
 const CACHED_ACCOUNTS: usize = 20_000;
@@ -29,7 +27,6 @@ pub(super) const SENT_PATIENCE: Duration = Duration::from_secs(10);
 
 pub(super) struct RelayCache {
     selections: ReadCache<AccountId, Arc<[Selection]>>,
-    is_upgraded: ReadCache<(), bool, EngineError>,
 }
 
 impl RelayCache {
@@ -37,7 +34,6 @@ impl RelayCache {
         let (lifetime, clock, tasks) = (Lifetime::SETTINGS, &node.clock, &node.tasks);
         Self {
             selections: ReadCache::new(CACHED_ACCOUNTS, lifetime, clock, tasks),
-            is_upgraded: ReadCache::new(1, lifetime, clock, tasks),
         }
     }
 
@@ -65,14 +61,6 @@ impl Webhooks {
         let selections = self.0.context.relay.selections.fresh(&account);
         selections.is_some_and(|selections| selections.is_empty())
     }
-
-    /// Whether no node of version 0.4 is running any more.
-    ///
-    /// # Errors
-    /// A node does not respond, and this node has no earlier result.
-    pub async fn is_upgraded(&self) -> Result<bool, EngineError> {
-        self.0.context.is_upgraded().await
-    }
 }
 
 impl EndpointContext {
@@ -81,7 +69,7 @@ impl EndpointContext {
     /// A message is `sent` as soon as Meta responds to the request, which is before Meta posts that
     /// status. Every later status has its body first, because the callback stores the body before
     /// it.
-    pub(super) async fn expects_change(&self, event: &EventDetails) -> bool {
+    pub(super) fn expects_change(&self, event: &EventDetails) -> bool {
         let (Some(record), Some(instance)) = (&event.message, &event.instance) else {
             return false;
         };
@@ -92,15 +80,6 @@ impl EndpointContext {
             && !record.state.held_back
             && self.now().since(event.event.at()) < SENT_PATIENCE
             && self.channels.route_of(instance).is_some()
-            && self.is_upgraded().await == Ok(true)
-    }
-
-    async fn is_upgraded(&self) -> Result<bool, EngineError> {
-        let read = || all_nodes_read_newest(Arc::clone(&self.node));
-        self.relay
-            .is_upgraded
-            .get_or_last(&(), PATIENCE, read)
-            .await
     }
 }
 

@@ -154,7 +154,7 @@ impl EndpointWork {
         let end = clock.mono() + SENT_PATIENCE;
         while let [event] = &details[..]
             && clock.mono() < end
-            && self.context.expects_change(event).await
+            && self.context.expects_change(event)
         {
             tokio::time::sleep(CHANGE_POLL_INTERVAL).await;
             details = retry(READ_RETRY_DELAY, read).await;

@@ -1,9 +1,9 @@
-//! Checks of an audience in a cluster: with a node that is silent, dies, or has version 0.4.
+//! Checks of an audience in a cluster: with a node that is silent, or dies.
 
 use std::time::Duration;
 
 use zajil_actors::batch::BatchView;
-use zajil_actors::engine::dispatch::GetStoredFormat;
+use zajil_actors::engine::dispatch::SkipRows;
 use zajil_model::batch::BatchCommand;
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::lifecycle::Status;
@@ -25,7 +25,7 @@ struct Campaign {
 }
 
 impl Campaign {
-    /// `fault` is how the sender responds to the question for its stored format.
+    /// `fault` is how the sender responds to the request to skip rows.
     async fn start(fault: CallFault) -> Self {
         let cluster = TestCluster::new(3).await;
         let account = cluster.account().await;
@@ -40,7 +40,7 @@ impl Campaign {
             .delete_contact(account, members[9])
             .await
             .unwrap();
-        cluster.set_fault::<GetStoredFormat>(sender, fault);
+        cluster.set_fault::<SkipRows>(sender, fault);
         let started = engine.batches().command(account, id, BatchCommand::Start);
         started.await.unwrap();
         Self {
@@ -61,7 +61,7 @@ impl Campaign {
 
 #[tokio::test(start_paused = true)]
 async fn no_row_leaves_until_the_next_owner_has_checked() {
-    let mut campaign = Campaign::start(CallFault::Delay(Duration::from_secs(5))).await;
+    let mut campaign = Campaign::start(CallFault::Delay(Duration::from_secs(300))).await;
 
     let waiting = campaign.view_after(20).await;
     assert_eq!(campaign.cluster.whatsapp.frames().len(), 0);
@@ -73,20 +73,9 @@ async fn no_row_leaves_until_the_next_owner_has_checked() {
     let answers = CallFault::Delay(Duration::ZERO);
     campaign
         .cluster
-        .set_fault::<GetStoredFormat>(campaign.sender, answers);
+        .set_fault::<SkipRows>(campaign.sender, answers);
     let ended = campaign.view_after(120).await;
 
     assert_eq!(campaign.cluster.whatsapp.frames().len(), 9);
     assert_eq!(ended.counts[Status::Failed as usize], 1);
-}
-
-#[tokio::test(start_paused = true)]
-async fn rows_are_cancelled_while_a_node_has_version_0_4() {
-    let campaign = Campaign::start(CallFault::Format4).await;
-
-    let counts = campaign.view_after(20).await.counts;
-
-    assert_eq!(campaign.cluster.whatsapp.frames().len(), 9);
-    let unsent = [Status::Cancelled, Status::Failed].map(|status| counts[status as usize]);
-    assert_eq!(unsent, [1, 0]);
 }

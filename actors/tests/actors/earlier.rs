@@ -6,6 +6,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use tokio::time::{Instant, sleep};
+use zajil_actors::engine::dispatch::GetStoredFormat;
 use zajil_actors::engine::{JoinError, OwnerRequestServer};
 use zajil_actors::runtime::shard_router::ClusterAccess;
 use zajil_cluster::Ownership;
@@ -13,14 +14,13 @@ use zajil_cluster::link::{Call, HandshakeError, Link, LinkError};
 use zajil_cluster::membership::Peer;
 use zajil_cluster::membership::fake::peer;
 use zajil_model::lease::{EXPIRY_TIMEOUT, NodeId};
-use zajil_storage::{RowKey, RowWrite, Table};
 
-use crate::support::test_cluster::TestCluster;
+use crate::support::test_cluster::{CallFault, TestCluster};
 
 /// The node that joins.
 const NEW: NodeId = NodeId(9);
 
-/// A link on which one node turns out to have version 0.3 or older.
+/// A link on which one node turns out to have version 0.4 or older.
 #[derive(Debug)]
 struct WithOldNode(Box<dyn Link>, Option<NodeId>);
 
@@ -51,38 +51,32 @@ async fn prepare_to_join(cluster: &TestCluster, old: Option<u64>) -> Result<(), 
     cluster.start_engine(access).await.prepare_to_join().await
 }
 
-/// Whether the store has each of the rows from which a node of 0.4 knows that older nodes have left.
-async fn marks(cluster: &TestCluster) -> [bool; 2] {
-    let has = async |name: &str| {
-        let key = RowKey::new(Table::Meta, name, []);
-        cluster.store.row(&key).await.unwrap().is_some()
-    };
-    [has("written_format").await, has("format_4").await]
+/// Returns whether node 1 finds that all older nodes have left. It then stores a mark.
+async fn is_upgraded(cluster: &TestCluster) -> bool {
+    cluster.engine(1).convert_earlier_data().await.unwrap()
 }
 
 #[tokio::test(start_paused = true)]
-async fn running_node_of_version_0_3_prevents_the_join() {
+async fn running_node_of_version_0_4_prevents_the_join() {
     let cluster = TestCluster::new(2).await;
 
     let refused = prepare_to_join(&cluster, Some(2)).await.unwrap_err();
 
     let text = refused.to_string();
     assert!(
-        text.starts_with("node 2 runs version 0.3 or older"),
+        text.starts_with("node 2 runs version 0.4 or older"),
         "{text}"
     );
-    assert!(text.contains("one version at a time, to 0.4"), "{text}");
-    assert_eq!(marks(&cluster).await, [false; 2]);
+    assert!(text.contains("one version at a time, to 0.5"), "{text}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn nodes_of_version_0_4_are_told_the_format_at_once() {
+async fn join_beside_nodes_of_version_0_5_does_not_wait() {
     let cluster = TestCluster::new(2).await;
     let begun = Instant::now();
 
     prepare_to_join(&cluster, None).await.unwrap();
 
-    assert_eq!(marks(&cluster).await, [true; 2]);
     assert!(begun.elapsed() < EXPIRY_TIMEOUT);
 }
 
@@ -92,30 +86,26 @@ async fn leases_of_crashed_old_nodes_only_delay_the_join() {
     cluster.kill(1);
     cluster.kill(2);
 
-    prepare_to_join(&cluster, Some(2)).await.unwrap();
+    let joined = prepare_to_join(&cluster, Some(2)).await;
 
-    assert_eq!(marks(&cluster).await, [true; 2]);
+    assert!(joined.is_ok(), "{joined:?}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn unreachable_node_prevents_the_join_before_format_4() {
+async fn unreachable_node_prevents_the_join_during_an_upgrade() {
     let cluster = TestCluster::new(2).await;
-    let key = RowKey::new(Table::Meta, "written_format", []);
-    let format_3 = RowWrite::put(key, 3_u32.to_be_bytes().to_vec());
-    cluster.store.write(vec![format_3]).await.unwrap();
     cluster.network.crash(NodeId(2));
 
     let refused = prepare_to_join(&cluster, None).await.unwrap_err();
 
     let text = refused.to_string();
     assert!(text.starts_with("node 2 is running and may have"), "{text}");
-    assert_eq!(marks(&cluster).await, [true, false]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn in_format_4_only_an_old_node_prevents_the_join() {
+async fn after_an_upgrade_only_an_old_node_prevents_the_join() {
     let cluster = TestCluster::new(2).await;
-    prepare_to_join(&cluster, None).await.unwrap();
+    assert!(is_upgraded(&cluster).await);
     cluster.network.crash(NodeId(2));
 
     prepare_to_join(&cluster, None).await.unwrap();
@@ -125,10 +115,10 @@ async fn in_format_4_only_an_old_node_prevents_the_join() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn node_of_version_0_3_is_given_no_shards() {
+async fn node_of_version_0_4_is_given_no_shards() {
     let mut cluster = TestCluster::new(1).await;
     let old = Peer {
-        version: "0.3.0".to_owned(),
+        version: "0.4.0".to_owned(),
         ..peer(2, 1)
     };
 
@@ -136,4 +126,29 @@ async fn node_of_version_0_3_is_given_no_shards() {
     sleep(Duration::from_secs(120)).await;
 
     assert_eq!(cluster.engine(1).ownership().owned(), 1_024);
+}
+
+#[tokio::test(start_paused = true)]
+async fn upgrade_ends_when_the_last_node_reads_the_format() {
+    let cluster = TestCluster::new(2).await;
+    cluster.set_fault::<GetStoredFormat>(2, CallFault::Format4);
+    assert!(!is_upgraded(&cluster).await);
+
+    cluster.set_fault::<GetStoredFormat>(2, CallFault::Delay(Duration::ZERO));
+    sleep(Duration::from_secs(10)).await;
+
+    assert!(is_upgraded(&cluster).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn upgrade_waits_for_an_absent_node_of_unknown_version() {
+    let mut cluster = TestCluster::new(2).await;
+    cluster.kill(2);
+    sleep(Duration::from_secs(20)).await;
+    assert!(!is_upgraded(&cluster).await);
+
+    cluster.start(2).await;
+    sleep(Duration::from_secs(20)).await;
+
+    assert!(is_upgraded(&cluster).await);
 }

@@ -38,7 +38,7 @@ pub(super) async fn create_batch(call: &Call<CreateBatch>) -> Answer<Reply<Batch
         call.changed(view.record.id, None);
         note_author(call, view.record.id).await;
         call.warn(warnings);
-        call.warn(warnings_of_audience(call, &view).await);
+        call.warn(warnings_of_audience(&view));
         Ok(show_batch_detail(call, &view, Vec::new()).await)
     })
     .await
@@ -146,14 +146,8 @@ pub(super) async fn complete_batch(
     text.variables = body.template_variables.unwrap_or_default().0;
     text.purpose = body.purpose;
     text.only = body.only.unwrap_or_default().0;
-    if !text.only.is_empty() && !Box::pin(caller.webhooks().is_upgraded()).await? {
-        return Err(problem::field_needs_upgrade("only").into());
-    }
     text.skips_identical =
         body.skip_identical == Some(true) && body.duplicates == Some(Duplicates::Keep);
-    if text.skips_identical && !Box::pin(caller.webhooks().is_upgraded()).await? {
-        return Err(problem::field_needs_upgrade("skip_identical").into());
-    }
     text.list_language = body
         .list_language
         .map(|language| language.to_string())

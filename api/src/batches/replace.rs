@@ -40,9 +40,6 @@ async fn replace(
     record: &BatchRecord,
     body: BatchReplacement,
 ) -> Answer<BatchDetail> {
-    if !Box::pin(call.webhooks().is_upgraded()).await? {
-        return Err(problem::replacement_needs_upgrade().into());
-    }
     let batches = call.batches();
     let old = Box::pin(batches.replaceable(record)).await?;
     let (revision, people) = Box::pin(revise(call, &old.record, body)).await?;
@@ -72,7 +69,7 @@ async fn replace(
     call.set_message("Batch replaced successfully");
     let (before, after) = (old.progress.accepted, view.progress.accepted);
     call.warn((before != after).then(|| problem::people_changed(before, after)));
-    call.warn(warnings_of_audience(call, &view).await);
+    call.warn(warnings_of_audience(&view));
     Ok(show_batch_detail(call, &view, barrier.missing).await)
 }
 

@@ -79,9 +79,6 @@ impl SourceLookup<'_> {
         if rows.button.is_some() && rows.outcome != RowOutcome::Tapped && !is_last_tap {
             return Err(wrong("button", problem::button_needs_tapped()));
         }
-        if is_last_tap && !Box::pin(self.caller.webhooks().is_upgraded()).await? {
-            return Err(problem::last_tap_needs_upgrade().into());
-        }
         let button = rows
             .button
             .map(|label| ButtonLabels::of(&record.text).find(&label.0));
@@ -99,12 +96,6 @@ impl SourceLookup<'_> {
             again: rows.again == Some(true),
             ..EarlierRows::of(record.id, rows.outcome)
         };
-        // The owner of the batch stores the outcome, and reads whom the batch excludes.
-        let is_new = matches!(found.outcome, RowOutcome::Failed | RowOutcome::Expired)
-            || (found.with_attempts && self.path.starts_with("exclude"));
-        if is_new && !Box::pin(self.caller.webhooks().is_upgraded()).await? {
-            return Err(problem::outcome_needs_upgrade().into());
-        }
         if rows.outcome != RowOutcome::All {
             Box::pin(self.warn_of_other_outcomes(&record, &found, named)).await?;
         }

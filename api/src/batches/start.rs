@@ -28,7 +28,7 @@ pub(super) async fn start_batch(call: &Call<StartBatch>) -> Answer<Reply<BatchDe
 }
 
 /// Warns if a scheduled start is going to be refused, or if the batch may not be checked.
-pub(super) async fn warnings_of_audience(api: &ApiState, view: &BatchView) -> Vec<Problem> {
+pub(super) fn warnings_of_audience(view: &BatchView) -> Vec<Problem> {
     let (record, mut warnings) = (&view.record, Vec::new());
     let limit = record.rules.max_people;
     if record.life.state == BatchState::Draft
@@ -36,9 +36,6 @@ pub(super) async fn warnings_of_audience(api: &ApiState, view: &BatchView) -> Ve
         && let Some(above) = TooManyPeople::of(view.progress.accepted, limit)
     {
         warnings.push(problem::above_max_people(above.people, above.max_people));
-    }
-    if record.is_checked() && Box::pin(api.webhooks().is_upgraded()).await == Ok(false) {
-        warnings.push(problem::audience_needs_upgrade());
     }
     warnings
 }
@@ -48,7 +45,6 @@ async fn start(
     record: &BatchRecord,
     max_people: Option<u64>,
 ) -> Answer<BatchDetail> {
-    check_limit_during_upgrade(call, record, max_people.or(record.rules.max_people)).await?;
     // This comes first, because a batch that has started takes places itself.
     let used_limit = warnings::used_daily_limit(call, record, None).await;
     let batches = call.batches();
@@ -62,26 +58,8 @@ async fn start(
         call.set_message("Batch starts when its people are counted");
     }
     call.warn(Box::pin(warnings::at_start(call, &view)).await);
-    call.warn(warnings_of_audience(call, &view).await);
+    call.warn(warnings_of_audience(&view));
     call.warn(used_limit);
     call.confirmed_by(&barrier);
     Ok(show_batch_detail(call, &view, barrier.missing).await)
-}
-
-/// If a node of version 0.4 owns the batch, it starts the batch whatever the limit is. So while
-/// there may be such a node, all rows are compared with the limit here.
-async fn check_limit_during_upgrade(
-    api: &ApiState,
-    record: &BatchRecord,
-    max_people: Option<u64>,
-) -> Answer<()> {
-    if max_people.is_none()
-        || record.life.state != BatchState::Draft
-        || Box::pin(api.webhooks().is_upgraded()).await == Ok(true)
-    {
-        return Ok(());
-    }
-    let view = api.batches().get(record.account, record.id).await?;
-    let refusal = TooManyPeople::of(view.progress.accepted, max_people);
-    refusal.map_or(Ok(()), |refusal| Err(refusal.problem().into()))
 }

@@ -43,7 +43,7 @@ pub(super) async fn update_batch(call: &Call<UpdateBatch>) -> Answer<BatchDetail
     call.warn(warnings::late(&view, call.now()));
     call.warn(warnings::used_daily_limit(call, &view.record, None).await);
     call.warn(clocks::of_batch(call, &view).await);
-    call.warn(warnings_of_audience(call, &view).await);
+    call.warn(warnings_of_audience(&view));
     call.confirmed_by(&barrier);
     Ok(show_batch_detail(call, &view, barrier.missing).await)
 }

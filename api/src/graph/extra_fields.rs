@@ -15,29 +15,22 @@ use super::numbers::CLOUD;
 use crate::error::Answer;
 use crate::outgoing::DeliveryOptions;
 use crate::sends::raw::{is_free_name, limited_json};
-use crate::state::ApiState;
 
 /// Adds the fields to options that already have the purpose and the time to live of the content.
 /// Returns whether the fields make the message a login code.
-pub(super) async fn add(
-    api: &ApiState,
+pub(super) fn add(
     instance: &Instance,
     fields: Vec<Member<'_>>,
     delivery: &mut DeliveryOptions,
 ) -> Answer<bool> {
-    let Some((first, _)) = fields.first() else {
+    if fields.is_empty() {
         return Ok(false);
-    };
+    }
     for (name, _) in &fields {
         // Beside another type, a template would escape the check of its purpose.
         if instance.transport != CLOUD || !is_free_name(name) || name == "template" {
             return Err(problem::field_not_passed_on(name).into());
         }
-    }
-    // Any node may come to send the message. No program depends on these fields yet, because
-    // version 0.4 refuses them.
-    if !Box::pin(api.webhooks().is_upgraded()).await? {
-        return Err(problem::field_needs_upgrade(first).into());
     }
     let value_of = |wanted: &str| {
         let found = fields.iter().find(|(name, _)| name == wanted);

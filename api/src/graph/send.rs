@@ -98,8 +98,7 @@ async fn send_message(
             }
         };
         let has_code_template = delivery.ttl.is_some();
-        let is_direct_code =
-            extra_fields::add(call, instance, message.extra_fields, &mut delivery).await?;
+        let is_direct_code = extra_fields::add(instance, message.extra_fields, &mut delivery)?;
         if has_code_template || is_direct_code {
             refuse_held_code(call, instance, &payload, &delivery).await?;
             // Meta's format has no priority, and a code must not expire behind other messages.

@@ -48,9 +48,6 @@ pub struct EndpointHealth {
     /// Time of the first failure that counts in `failures`.
     failing_since: Option<Timestamp>,
     paused_until: Timestamp,
-    /// Unused, but a node of version 0.4 cannot read the progress without it.
-    #[serde(default)]
-    successes_after_pause: u32,
     /// Whether the last post was refused. During a pause that the receiver needs, it stays `false`.
     #[serde(default)]
     is_refusing: bool,

@@ -1,23 +1,22 @@
 //! Converts the retries and follow-ups of Zajil 0.3 and 0.4, which have two tables of their own.
 //!
-//! A node of 0.4 reads and writes only these tables. Until the last such node has left, new attempts
-//! are written to them too, and their rows are linked again whenever they matter. Then the rows are
-//! converted for the last time, and deleted.
+//! Until the conversion has run, the rows of these tables are linked whenever they matter. The
+//! conversion links them for the last time, and deletes them.
 
 use std::sync::atomic::Ordering;
 
 use zajil_model::batch::BatchState;
-use zajil_model::batch::attempts::{Attempt, Relatives};
+use zajil_model::batch::attempts::Attempt;
 use zajil_model::id::{AccountId, BatchId, MessageId};
 use zajil_storage::{ListFilter, ListRequest, RowStore, RowWrite, StoreError, Table};
 
 use crate::batch::list_order::row_of;
 use crate::batch::store::BATCHES;
 use crate::batch::{BLOCK_ROWS, BatchError, BatchRecord, Batches};
-use crate::rows::{Kept, Personal, SCAN_ROWS, TypedTable, Version, read_all};
+use crate::rows::{Kept, Personal, SCAN_ROWS, TypedTable, read_all};
 use crate::runtime::context::NodeContext;
 
-const UNTIL_CONVERTED: Kept = Kept::Until("no node of version 0.4 is left");
+const UNTIL_CONVERTED: Kept = Kept::Until("they are converted");
 
 /// The retries of a batch, oldest first. Each has its selection.
 pub(crate) const RETRY_LISTS: TypedTable<BatchId, (), Vec<Attempt>> = TypedTable::new(
@@ -46,8 +45,7 @@ pub(crate) const CONVERTED: TypedTable<(), (), ()> = TypedTable::plain(
 .prefixed("attempts_converted");
 
 impl Batches {
-    /// Links the attempts of all accounts, and deletes their earlier rows. No node of version 0.4
-    /// may be running.
+    /// Links the attempts of all accounts, and deletes their earlier rows.
     pub(crate) async fn convert_attempts(&self) -> Result<(), BatchError> {
         for account in self.0.ports.directory.accounts().await? {
             for row in self.link_account(account.id).await? {
@@ -59,7 +57,9 @@ impl Batches {
 
     pub(crate) async fn has_converted_attempts(&self) -> Result<bool, StoreError> {
         let known = &self.0.has_converted_attempts;
-        if !known.load(Ordering::Relaxed) && is_converted(self.store()).await? {
+        if !known.load(Ordering::Relaxed)
+            && CONVERTED.row((), ()).get(self.store()).await?.is_some()
+        {
             known.store(true, Ordering::Relaxed);
         }
         Ok(known.load(Ordering::Relaxed))
@@ -100,30 +100,6 @@ impl Batches {
         Ok(deletions)
     }
 
-    pub(super) async fn note_earlier_follow_up(
-        &self,
-        source: BatchId,
-        id: BatchId,
-    ) -> Result<(), StoreError> {
-        if !self.has_converted_attempts().await? {
-            // A conflict means that the request is repeated.
-            let note = FOLLOW_UP_NOTES.row(source, id).insert(&id);
-            self.store().write(vec![note]).await?;
-        }
-        Ok(())
-    }
-
-    /// Returns what [`list_retries`] needs, or `None` if no node reads that list any more.
-    pub(in crate::batch) async fn earlier_version(
-        &self,
-        id: BatchId,
-    ) -> Result<Option<Version>, StoreError> {
-        if self.has_converted_attempts().await? {
-            return Ok(None);
-        }
-        Ok(Some(RETRY_LISTS.row(id, ()).get_bytes(self.store()).await?))
-    }
-
     /// Goes through the batches oldest first, so that an attempt finds the ancestors of its source.
     async fn link_account(&self, account: AccountId) -> Result<Vec<RowWrite>, BatchError> {
         let (mut scan, mut deletions) = (BATCHES.scan(account), Vec::new());
@@ -135,20 +111,6 @@ impl Batches {
         }
         Ok(deletions)
     }
-}
-
-/// Returns a write that fails if a node of 0.4 has made a retry since `version` was read.
-pub(in crate::batch) fn list_retries(
-    id: BatchId,
-    version: Version,
-    relatives: &Relatives,
-) -> RowWrite {
-    let retries = Vec::from_iter(relatives.retries().cloned());
-    RETRY_LISTS.row(id, ()).replace(version, &retries)
-}
-
-pub(super) async fn is_converted(store: &dyn RowStore) -> Result<bool, StoreError> {
-    Ok(CONVERTED.row((), ()).get(store).await?.is_some())
 }
 
 /// Searches the original of a row of a retry that does not name it: the message with the same

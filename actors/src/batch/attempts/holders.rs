@@ -9,7 +9,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use rustc_hash::FxHashMap;
@@ -26,7 +25,6 @@ use crate::runtime::EngineError;
 use crate::runtime::context::NodeContext;
 use crate::runtime::group_queues::{GroupQueues, Request};
 use crate::runtime::shard_router::owner_request;
-use crate::runtime::stored_format::all_nodes_read_newest;
 
 /// The copies that were allowed to be sent, by their original. The rows have only ids of messages.
 pub(crate) const HOLDERS: ExpiringTable<MessageId, CopyIds> =
@@ -47,8 +45,6 @@ pub struct Holders {
     node: Arc<NodeContext>,
     queues: Arc<GroupQueues<Shard, Request<HoldRows, Vec<MessageId>>>>,
     periods: Arc<KnownPeriods>,
-    /// Set once no node of version 0.4 is left.
-    is_upgraded: Arc<AtomicBool>,
 }
 
 /// The message ids of the copies of one original row, oldest first.
@@ -82,7 +78,6 @@ impl Holders {
             node,
             queues: Arc::default(),
             periods: Arc::default(),
-            is_upgraded: Arc::default(),
         }
     }
 
@@ -92,14 +87,6 @@ impl Holders {
         copies: &[(MessageId, Option<MessageId>)],
     ) -> Result<Vec<bool>, EngineError> {
         let node = &self.node;
-        // A node of version 0.4 can neither answer the request nor read why a row was skipped.
-        if !self.is_upgraded.load(Ordering::Relaxed)
-            && !earlier::is_converted(&*node.store).await?
-            && !all_nodes_read_newest(Arc::clone(node)).await?
-        {
-            return Ok(vec![true; copies.len()]);
-        }
-        self.is_upgraded.store(true, Ordering::Relaxed);
         let originals = read_all(copies.iter().map(|&(copy, named)| async move {
             match named {
                 Some(_) => Ok(named),

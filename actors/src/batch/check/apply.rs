@@ -36,10 +36,7 @@ impl Check {
                 if !ports.may_answer(self.record.id.shard(), self.epoch) {
                     return Err(BatchError::Moved);
                 }
-                ports
-                    .instances
-                    .skip_rows(account, *instance, page.to_vec())
-                    .await?;
+                ports.instances.skip_rows(*instance, page.to_vec()).await?;
                 self.note_progress(page.len());
             }
         }

@@ -34,7 +34,6 @@ pub struct RetryPlan {
     /// Those of the source, without the attempts that have given their rows back.
     pub(super) relatives: Relatives,
     pub(super) version: Version,
-    pub(super) earlier_version: Option<Version>,
     /// Number of `rows` whose people have opted out.
     pub(super) opted_out: u64,
     /// Rows that another attempt than a retry of the same list has, and one of these batches.
@@ -62,11 +61,9 @@ impl Batches {
         let now = self.0.ports.clock.now();
         let source = self.record(account, id).await?;
         check_source(&source, now)?;
-        let earlier_version = self.earlier_version(id).await?;
         self.link_earlier_of_account(account).await?;
         let mut campaign = Box::pin(self.members(&source)).await?;
         let mut plan = Box::pin(self.begin_plan(&campaign, request, now)).await?;
-        plan.earlier_version = earlier_version;
         Box::pin(self.read_other_attempts(&mut plan, &mut campaign)).await?;
         Box::pin(self.choose_rows(&mut plan, &campaign, now)).await?;
         Ok(plan)
@@ -107,7 +104,6 @@ impl Batches {
             start_at: request.start_at,
             relatives: campaign.relatives.clone(),
             version: campaign.version.clone(),
-            earlier_version: None,
             opted_out: 0,
             followed_up: (0, None),
         };

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::runtime::shard_router::encode;
 
-/// The requests of version 0.4 that still exist. After a release, add its new requests.
+/// The requests of version 0.5 that still exist. After a release, add its new requests.
 const RELEASED: &[(u16, &str)] = &[
     (1, "SendMessages"),
     (2, "ReserveIds"),
@@ -70,6 +70,12 @@ const RELEASED: &[(u16, &str)] = &[
     (225, "RestoreBatch"),
     (230, "MarkCopy"),
     (247, "IssueId"),
+    (263, "SkipWait"),
+    (281, "HoldRows"),
+    (300, "SkipRows"),
+    (301, "ReplaceBatch"),
+    (302, "RecallBlocks"),
+    (303, "HoldReplies"),
 ];
 
 /// Numbers of requests that were removed. A node of an earlier version may still send them.

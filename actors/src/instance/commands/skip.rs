@@ -1,19 +1,14 @@
 //! Skips the rows of a batch whose people have left its audience.
 
-use std::sync::Arc;
-
-use zajil_model::id::{AccountId, InstanceId, MessageId};
+use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::problem::Problem;
 use zajil_model::refusal::Reason;
 
 use super::NO_ANSWER;
-use super::cancel::CancelError;
 use crate::instance::actor::InstanceMsg;
 use crate::instance::{Instances, call_actor};
-use crate::rows::read_all;
 use crate::runtime::EngineError;
 use crate::runtime::shard_router::owner_request;
-use crate::runtime::stored_format::all_nodes_read_newest;
 
 owner_request!(
     /// Asks the owner of an instance to skip rows that have not left yet.
@@ -45,25 +40,12 @@ owner_request!(
 );
 
 impl Instances {
-    /// A node of version 0.4 cannot read the reasons for skipping a row. While the cluster has such
-    /// a node, the rows are cancelled instead, which keeps them from being sent just as well.
-    pub(in crate::instance) async fn skip_or_cancel(
+    pub(in crate::instance) async fn skip(
         &self,
-        account: AccountId,
         instance: InstanceId,
         rows: Vec<(MessageId, Reason)>,
     ) -> Result<(), Problem> {
-        if all_nodes_read_newest(Arc::clone(&self.node)).await? {
-            let skipped = self.ask_owner(instance, SkipRows { instance, rows }).await;
-            return Ok(skipped.map_err(EngineError::from)??);
-        }
-        let cancel = |(id, _): (MessageId, Reason)| async move {
-            match self.cancel(account, id).await {
-                Err(CancelError::Engine(error)) => Err(error),
-                _ => Ok(()),
-            }
-        };
-        read_all(rows.into_iter().map(cancel)).await?;
-        Ok(())
+        let skipped = self.ask_owner(instance, SkipRows { instance, rows }).await;
+        Ok(skipped.map_err(EngineError::from)??)
     }
 }

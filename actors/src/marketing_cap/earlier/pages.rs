@@ -5,10 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use zajil_model::address::Address;
-use zajil_model::id::{AccountId, MessageId};
+use zajil_model::id::AccountId;
 use zajil_model::marketing_cap::Place;
-use zajil_model::time::Timestamp;
-use zajil_storage::{RowStore, RowWrite, StoreError, Table};
+use zajil_storage::{RowStore, StoreError, Table};
 
 use crate::marketing_cap::people::Person;
 use crate::rows::{
@@ -39,7 +38,6 @@ pub(in crate::marketing_cap) struct PageId(u16, u16);
 #[derive(Debug, Default)]
 pub(in crate::marketing_cap) struct Pages {
     pages: BTreeMap<PageId, Page>,
-    changed: BTreeSet<PageId>,
 }
 
 #[derive(Debug, Default)]
@@ -79,10 +77,7 @@ impl Pages {
                     .map(|(number, page)| (PageId(partition, number), page)),
             );
         }
-        Ok(Self {
-            pages,
-            changed: BTreeSet::new(),
-        })
+        Ok(Self { pages })
     }
 
     pub(in crate::marketing_cap) fn places_of<'a>(
@@ -93,43 +88,6 @@ impl Pages {
             let places = self.pages.get(id).into_iter().flat_map(|page| &page.0);
             places.filter(|place| place.person == *hash)
         })
-    }
-
-    pub(super) fn add(&mut self, person: &Person, message: MessageId, use_by: Timestamp) {
-        if let Some(&(id, person)) = person.keys().first() {
-            self.pages.entry(id).or_default().0.push(Place {
-                person,
-                message,
-                use_by,
-            });
-            self.changed.insert(id);
-        }
-    }
-
-    pub(super) fn remove(
-        &mut self,
-        ids: impl IntoIterator<Item = PageId>,
-        selects: impl Fn(&Place) -> bool,
-    ) {
-        for id in ids {
-            if let Some(page) = self.pages.get_mut(&id)
-                && page.0.extract_if(.., |place| selects(place)).count() > 0
-            {
-                self.changed.insert(id);
-            }
-        }
-    }
-
-    pub(super) fn into_writes(self, account: AccountId) -> Vec<RowWrite> {
-        let write = |id: &PageId| {
-            let (row, page) = (PAGES.row((account, id.0), id.1), &self.pages[id]);
-            if page.0.is_empty() {
-                row.delete()
-            } else {
-                row.put(page)
-            }
-        };
-        self.changed.iter().map(write).collect()
     }
 }
 
@@ -187,16 +145,23 @@ impl FromBytes for Page {
 
 #[cfg(test)]
 mod tests {
+    use zajil_model::time::Timestamp;
+
     use super::*;
     use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {
         let person = Person::of(&["MX.1", "+5215512340000"].map(|text| text.parse().unwrap()));
-        let mut pages = Pages::default();
-        pages.add(&person, id(2), Timestamp::from_micros(3));
+        let (PageId(partition, number), person) = person.keys()[0];
+        let place = Place {
+            person,
+            message: id(2),
+            use_by: Timestamp::from_micros(3),
+        };
 
-        let row = pages.into_writes(id(1)).remove(0);
+        let row = PAGES.row((id(1), partition), number);
+        let row = row.put(&Page(vec![place]));
 
         let hash = 0xe033_32be_07e9_d777_u64.to_be_bytes();
         assert_key(

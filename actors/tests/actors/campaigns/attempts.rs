@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Deserialize;
+use serde::Serialize;
 use zajil_actors::batch::Batches;
 use zajil_actors::engine::dispatch::{AppendPartRows, HoldRows};
 use zajil_actors::runtime::shard_router::OwnerRequest as _;
@@ -239,8 +239,8 @@ async fn draft_of_0_4_finds_the_originals_of_its_rows() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn tables_of_0_4_are_written_until_they_are_converted() {
-    #[derive(Deserialize)]
+async fn tables_of_0_4_are_converted() {
+    #[derive(Serialize)]
     struct RetryOf04 {
         batch: BatchId,
         selection: Selection,
@@ -257,13 +257,22 @@ async fn tables_of_0_4_are_written_until_they_are_converted() {
     let retry = retry.record.id;
     let list = key("retries", follow_up, &[]);
     let note = key("follow-ups", first, &follow_up.get().to_be_bytes());
-    let listed = world.store.row(&list).await.unwrap().unwrap().value;
-    let listed: Vec<RetryOf04> = rmp_serde::from_slice(&listed).unwrap();
-    assert_eq!(
-        (listed[0].batch, listed[0].selection.generation),
-        (retry, 1)
-    );
     // This leaves what a node of 0.4 would have stored.
+    let selection = Selection {
+        endings: vec![Ending::Cancelled],
+        ended_by: world.engine.clock().now(),
+        generation: 1,
+    };
+    let listed = [RetryOf04 {
+        batch: retry,
+        selection,
+    }];
+    for row in [
+        RowWrite::put(list.clone(), rmp_serde::to_vec_named(&listed).unwrap()),
+        RowWrite::put(note.clone(), follow_up.get().to_be_bytes().to_vec()),
+    ] {
+        world.store.write(vec![row]).await.unwrap();
+    }
     for id in [first, follow_up, retry] {
         let link = RowWrite::delete(key("attempts", id, &[]));
         world.store.write(vec![link]).await.unwrap();

@@ -56,8 +56,6 @@ type CallFaults = Arc<Mutex<BTreeMap<(u64, Method), CallFault>>>;
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum CallFault {
     Delay(Duration),
-    /// Responds with `false`, as only a node of an earlier version does to some questions.
-    Denial,
     /// Responds as a node of version 0.4 does to the question for its stored format.
     Format4,
 }
@@ -72,7 +70,6 @@ impl CallHandler for NotingCalls {
         let fault = self.3.lock().get(&(self.0, call.method)).copied();
         match fault {
             Some(CallFault::Delay(time)) => tokio::time::sleep(time).await,
-            Some(CallFault::Denial) => return Reply::Ok(rmp_serde::to_vec(&false).unwrap().into()),
             Some(CallFault::Format4) => return Reply::Ok(rmp_serde::to_vec(&4).unwrap().into()),
             None => {}
         }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use zajil_actors::engine::dispatch::{CountPeople, GetStoredFormat, RecallBlocks, ReportEvents};
+use zajil_actors::engine::dispatch::{CountPeople, RecallBlocks, ReportEvents};
 use zajil_model::instance::Instance;
 use zajil_model::message::{Message, Purpose};
 use zajil_model::refusal::{Reason, Refusal};
@@ -223,41 +223,6 @@ async fn only_people_without_an_open_window_are_counted() {
     seconds(3).await;
 
     assert_eq!((business.contacted(), business.counted().await), (5, 2));
-}
-
-#[tokio::test(start_paused = true)]
-async fn no_block_is_granted_beside_a_node_of_version_0_4() {
-    let cluster = TestCluster::new(3).await;
-    (1..=3).for_each(|node| cluster.set_fault::<GetStoredFormat>(node, CallFault::Format4));
-    let mut business = Business::on(cluster, 10_000).await;
-    business.get_block(1).await;
-    business.cluster.take_calls::<CountPeople>();
-
-    business.send_messages(1, codes(0)[..1].to_vec()).await;
-    seconds(1).await;
-
-    assert_eq!(business.cluster.take_calls::<CountPeople>().len(), 1);
-}
-
-#[tokio::test(start_paused = true)]
-async fn blocks_wait_for_an_absent_node_of_unknown_version() {
-    let mut business = Business::with_limit(10_000).await;
-    business.cluster.kill(business.nodes[2]);
-    let mut requests = Vec::new();
-
-    for is_back in [false, true] {
-        if is_back {
-            business.cluster.start(business.nodes[2]).await;
-        }
-        seconds(20).await;
-        business.get_block(1).await;
-        business.cluster.take_calls::<CountPeople>();
-        business.send_messages(1, codes(0)[..1].to_vec()).await;
-        seconds(1).await;
-        requests.push(business.cluster.take_calls::<CountPeople>().len());
-    }
-
-    assert_eq!(requests, [1, 0]);
 }
 
 #[tokio::test(start_paused = true)]

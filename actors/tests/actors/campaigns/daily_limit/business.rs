@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use zajil_actors::engine::Engine;
-use zajil_actors::engine::dispatch::{CountPeople, HaveSharesEnded, ReportEvents};
+use zajil_actors::engine::dispatch::{CountPeople, ReportEvents};
 use zajil_model::batch::BatchCommand;
 use zajil_model::id::AccountId;
 use zajil_model::instance::Instance;
@@ -206,26 +206,6 @@ async fn new_count_includes_people_that_numbers_have_counted() {
     seconds(10).await;
 
     assert_eq!(people(&world.whatsapp), 150);
-}
-
-#[tokio::test(start_paused = true)]
-async fn count_waits_for_a_node_that_still_uses_shares() {
-    let mut cluster = TestCluster::new(2).await;
-    let account = cluster.account().await;
-    let numbers = numbers(cluster.engine(1), account, 0..5, 10.0).await;
-    let behind = 3 - cluster.owner_of(account.shard());
-    cluster.set_fault::<HaveSharesEnded>(behind, CallFault::Denial);
-    state_limit(cluster.engine(1), &numbers, 250).await;
-    for (hundred, number) in numbers.iter().enumerate() {
-        cluster.send(1, number, codes(hundred)).await.unwrap();
-    }
-    seconds(10).await;
-    assert_eq!(people(&cluster.whatsapp), 0);
-
-    cluster.set_fault::<HaveSharesEnded>(behind, CallFault::Delay(Duration::ZERO));
-    seconds(40).await;
-
-    assert_eq!(people(&cluster.whatsapp), 250);
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,11 +1,13 @@
-//! Nodes take the places of the same people at the same time, also during an upgrade from 0.4.
+//! Nodes take the places of the same people at the same time. The pages of version 0.4 count too.
 
-use zajil_actors::engine::dispatch::{ChangePlaces, GetStoredFormat};
+use sha2::{Digest as _, Sha256};
+use zajil_actors::engine::dispatch::ChangePlaces;
+use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::instance::Instance;
+use zajil_storage::{RowKey, RowWrite};
 
 use super::*;
-use crate::support::test_cluster::CallFault;
 
 const PEOPLE: usize = 100;
 
@@ -30,6 +32,24 @@ async fn send_offers(cluster: &mut TestCluster, numbers: &[Arc<Instance>]) {
         cluster.send(owner, number, offers.collect()).await.unwrap();
     }
     seconds(20).await;
+}
+
+/// Gives each person two places, in pages as version 0.4 stores them.
+async fn store_pages(cluster: &TestCluster, account: AccountId) {
+    for n in 0..PEOPLE {
+        let person: Address = format!("+9665000000{n:02}").parse().unwrap();
+        let hash = &Sha256::digest(person.opt_out_key().sort_key())[..8];
+        let at = cluster.clock.now().as_micros().to_be_bytes();
+        let place = |message: u64| [hash, &message.to_be_bytes(), &at].concat();
+        let partition = [
+            &b"places"[..],
+            &account.get().to_be_bytes(),
+            &[0, hash[5] % 16],
+        ];
+        let key = RowKey::new(Table::People, partition.concat(), &hash[6..]);
+        let page = RowWrite::put(key, [place(1), place(2)].concat());
+        cluster.store.write(vec![page]).await.unwrap();
+    }
 }
 
 async fn count_pages(cluster: &TestCluster, account: AccountId) -> usize {
@@ -66,21 +86,14 @@ async fn nodes_in_lockstep_fill_the_cap_exactly() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn pages_count_through_an_upgrade_and_are_then_deleted() {
+async fn pages_of_0_4_count_and_are_then_deleted() {
     let mut cluster = TestCluster::new(3).await;
-    let set_version = |cluster: &TestCluster, fault| {
-        (1..=3).for_each(|node| cluster.set_fault::<GetStoredFormat>(node, fault));
-    };
-    set_version(&cluster, CallFault::Format4);
     let (account, numbers) = set_up(&cluster, "3/7d").await;
-    send_offers(&mut cluster, &numbers[..2]).await;
-    let pages = count_pages(&cluster, account).await;
-    assert!(pages > PEOPLE - 5, "{pages}");
+    store_pages(&cluster, account).await;
 
-    set_version(&cluster, CallFault::Delay(Duration::ZERO));
     send_offers(&mut cluster, &numbers).await;
 
-    assert_eq!(received(&cluster.whatsapp), [(3, PEOPLE)]);
+    assert_eq!(received(&cluster.whatsapp), [(1, PEOPLE)]);
     let (owner, mut left) = (
         cluster.engine(cluster.owner_of(account.shard())),
         Vec::new(),
@@ -91,5 +104,5 @@ async fn pages_count_through_an_upgrade_and_are_then_deleted() {
         swept.await.unwrap();
         left.push(count_pages(&cluster, account).await);
     }
-    assert_eq!(left, [pages, 0]);
+    assert_eq!(left, [PEOPLE, 0]);
 }

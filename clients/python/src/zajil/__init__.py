@@ -12,4 +12,4 @@ from zajil.webhooks import WebhookEvent as WebhookEvent
 from zajil.webhooks import verify_event as verify_event
 from zajil.webhooks import verify_webhook as verify_webhook
 
-__version__ = "0.5.0"
+__version__ = "0.6.0"

@@ -13,12 +13,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use tokio::sync::Semaphore;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::TransportKind;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Mono;
+use zajil_tasks::join_all;
 use zajil_transport::{Callback, TransportEvent, TransportFactory};
 
 use crate::accept::Acceptor;

@@ -138,7 +138,7 @@ impl Devices {
         let turn =
             |(id, slot): (&InstanceId, &Slot)| slot.last_turn.clone().filter(|_| of(id.shard()));
         let turns: Vec<_> = self.slots.lock().iter().filter_map(turn).collect();
-        let ended = futures_util::future::join_all(turns.iter().map(CancellationToken::cancelled));
+        let ended = zajil_tasks::join_all(turns.iter().map(CancellationToken::cancelled));
         if tokio::time::timeout(LAST_WRITE_TIMEOUT, ended)
             .await
             .is_err()

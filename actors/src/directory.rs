@@ -4,12 +4,12 @@
 
 use std::sync::Arc;
 
-use tokio_util::task::TaskTracker;
 use zajil_model::id::{AccountId, InstanceId, Shard, TemplateId};
 use zajil_model::opt_out::keyword::OfferedKeywords;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::{RowStore, StoreError};
+use zajil_tasks::Tasks;
 
 use crate::channel::Channels;
 use crate::rows::{TypedRow, UpdateError};
@@ -121,7 +121,7 @@ struct DirectoryInner {
     store: Arc<dyn RowStore>,
     clock: Arc<dyn Clock>,
     ids: IdGenerator,
-    tracker: TaskTracker,
+    tracker: Tasks,
     channels: Channels,
     /// `None` on a single node, whose log has the feed of all shards.
     feeds: Option<Arc<dyn InstanceFeeds>>,
@@ -141,7 +141,7 @@ impl Directory {
         store: Arc<dyn RowStore>,
         clock: Arc<dyn Clock>,
         ids: IdGenerator,
-        tracker: TaskTracker,
+        tracker: Tasks,
         channels: Channels,
         feeds: Option<Arc<dyn InstanceFeeds>>,
     ) -> Self {

@@ -146,7 +146,7 @@ impl Engine {
     }
 
     /// Tasks for which a drain waits.
-    pub fn tasks(&self) -> &tokio_util::task::TaskTracker {
+    pub fn tasks(&self) -> &zajil_tasks::Tasks {
         &self.0.node.tasks
     }
 

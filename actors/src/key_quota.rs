@@ -4,24 +4,23 @@
 //! (`zajil_model::quota`). After a crash, the whole reservation counts as used, so a key never gets
 //! more requests than its limit. Only requests that need a new reservation wait for the actor.
 
-use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use ractor::ActorRef;
+use serde::{Deserialize, Serialize};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
-use tokio_util::task::TaskTracker;
 use zajil_model::id::{KeyId, Shard};
 pub use zajil_model::quota::Quota;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_storage::{RowStore, StoreError};
+use zajil_tasks::Tasks;
 
 use crate::runtime::cache::Cache;
 use crate::runtime::owned_actors::OwnedActors;
-use crate::runtime::shard_router::CarriesProblem;
-use crate::runtime::shard_router::ShardRouter;
+use crate::runtime::shard_router::{CarriesProblem, ShardRouter};
 use actor::{QuotaCounter, QuotaMsg};
 use kind::QuotaKind;
 
@@ -103,7 +102,7 @@ impl KeyQuotas {
     pub fn start(
         store: Arc<dyn RowStore>,
         clock: Arc<dyn Clock>,
-        tracker: TaskTracker,
+        tracker: Tasks,
         shard_router: ShardRouter,
     ) -> Self {
         let ports = actor::QuotaPorts {

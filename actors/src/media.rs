@@ -15,7 +15,6 @@ use std::time::Duration;
 
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use zajil_cluster::Ownership;
 use zajil_egress::Egress;
 use zajil_model::id::{InstanceId, MediaId};
@@ -23,6 +22,7 @@ use zajil_model::message::MediaFile;
 use zajil_model::problem::Problem;
 use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::{RowStore, StoreError};
+use zajil_tasks::Tasks;
 use zajil_transport::Unfit;
 
 use crate::directory::Directory;
@@ -115,7 +115,7 @@ pub struct MediaPorts {
     pub directory: Directory,
     pub ownership: Ownership,
     pub duties: Duties,
-    pub tasks: TaskTracker,
+    pub tasks: Tasks,
     /// Cancelled when the node stops.
     pub stop: CancellationToken,
 }

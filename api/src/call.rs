@@ -70,23 +70,43 @@ pub(crate) struct Context<C = Caller> {
 }
 
 impl<R: Route, C> Call<R, C> {
-    /// Checks the access to the route, parses the path and the query, and receives a JSON body.
-    pub(crate) async fn open<S>(request: Request, state: S) -> Answer<Self>
+    /// Parses the path and the query. The result makes the call once its body has been received.
+    pub(crate) fn parse(
+        segments: &[String],
+        head: &Parts,
+    ) -> Answer<impl FnOnce(Context<C>) -> Self + Send + use<R, C>> {
+        let Some(id) = R::Id::from_path(segments) else {
+            return Err(ApiError::NOT_FOUND);
+        };
+        let query = read_query(head)?;
+        Ok(|context| Self { id, query, context })
+    }
+}
+
+impl<C> Context<C> {
+    /// Checks the access to the route, lets `parse` read the parameters of the path and the head,
+    /// and receives a JSON body.
+    pub(crate) async fn open<S, Parsed>(
+        route: &'static RouteInfo,
+        request: Request,
+        state: S,
+        parse: impl FnOnce(&[String], &Parts) -> Answer<Parsed>,
+    ) -> Answer<(Self, Parsed)>
     where
         C: Admitted<S>,
     {
         let (mut head, body) = request.into_parts();
-        let caller = C::admit(state, R::INFO, &mut head).await?;
-        let id = R::Id::from_path(&path_segments(R::INFO, &mut head).await);
-        let (id, query) = (id.ok_or(ApiError::NOT_FOUND)?, read_query(&head)?);
-        let context = Context {
-            body: RequestBody::receive(&caller, &head, body, R::INFO.body).await,
-            success: Mutex::new(Success::of(R::INFO)),
-            route: R::INFO,
+        let caller = C::admit(state, route, &mut head).await?;
+        let segments = path_segments(route, &mut head).await;
+        let parsed = parse(&segments, &head)?;
+        let context = Self {
+            body: RequestBody::receive(&caller, &head, body, route.body).await,
+            success: Mutex::new(Success::of(route)),
+            route,
             caller,
             head,
         };
-        Ok(Self { id, query, context })
+        Ok((context, parsed))
     }
 }
 

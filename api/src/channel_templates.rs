@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use futures_util::future::try_join_all;
 use zajil_contract::causes::Cause;
 use zajil_contract::channel_templates::{
     ListChannelTemplates, ListedChannelTemplate, SyncChannelTemplates,
@@ -12,6 +11,7 @@ use zajil_model::channel_template::{ChannelTemplate, TemplateSlots};
 use zajil_model::instance::Instance;
 use zajil_model::opt_out::button::ButtonRules;
 use zajil_model::problem::Problem;
+use zajil_tasks::try_join_all;
 
 use crate::call::Call;
 use crate::error::Answer;

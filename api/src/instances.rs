@@ -68,7 +68,7 @@ async fn list_instances(call: &Call<ListInstances>) -> Answer<Vec<InstanceSummar
     let statuses = instances
         .iter()
         .map(|instance| call.instances().session_status(instance));
-    let statuses = futures_util::future::join_all(statuses).await;
+    let statuses = zajil_tasks::join_all(statuses).await;
     let warned = call.directory().warned_instances(call.account).await?;
     let warned = |id| warned.get(&id).map_or(&[][..], Vec::as_slice);
     let listed = instances.iter().zip(&statuses);

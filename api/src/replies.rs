@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use futures_util::future::try_join_all;
 use zajil_actors::batch::BatchError;
 use zajil_actors::inbound::InboundRecord;
 use zajil_actors::replies::{self, Conversation, ReplyQuery, WaitingReplies};
@@ -17,6 +16,7 @@ use zajil_contract::words::ReplyState;
 use zajil_model::address::Address;
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::message::Purpose;
+use zajil_tasks::try_join_all;
 
 use crate::auth::Caller;
 use crate::call::{Call, Reply};

@@ -10,14 +10,21 @@ use axum::extract::Request;
 use axum::handler::Handler;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, on};
+use http::request::Parts;
 use zajil_contract::route::{Route, RouteInfo};
 
 use crate::auth::Admitted;
-use crate::call::{Call, IntoReply};
+use crate::call::{Call, Context, IntoReply};
 use crate::error::{Answer, ApiError};
 use crate::state::ApiState;
 
 type Responding = Pin<Box<dyn Future<Output = Response> + Send>>;
+
+/// Parses the parameters of a path, and the head of a request.
+type Prepare<C> = dyn Fn(&[String], &Parts) -> Answer<Prepared<C>> + Send + Sync;
+
+/// A handler with the parsed path and query of a request.
+type Prepared<C> = Box<dyn FnOnce(Context<C>) -> Responding + Send>;
 
 /// The routes of one listener, whose handlers get the state `S`.
 pub(crate) struct Router<S = ApiState> {
@@ -61,19 +68,37 @@ impl<S: Clone + Send + Sync + 'static> Router<S> {
         H: for<'c> RouteHandler<&'c Call<R, C>, Result = Answer<Data>>,
         H: Copy + Send + Sync + 'static,
     {
+        let prepare = move |segments: &[String], head: &Parts| -> Answer<Prepared<C>> {
+            let into_call = Call::<R, C>::parse(segments, head)?;
+            Ok(Box::new(move |context| {
+                let call = into_call(context);
+                Box::pin(async move {
+                    match handler(&call).await {
+                        Ok(data) => data.into_reply(&call).into_response(),
+                        Err(error) => error.into_response(),
+                    }
+                })
+            }))
+        };
+        self.add(R::INFO, Arc::new(prepare))
+    }
+
+    /// Has what the handlers of all routes share, so that it is not compiled for each of them.
+    fn add<C: Admitted<S>>(
+        &mut self,
+        route: &'static RouteInfo,
+        prepare: Arc<Prepare<C>>,
+    ) -> &mut Self {
         let respond = move |request: Request, state: S| -> Responding {
+            let prepare = Arc::clone(&prepare);
             Box::pin(async move {
-                let call = match Call::<R, C>::open(request, state).await {
-                    Ok(call) => call,
-                    Err(error) => return error.into_response(),
-                };
-                match handler(&call).await {
-                    Ok(data) => data.into_reply(&call).into_response(),
+                match Context::open(route, request, state, &*prepare).await {
+                    Ok((context, handle)) => handle(context).await,
                     Err(error) => error.into_response(),
                 }
             })
         };
-        self.handlers.push((R::INFO, AnyHandler(Arc::new(respond))));
+        self.handlers.push((route, AnyHandler(Arc::new(respond))));
         self
     }
 

@@ -18,8 +18,8 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{sleep, timeout};
-use tokio_util::task::TaskTracker;
 use tower::Service;
+use zajil_tasks::Tasks;
 use zajil_transport::polling::PollingThreads;
 
 use crate::config::ServerLimits;
@@ -119,7 +119,7 @@ struct Connections<S> {
     slots: Arc<Semaphore>,
     refusing: Arc<Semaphore>,
     metrics: ConnectionMetrics,
-    tasks: TaskTracker,
+    tasks: Tasks,
     open: Arc<AtomicUsize>,
     phase: watch::Sender<ShutdownPhase>,
 }
@@ -139,7 +139,7 @@ where
             slots: Arc::new(Semaphore::new(max_connections)),
             refusing: Arc::new(Semaphore::new(MAX_REFUSING)),
             metrics: ConnectionMetrics::new(),
-            tasks: TaskTracker::new(),
+            tasks: Tasks::new(),
             open: Arc::default(),
             phase: watch::Sender::new(ShutdownPhase::Serving),
         }

@@ -20,8 +20,8 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsConnector;
 use tokio_util::either::Either;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use zajil_graph_simulator::credentials::ACCESS_TOKEN;
+use zajil_tasks::Tasks;
 
 use crate::tls::TlsFront;
 
@@ -32,7 +32,7 @@ pub(crate) struct Client {
     address: SocketAddr,
     tls: Option<TlsConnector>,
     idle: Mutex<Vec<SendRequest<Full<Bytes>>>>,
-    connections: TaskTracker,
+    connections: Tasks,
 }
 
 impl Client {
@@ -41,7 +41,7 @@ impl Client {
             address,
             tls: None,
             idle: Mutex::default(),
-            connections: TaskTracker::new(),
+            connections: Tasks::new(),
         }
     }
 
@@ -117,7 +117,7 @@ impl Server {
         let answer = Arc::new(answer);
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let address = listener.local_addr()?;
-        let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
+        let (stop, tasks) = (CancellationToken::new(), Tasks::new());
         let stopped = stop.clone();
         tasks.clone().spawn(async move {
             let accepting = async {

@@ -6,10 +6,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use futures_util::future::join_all;
 use http::Method;
 use serde_json::{Value, json};
 use zajil_model::batch::MAX_INSTANCES;
+use zajil_tasks::join_all;
 use zajil_tests::http::RequestOptions;
 use zajil_tests::load::phone_number;
 use zajil_tests::node::NodeOptions;

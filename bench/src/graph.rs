@@ -247,7 +247,7 @@ pub(crate) fn number(n: usize) -> String {
 
 #[cfg(test)]
 mod tests {
-    use tokio_util::task::TaskTracker;
+    use zajil_tasks::Tasks;
     use zajil_tests::wait::{seconds, until};
 
     use super::*;
@@ -264,7 +264,7 @@ mod tests {
         let server = GraphServer::bind(plan.config(), Arc::new(SystemClock::new())).await;
         let server = server.unwrap();
         let client = Client::new(server.address());
-        let (tasks, stop) = (TaskTracker::new(), CancellationToken::new());
+        let (tasks, stop) = (Tasks::new(), CancellationToken::new());
         let _stop_at_end = stop.clone().drop_guard();
         tasks.spawn(server.serve(stop));
 

@@ -10,10 +10,10 @@ use std::time::Instant;
 
 use async_trait::async_trait;
 use parking_lot::{Mutex, RwLock};
-use tokio_util::task::TaskTracker;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::time::Clock;
+use zajil_tasks::Tasks;
 use zajil_transport::sink::TryPushError;
 use zajil_transport::{
     Capabilities, EventSink, OpenError, Outbound, SessionEvent, StopMode, Transport,
@@ -85,11 +85,11 @@ impl SubmitLog {
 pub(crate) struct InstantTransports {
     submit_log: Arc<SubmitLog>,
     clock: Arc<dyn Clock>,
-    tasks: TaskTracker,
+    tasks: Tasks,
 }
 
 impl InstantTransports {
-    pub(crate) fn new(clock: Arc<dyn Clock>, tasks: TaskTracker) -> Self {
+    pub(crate) fn new(clock: Arc<dyn Clock>, tasks: Tasks) -> Self {
         Self {
             submit_log: Arc::new(SubmitLog::new()),
             clock,
@@ -135,7 +135,7 @@ struct InstantTransport {
     log: InstanceLog,
     submit_log: Arc<SubmitLog>,
     clock: Arc<dyn Clock>,
-    tasks: TaskTracker,
+    tasks: Tasks,
     events: EventSink,
 }
 

@@ -12,7 +12,6 @@ use tokio::net::TcpListener;
 use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use zajil_actors::accept::{AcceptError, AcceptRequest};
 use zajil_actors::directory::{NewInstance, NewKey, Permission};
 use zajil_actors::engine::{Engine, EnginePorts};
@@ -30,6 +29,7 @@ use zajil_node::telemetry;
 use zajil_simulator::SimulatorFactory;
 use zajil_storage::embedded::{EmbeddedConfig, EmbeddedStore};
 use zajil_storage::{MemoryStore, Store, StoreError, Totals, TotalsFilter};
+use zajil_tasks::Tasks;
 use zajil_transport::TransportFactory;
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 
@@ -98,7 +98,7 @@ pub(crate) struct TestNode {
     pub(crate) instances: Vec<Arc<Instance>>,
     pub(crate) submit_log: Arc<SubmitLog>,
     test_transport: TestTransport,
-    tasks: TaskTracker,
+    tasks: Tasks,
     http_server: Option<HttpListener>,
 }
 
@@ -150,7 +150,7 @@ impl TestNode {
             StoreKind::Nothing => Arc::new(MemoryStore::discarding_appends()),
             StoreKind::Folder(dir) => Arc::new(open_embedded_store(dir, &clock)?),
         };
-        let tasks = TaskTracker::new();
+        let tasks = Tasks::new();
         let instant_transports = InstantTransports::new(clock.clone(), tasks.clone());
         let submit_log = instant_transports.submit_log();
         let transport: Arc<dyn TransportFactory> = match test_transport {

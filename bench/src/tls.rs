@@ -13,7 +13,7 @@ use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore, ServerConfig};
 use tokio_rustls::{TlsAcceptor, TlsConnector};
-use tokio_util::task::TaskTracker;
+use zajil_tasks::Tasks;
 
 /// A sender opens hundreds of connections at once when a campaign begins.
 const BACKLOG: u32 = 4_096;
@@ -37,7 +37,7 @@ impl TlsFront {
             .with_single_cert(vec![own.cert.der().clone()], key)?;
         let (acceptor, socket) = (TlsAcceptor::from(Arc::new(config)), TcpSocket::new_v4()?);
         socket.bind((Ipv4Addr::LOCALHOST, 0).into())?;
-        let (listener, tasks) = (socket.listen(BACKLOG)?, TaskTracker::new());
+        let (listener, tasks) = (socket.listen(BACKLOG)?, Tasks::new());
         let address = listener.local_addr()?;
         tasks.clone().spawn(async move {
             while let Ok((client, _)) = listener.accept().await {

@@ -140,7 +140,7 @@ fn one_thread() -> io::Result<Runtime> {
 
 /// Reads the next command in the child process. Returns `None` when the parent has ended.
 pub(crate) async fn next_command<T: DeserializeOwned>() -> Result<Option<T>> {
-    let line = tokio::task::spawn_blocking(|| {
+    let line = zajil_tasks::spawn_blocking(|| {
         let mut line = String::new();
         io::stdin().read_line(&mut line).map(|_| line)
     });

@@ -9,10 +9,10 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
-use tokio_util::task::TaskTracker;
 use zajil_model::id::{Epoch, SHARDS, Shard};
 use zajil_model::lease::{LeaseRow, NodeId};
 use zajil_model::time::Clock;
+use zajil_tasks::Tasks;
 
 use crate::drain::{self, DrainReport, RELEASE_TIME};
 use crate::incarnation;
@@ -91,7 +91,7 @@ impl Cluster {
     pub async fn start(
         ports: ClusterPorts,
         config: Config,
-        tasks: &TaskTracker,
+        tasks: &Tasks,
     ) -> Result<Self, ClusterError> {
         let cluster = Self::new(ports, config);
         let running = cluster.clone();

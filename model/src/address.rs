@@ -348,7 +348,7 @@ mod tests {
         let old = rmp_serde::to_vec(&phone).unwrap();
         assert_eq!(rmp_serde::to_vec(&Address::Phone(phone)).unwrap(), old);
         assert_eq!(
-            rmp_serde::from_slice::<Address>(&old).unwrap(),
+            zajil_msgpack::from_slice::<Address>(&old).unwrap(),
             Address::Phone(phone)
         );
     }
@@ -357,7 +357,10 @@ mod tests {
     fn user_id_survives_storage() {
         let address = Address::parse(ID).unwrap();
         let stored = rmp_serde::to_vec(&address).unwrap();
-        assert_eq!(rmp_serde::from_slice::<Address>(&stored).unwrap(), address);
+        assert_eq!(
+            zajil_msgpack::from_slice::<Address>(&stored).unwrap(),
+            address
+        );
         let json = serde_json::to_string(&address).unwrap();
         assert_eq!(serde_json::from_str::<Address>(&json).unwrap(), address);
     }

@@ -7,9 +7,7 @@ use std::sync::Arc;
 use anyhow::{Context, Result};
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
-use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use zajil_actors::engine::Engine;
 use zajil_api::{ApiConfig, ApiState, CallbackPath, OperatorToken, OpsState, ServerReport};
 use zajil_console::Console;
@@ -20,6 +18,7 @@ use zajil_storage::cql::Credentials;
 use zajil_storage::embedded::{EmbeddedConfig, EmbeddedStore};
 #[cfg(feature = "cluster")]
 use zajil_storage::{CqlConfig, CqlStore};
+use zajil_tasks::{SpawnBoxed as _, Task, Tasks};
 
 #[cfg(feature = "cluster")]
 use crate::config::ClusterStoreConfig;
@@ -93,7 +92,7 @@ where
     S: Store + 'static,
     E: Error + Send + Sync + 'static,
 {
-    let opened = runtime.spawn_blocking(open).await;
+    let opened = runtime.spawn_blocking_boxed(open).await;
     let opened = opened.context("opening the store panicked")?;
     Ok(Arc::new(opened.context("cannot open the store")?))
 }
@@ -140,7 +139,7 @@ impl BoundListeners {
         engine: &Engine,
         token: OperatorToken,
         process: &ProcessHooks,
-        tasks: &TaskTracker,
+        tasks: &Tasks,
     ) -> RunningListeners {
         let stop = CancellationToken::new();
         let api = ApiConfig {
@@ -197,7 +196,7 @@ async fn bind(address: SocketAddr, key: &str) -> Result<TcpListener> {
 
 #[derive(Debug)]
 pub struct RunningListeners {
-    servers: [JoinHandle<ServerReport>; 2],
+    servers: [Task<ServerReport>; 2],
     stop: CancellationToken,
     drain_requested: CancellationToken,
 }

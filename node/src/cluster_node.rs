@@ -11,9 +11,7 @@ use anyhow::{Context, Result, bail, ensure};
 use parking_lot::RwLock;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
-use zajil_actors::engine::Engine;
-use zajil_actors::engine::OwnerRequestServer;
+use zajil_actors::engine::{Engine, OwnerRequestServer};
 use zajil_actors::runtime::shard_router::{ClusterAccess, StoredOwnership};
 use zajil_cluster::config::gossip::GossipConfig;
 use zajil_cluster::link::{
@@ -28,6 +26,7 @@ use zajil_cluster::{
 use zajil_model::lease::{Incarnation, NodeId};
 use zajil_model::time::Clock;
 use zajil_storage::Store;
+use zajil_tasks::Tasks;
 
 use crate::config::ClusterStoreConfig;
 use crate::data_dir;
@@ -169,7 +168,7 @@ impl ClusterSetup {
         store: &Arc<dyn Store>,
         clock: &Arc<dyn Clock>,
         api: SocketAddr,
-        (process, tasks, stopping): (&ProcessHooks, &TaskTracker, &CancellationToken),
+        (process, tasks, stopping): (&ProcessHooks, &Tasks, &CancellationToken),
     ) -> Result<ClusterNode> {
         let settings = &self.settings;
         let link = self.reached_at(self.listener.local_addr()?);

@@ -10,7 +10,6 @@ use rand::SeedableRng;
 use rand::rngs::StdRng;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use zajil_cluster::Cluster;
 use zajil_cluster::config::gossip::GossipConfig;
 use zajil_cluster::link::PROTOCOLS;
@@ -18,6 +17,7 @@ use zajil_cluster::membership::gossip::{Gossip, GossipPorts};
 use zajil_cluster::membership::{Membership, MembershipView, Peer, PeerUpdate};
 use zajil_model::lease::{Incarnation, NodeId};
 use zajil_model::time::Clock;
+use zajil_tasks::Tasks;
 
 /// Interval between checks for a new incarnation. Also the delay before a failed start is retried.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -99,7 +99,7 @@ impl GossipService {
         if let Some(previous) = previous {
             previous.stop().await;
         }
-        let tasks = TaskTracker::new();
+        let tasks = Tasks::new();
         let ports = GossipPorts {
             clock: clock.clone(),
             random: StdRng::from_os_rng(),

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use zajil_actors::engine::Engine;
 use zajil_actors::runtime::duties::{DutyError, Round};
 use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::Store;
+use zajil_tasks::Tasks;
 
 use crate::config::Config;
 use crate::telemetry;
@@ -63,7 +63,7 @@ pub fn start(
     engine: &Engine,
     store: &Arc<dyn Store>,
     clock: &Arc<dyn Clock>,
-    tasks: &TaskTracker,
+    tasks: &Tasks,
     stopping: &CancellationToken,
 ) {
     let duties = engine.duties().running_in(tasks.clone(), stopping.clone());

@@ -8,9 +8,7 @@ use anyhow::{Context, Result};
 use tokio::runtime::Handle;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
-use zajil_actors::engine::DrainReport;
-use zajil_actors::engine::{Engine, EnginePorts};
+use zajil_actors::engine::{DrainReport, Engine, EnginePorts};
 use zajil_actors::media::MediaSettings;
 use zajil_actors::runtime::shard_router::ClusterAccess;
 use zajil_api::{LogFilter, MetricsRecorder, OperatorToken};
@@ -20,6 +18,7 @@ use zajil_model::time::{Clock, Mono};
 use zajil_simulator::SimulatorFactory;
 use zajil_storage::Store;
 use zajil_storage::embedded::EmbeddedConfig;
+use zajil_tasks::Tasks;
 use zajil_transport::polling::PollingThreads;
 
 use crate::assembly::{self, BoundListeners, ListenAddresses, RunningListeners};
@@ -118,7 +117,7 @@ pub struct Node {
     config: Config,
     /// `None` for a single node.
     cluster: Option<ClusterNode>,
-    tasks: TaskTracker,
+    tasks: Tasks,
     stopping: CancellationToken,
 }
 
@@ -138,7 +137,7 @@ impl Node {
     pub async fn start_in(config: Config, process: ProcessHooks) -> Result<Self> {
         left_out::check_settings(&config)?;
         let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
-        let tasks = TaskTracker::new();
+        let tasks = Tasks::new();
         let stopping = CancellationToken::new();
         // Bind first, to report a used port before a store is opened and replayed.
         let bound = BoundListeners::bind(&config).await?;
@@ -336,7 +335,7 @@ async fn start_engine(
     config: &Config,
     store: &Arc<dyn Store>,
     clock: &Arc<dyn Clock>,
-    tasks: &TaskTracker,
+    tasks: &Tasks,
     cluster_access: ClusterAccess,
     egress: Egress,
     process: &ProcessHooks,

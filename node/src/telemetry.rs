@@ -19,6 +19,8 @@ use zajil_model::time::Timestamp;
 use crate::config::schema::ValueKind;
 use crate::config::{LogConfig, LogFormat};
 
+mod process;
+
 /// Set by `build.rs`; `unknown` outside git and in debug builds.
 const COMMIT: &str = env!("ZAJIL_COMMIT");
 
@@ -111,7 +113,7 @@ pub fn start_metrics(
     zajil_storage::metrics::describe();
     zajil_transport::metrics::describe();
     zajil_cloud::metrics::describe();
-    metrics_process::Collector::default().describe();
+    process::describe(started_at);
     // Collect once now, so that the first scrape contains these values.
     collect_process();
     metrics::describe_gauge!(
@@ -130,7 +132,7 @@ pub fn start_metrics(
 
 /// Updates the gauges for memory, CPU and open files of this process.
 pub fn collect_process() {
-    metrics_process::Collector::default().collect();
+    process::collect();
     #[cfg(feature = "allocation-counts")]
     collect_allocations();
 }

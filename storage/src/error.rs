@@ -91,7 +91,7 @@ mod tests {
         };
         let sent = rmp_serde::to_vec_named(&error).unwrap();
 
-        let received: StoreError = rmp_serde::from_slice(&sent).unwrap();
+        let received: StoreError = zajil_msgpack::from_slice(&sent).unwrap();
 
         assert_eq!(received.to_string(), "cannot read a row: timeout");
     }

@@ -3,8 +3,8 @@
 use std::fmt;
 
 use async_trait::async_trait;
-use futures_util::future::try_join_all;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
+use zajil_tasks::try_join_all;
 
 use crate::{DiskPressure, Row, RowKey, RowWrite, StoreError, Table, WriteResult};
 

@@ -222,7 +222,7 @@ async fn acquire_lock() -> Result<File> {
         .write(true)
         .open(LOCK_FILE)
         .with_context(|| format!("cannot open {LOCK_FILE}"))?;
-    let waiting = tokio::task::spawn_blocking(move || file.lock().map(|()| file));
+    let waiting = zajil_tasks::spawn_blocking(move || file.lock().map(|()| file));
     waiting
         .await?
         .with_context(|| format!("cannot lock {LOCK_FILE}"))

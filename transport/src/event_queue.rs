@@ -7,7 +7,7 @@ use std::mem;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use tokio_util::task::TaskTracker;
+use zajil_tasks::Tasks;
 
 use crate::metrics::TransportMetrics;
 use crate::{EventSink, TransportEvent, TryPushError};
@@ -19,7 +19,7 @@ const WAITING_LIMIT: usize = 16_384;
 #[derive(Debug)]
 pub struct EventQueue {
     sink: EventSink,
-    tasks: TaskTracker,
+    tasks: Tasks,
     metrics: TransportMetrics,
     pending: Mutex<PendingEvents>,
 }
@@ -32,7 +32,7 @@ struct PendingEvents {
 }
 
 impl EventQueue {
-    pub fn new(sink: EventSink, tasks: TaskTracker, metrics: TransportMetrics) -> Self {
+    pub fn new(sink: EventSink, tasks: Tasks, metrics: TransportMetrics) -> Self {
         Self {
             sink,
             tasks,

@@ -19,7 +19,7 @@ use tokio::runtime::Handle;
 use tokio::sync::Notify;
 use tokio::task::yield_now;
 use tokio::time::Instant;
-use tokio_util::task::TaskTracker;
+use zajil_tasks::{SpawnBoxed as _, Tasks};
 
 /// Longest time for which a packet waits. A callback waits ten times as long for its append.
 const TICK: Duration = Duration::from_millis(5);
@@ -80,7 +80,7 @@ impl PollingThreads {
         let threads = Arc::new(Threads { all, in_use });
         for (index, thread) in threads.all.iter().enumerate() {
             // Outside of any task tracker, because this task ends only with its runtime.
-            thread.runtime.spawn(Arc::clone(&threads).run(index));
+            thread.runtime.spawn_boxed(Arc::clone(&threads).run(index));
         }
         Self(threads)
     }
@@ -96,7 +96,7 @@ impl PollingThreads {
     pub fn spawn(
         &self,
         thread: ThreadIndex,
-        tasks: &TaskTracker,
+        tasks: &Tasks,
         task: impl Future<Output = ()> + Send + 'static,
     ) {
         let thread = &self.0.all[thread.0];

@@ -200,7 +200,7 @@ impl SecretKeys {
         };
         let plain = cipher.decrypt(&XNonce::from(*nonce), payload);
         let plain = plain.map_err(|_| SecretsError::Damaged)?;
-        let secrets = rmp_serde::from_slice(&plain).map_err(|_| SecretsError::Damaged)?;
+        let secrets = zajil_msgpack::from_slice(&plain).map_err(|_| SecretsError::Damaged)?;
         Ok(Secrets(secrets))
     }
 }

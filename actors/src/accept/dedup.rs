@@ -6,8 +6,8 @@
 use std::sync::Arc;
 
 use tokio::sync::OnceCell;
-use tokio_util::task::TaskTracker;
 use zajil_model::id::RequestId;
+use zajil_tasks::Tasks;
 
 use crate::accept::AcceptError;
 use crate::runtime::cache::Cache;
@@ -33,7 +33,7 @@ impl RequestDedup {
     /// returns that result instead. The work continues if the caller stops waiting.
     pub(super) async fn once(
         &self,
-        tasks: &TaskTracker,
+        tasks: &Tasks,
         request: RequestId,
         work: impl Future<Output = DedupReply> + Send + 'static,
     ) -> DedupReply {

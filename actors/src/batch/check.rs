@@ -11,7 +11,6 @@ use std::time::Duration;
 use ractor::ActorRef;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
-use tokio_util::task::AbortOnDropHandle;
 use zajil_model::backoff::Backoff;
 use zajil_model::batch::BatchState;
 use zajil_model::batch::audience::{Audience, AudienceMode, SourceKind};
@@ -19,6 +18,7 @@ use zajil_model::batch::check::{Checked, CountedStart, TooManyPeople};
 use zajil_model::id::{AccountId, BatchId, Epoch};
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
+use zajil_tasks::AbortOnDrop;
 
 use super::actor::{BatchActor, BatchMsg};
 use super::job::BatchJob;
@@ -57,7 +57,7 @@ pub struct CheckProgress {
 pub(super) struct RunningCheck {
     /// The revision of the batch for which the check was begun.
     revision: u64,
-    task: AbortOnDropHandle<()>,
+    task: AbortOnDrop<()>,
 }
 
 struct Check {
@@ -165,7 +165,7 @@ impl BatchActor {
                 record,
             };
             let myself = myself.clone();
-            let task = AbortOnDropHandle::new(self.ports.tracker.spawn(async move {
+            let task = AbortOnDrop::new(self.ports.tracker.spawn(async move {
                 let checked = retry(AFTER_FAILURE, || Box::pin(check.attempt())).await;
                 // Ignore an error: if the actor has stopped, the next one checks again.
                 myself

@@ -1,10 +1,10 @@
 //! Finds out whether other messages leave too little of Meta's daily limit for a batch.
 
-use futures_util::future::try_join_all;
 use rustc_hash::FxHashSet;
 use zajil_model::batch::BatchState;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
+use zajil_tasks::try_join_all;
 
 use super::listing::CONCURRENT_READS;
 use super::{BatchError, BatchRecord, Batches, rate};

@@ -1,12 +1,12 @@
 //! Counts the messages of batches that have not started, because statistics must not show them as
 //! backlog.
 
-use futures_util::future::join_all;
 use rustc_hash::FxHashMap;
 use zajil_model::batch::BatchState;
 use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_model::lifecycle::Status;
 use zajil_storage::{StoreError, Totals, TotalsFilter};
+use zajil_tasks::join_all;
 
 use super::listing::CONCURRENT_READS;
 use super::{BatchRecord, Batches, store};

@@ -98,7 +98,7 @@ mod tests {
 
     fn read_by_04(problem: Problem) -> ErrorOf04 {
         let sent = Response::Err(problem.into()).encode();
-        rmp_serde::from_slice::<Result<(), ErrorOf04>>(&sent)
+        zajil_msgpack::from_slice::<Result<(), ErrorOf04>>(&sent)
             .unwrap()
             .unwrap_err()
     }

@@ -2,10 +2,10 @@
 
 use std::cmp::Reverse;
 
-use futures_util::future::join_all;
 use zajil_model::batch::{BatchState, Prominence};
 use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_storage::{StatusCounts, StoreError};
+use zajil_tasks::join_all;
 
 use super::record::Sender;
 use super::{BatchError, BatchRecord, Batches, store};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use zajil_tasks::join_all;
 
 use super::record::{BatchRecord, Sender};
 use super::{BatchPorts, BatchShared};

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use futures_util::future::join_all;
 use zajil_model::batch::BatchState;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
@@ -11,6 +10,7 @@ use zajil_model::time::Timestamp;
 use zajil_model::verdict::{MessageFacts, NumberFacts, Position, explain};
 use zajil_model::wait::WaitStatus;
 use zajil_storage::{StatusCounts, Totals};
+use zajil_tasks::join_all;
 
 use super::port::{PartContent, PartOutlook};
 use super::record::BatchRecord;

@@ -8,7 +8,6 @@
 
 use std::sync::Arc;
 
-use futures_util::future::join_all;
 use rustc_hash::FxHashMap;
 use tokio::sync::{Mutex, oneshot};
 use zajil_cluster::ShardLocation;
@@ -16,6 +15,7 @@ use zajil_model::address::Address;
 use zajil_model::id::{AccountId, BatchId, Epoch, InstanceId, MessageId, Shard};
 use zajil_model::message::Message;
 use zajil_storage::{Append, Entry, MessageQueries, StoreError};
+use zajil_tasks::join_all;
 
 use super::chunks::{chunk, groups};
 use super::record::BatchRecord;

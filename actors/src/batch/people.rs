@@ -2,13 +2,13 @@
 //! excludes.
 
 use rustc_hash::FxHashSet;
-use tokio_util::task::AbortOnDropHandle;
 use zajil_model::address::Address;
 use zajil_model::batch::audience::MAX_EXCLUDED;
 use zajil_model::id::AccountId;
 use zajil_model::message::Message;
 use zajil_model::problem;
 use zajil_storage::StoreError;
+use zajil_tasks::AbortOnDrop;
 
 use super::row_notes::hashes;
 use super::{BatchError, BatchRecord, Batches, UploadRow};
@@ -38,7 +38,7 @@ pub(super) struct TakenRows {
 /// for which the next request waits again.
 #[derive(Debug, Default)]
 pub(super) struct Excluded {
-    reading: Option<AbortOnDropHandle<Result<PersonSet, BatchError>>>,
+    reading: Option<AbortOnDrop<Result<PersonSet, BatchError>>>,
     is_read: bool,
     pub(super) people: PersonSet,
 }
@@ -92,7 +92,7 @@ impl Excluded {
         let reading = self.reading.get_or_insert_with(|| {
             let (reader, record) = (batches.clone(), record.clone());
             let read = async move { reader.excluded_people(&record).await };
-            AbortOnDropHandle::new(batches.0.ports.tracker.spawn(read))
+            AbortOnDrop::new(batches.0.ports.tracker.spawn(read))
         });
         let read = reading.await;
         self.reading = None;

@@ -1,7 +1,6 @@
 //! Counts the charges that a batch is expected to cause. Also pauses a batch, once, if the channel
 //! has changed the category of its template from utility to marketing, which costs more.
 
-use futures_util::future::try_join_all;
 use rustc_hash::FxHashMap;
 use zajil_model::batch::BatchState;
 use zajil_model::batch::auto_pause::PauseCause;
@@ -10,6 +9,7 @@ use zajil_model::message::Payload;
 use zajil_model::phone::Country;
 use zajil_model::results::{Charge, PriceCategory};
 use zajil_storage::MessageRecord;
+use zajil_tasks::try_join_all;
 
 use super::record::BatchRecord;
 use super::{BatchError, BatchPorts, Batches};

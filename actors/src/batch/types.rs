@@ -1,12 +1,8 @@
 //! Request, response and error types for batches.
 
-use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use zajil_model::problem::{self, ErrorCode, Problem, earlier};
-use zajil_model::refusal::{ChannelError, Failure};
-use zajil_model::wait::WaitStatus;
 
-use tokio_util::task::TaskTracker;
+use serde::{Deserialize, Serialize};
 use zajil_cluster::ShardLocation;
 use zajil_model::batch::audience::Audience;
 use zajil_model::batch::{BatchRules, CommandError, WrongState};
@@ -15,9 +11,13 @@ use zajil_model::id::{BatchId, Epoch, InstanceId, Shard};
 use zajil_model::instance::{Instance, PauseCause};
 use zajil_model::message::OnAmbiguous;
 use zajil_model::phone::Country;
+use zajil_model::problem::{self, ErrorCode, Problem, earlier};
+use zajil_model::refusal::{ChannelError, Failure};
 use zajil_model::results::ResultCounts;
 use zajil_model::time::{Clock, Timestamp};
+use zajil_model::wait::WaitStatus;
 use zajil_storage::{MessageLog, MessageQueries, RowStore, StatusCounts, StoreError};
+use zajil_tasks::Tasks;
 
 use super::port::BatchInstances;
 use super::record::{BatchRecord, BatchText, Duplicates, Progress};
@@ -29,8 +29,7 @@ use crate::metrics::AcceptedMetrics;
 use crate::opt_outs::OptOutList;
 use crate::runtime::Barrier;
 use crate::runtime::ids::{IdGenerator, ShardClocks};
-use crate::runtime::shard_router::CarriesProblem;
-use crate::runtime::shard_router::{OwnerError, ShardRouter};
+use crate::runtime::shard_router::{CarriesProblem, OwnerError, ShardRouter};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum BatchError {
@@ -252,7 +251,7 @@ pub struct BatchPorts {
     pub identity: Identity,
     pub instances: Arc<dyn BatchInstances>,
     pub shard_router: ShardRouter,
-    pub tracker: TaskTracker,
+    pub tracker: Tasks,
     pub accepted: AcceptedMetrics,
 }
 

@@ -10,10 +10,10 @@
 
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use zajil_model::instance::Instance;
+use zajil_tasks::join_all;
 use zajil_transport::{Notice, TransportEvent};
 
 use super::Callbacks;

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use zajil_model::first_contacts::block::BlockId;
 use zajil_model::lease::NodeId;
+use zajil_tasks::join_all;
 
 use super::change::{BlockChange, Change, CountPeople, LoadedCount};
 use super::holdings::RecallBlocks;

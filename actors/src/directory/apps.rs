@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use rustc_hash::FxHashSet;
 use serde::{Deserialize, Serialize};
-use tokio_util::task::TaskTracker;
 use zajil_model::id::AccountId;
 use zajil_model::instance::{Instance, TransportKind};
 use zajil_model::time::{Clock, Mono};
 use zajil_storage::StoreError;
+use zajil_tasks::Tasks;
 use zajil_transport::Verifier;
 
 use super::instances::INSTANCES;
@@ -76,7 +76,7 @@ pub(super) struct AppCache {
 }
 
 impl AppCache {
-    pub(super) fn new(clock: &Arc<dyn Clock>, tasks: &TaskTracker) -> Self {
+    pub(super) fn new(clock: &Arc<dyn Clock>, tasks: &Tasks) -> Self {
         Self {
             apps: ReadCache::new(CACHE_CAPACITY, Lifetime::SETTINGS, clock, tasks),
             unknown: Cache::new(CACHE_CAPACITY),

@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use tokio::sync::MutexGuard;
-use tokio_util::task::TaskTracker;
 use zajil_model::id::{AccountId, InstanceId, Shard};
 use zajil_model::instance::{DesiredSession, Instance, PhoneLink, SealedSecrets, TransportKind};
 use zajil_model::problem;
 use zajil_model::time::Clock;
 use zajil_storage::{RowKey, RowStore, RowWrite, StoreError, Table, WriteResult};
+use zajil_tasks::Tasks;
 use zajil_transport::{Secrets, SecretsError};
 
 use super::instance_count::InstanceCount;
@@ -83,7 +83,7 @@ pub(super) struct InstanceCache {
 }
 
 impl InstanceCache {
-    pub(super) fn new(lifetime: Lifetime, clock: &Arc<dyn Clock>, tasks: &TaskTracker) -> Self {
+    pub(super) fn new(lifetime: Lifetime, clock: &Arc<dyn Clock>, tasks: &Tasks) -> Self {
         Self {
             by_id: ReadCache::new(CACHE_CAPACITY, lifetime, clock, tasks),
             accounts: ReadCache::new(CACHE_CAPACITY, Lifetime::FOREVER, clock, tasks),

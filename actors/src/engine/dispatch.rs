@@ -110,7 +110,7 @@ async fn execute_as<Q: OwnerRequest>(engine: &Engine, body: &Bytes) -> Reply
 where
     Engine: AsRef<Q::Owner>,
 {
-    match rmp_serde::from_slice::<Q>(body) {
+    match zajil_msgpack::from_slice::<Q>(body) {
         Ok(request) => {
             let owner = <Engine as AsRef<Q::Owner>>::as_ref(engine);
             Reply::Ok(request.execute(owner).await.encode())

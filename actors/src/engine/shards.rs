@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use tokio_util::task::AbortOnDropHandle;
 use zajil_cluster::{ClosedShard, Handover, ShardError, ShardHost, ShardLocation};
 use zajil_model::id::{Epoch, Shard};
 use zajil_model::lease::NodeId;
+use zajil_tasks::AbortOnDrop;
 
 use super::Engine;
 use crate::runtime::duties;
@@ -65,7 +65,7 @@ impl ShardHost for EngineShards {
             .tasks
             .spawn(node.stop.clone().run_until_cancelled_owned(loading));
         // After a panic, each account is read when it is needed.
-        drop(AbortOnDropHandle::new(task).await);
+        drop(AbortOnDrop::new(task).await);
     }
 
     async fn open(

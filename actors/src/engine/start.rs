@@ -8,11 +8,11 @@ use rand::rngs::OsRng;
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, mpsc};
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use zajil_model::id::Shard;
 use zajil_model::wa_id::WaIdKey;
 use zajil_storage::transfer::wa_key_row_key;
 use zajil_storage::{Condition, MessageQueries, RowStore, RowWrite, StoreError, WriteResult};
+use zajil_tasks::Tasks;
 
 use super::features::Features;
 use super::{EnginePorts, StartError, tables};
@@ -194,7 +194,7 @@ impl Features {
 
 async fn create_context(ports: &EnginePorts, sending: Handle) -> Result<NodeContext, StartError> {
     let (store, clock) = (ports.store.clone(), ports.clock.clone());
-    let (tasks, opening) = (TaskTracker::new(), ports.cluster_access.opening());
+    let (tasks, opening) = (Tasks::new(), ports.cluster_access.opening());
     let shard_router = ShardRouter::new(ports.cluster_access.clone());
     let queries: Arc<dyn MessageQueries> = match opening {
         OpenMode::OnDemand => store.clone(),

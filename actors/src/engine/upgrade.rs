@@ -3,11 +3,11 @@
 //! This version and version 0.5 both read format 5, which older versions do not. A node joins only
 //! if no older node is running, so the engine can use format 5 from its first write.
 
-use futures_util::future::join_all;
 use zajil_cluster::OwnershipStoreError;
 use zajil_cluster::link::{HandshakeError, LinkError};
 use zajil_model::lease::NodeId;
 use zajil_storage::{StoreError, Table};
+use zajil_tasks::join_all;
 
 use super::Engine;
 use crate::rows::{Kept, Personal, TypedTable};

@@ -9,13 +9,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 use zajil_cluster::ShardLocation;
 use zajil_model::id::Shard;
 use zajil_model::lease::NodeId;
 use zajil_storage::{ChangePage, Cursor, FeedItem, FeedKey, FeedQuery, StoreError};
+use zajil_tasks::join_all;
 
 use super::Feed;
 use super::events::home_shard;

@@ -9,11 +9,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use futures_util::future::join_all;
 use zajil_model::id::{AccountId, Epoch, Shard};
 use zajil_model::lease::NodeId;
 use zajil_storage::transfer::FEED_SHARDS;
 use zajil_storage::{StoreError, Table};
+use zajil_tasks::join_all;
 
 use super::Feed;
 use super::events::home_shard;

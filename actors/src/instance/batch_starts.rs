@@ -1,11 +1,11 @@
 //! Since when the rows of batches have been due, to compute how long they have waited.
 
-use futures_util::future::join_all;
 use rustc_hash::FxHashMap;
 use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
 use zajil_storage::{QueueBacklog, RowStore};
+use zajil_tasks::join_all;
 
 use crate::batch::{PartPhase, PartState, part_state};
 

@@ -2,19 +2,17 @@
 
 use std::sync::Arc;
 
-use futures_util::future::join_all;
 use rustc_hash::{FxHashMap, FxHashSet};
 use zajil_model::id::InstanceId;
 use zajil_model::time::Timestamp;
 use zajil_storage::QueueBacklog;
+use zajil_tasks::join_all;
 
-use crate::instance::InstanceFigures;
-use crate::instance::Instances;
 use crate::instance::actor::InstanceMsg;
 use crate::instance::actor::handle::InstanceHandle;
-use crate::instance::call_actor;
 use crate::instance::gauges::has_due_messages;
 use crate::instance::totals::InstanceTotals;
+use crate::instance::{InstanceFigures, Instances, call_actor};
 
 /// Maximum number of queues whose oldest message is read for one scrape, because each needs a read
 /// of the store. The queues that may have waited longest come first.

@@ -21,7 +21,7 @@ impl Senders for Instances {
                 || call_actor(&handle, InstanceMsg::Barrier).await.is_some();
             (handle, confirmed)
         });
-        let replies = futures_util::future::join_all(calls).await;
+        let replies = zajil_tasks::join_all(calls).await;
         let mut missing = Vec::new();
         for (handle, _) in replies.into_iter().filter(|(_, confirmed)| !confirmed) {
             let id = handle.instance();

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use tokio::sync::oneshot;
 use zajil_cluster::Handover;
 use zajil_model::id::{Epoch, Shard};
+use zajil_tasks::join_all;
 
 use super::Instances;
 use super::actor::InstanceMsg;
@@ -124,7 +124,7 @@ impl Instances {
             return;
         }
         let context = &self.context;
-        match rmp_serde::from_slice::<Vec<InstanceHandover>>(&handover.state) {
+        match zajil_msgpack::from_slice::<Vec<InstanceHandover>>(&handover.state) {
             Ok(all) => {
                 let ids: Vec<_> = all.iter().map(|handed| handed.instance).collect();
                 context.handovers.insert(all, epoch, self.node.clock.mono());

@@ -5,7 +5,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
@@ -13,6 +12,7 @@ use zajil_model::barrier::Confirmations;
 use zajil_model::id::AccountId;
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::time::Timestamp;
+use zajil_tasks::join_all;
 
 use super::Instances;
 use crate::runtime::shard_router::owner_request;

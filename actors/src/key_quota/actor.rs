@@ -11,11 +11,11 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
-use tokio_util::task::TaskTracker;
 use zajil_model::id::KeyId;
 use zajil_model::quota::{QuotaDecision, QuotaReservation, QuotaWindow};
 use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::{RowStore, StoreError, Table, WriteResult};
+use zajil_tasks::Tasks;
 
 use super::{Quota, QuotaError, QuotaOperation, QuotaRequest};
 use crate::rows::{Kept, Personal, TypedRow, TypedTable, Version};
@@ -31,7 +31,7 @@ pub(crate) const RESERVATIONS: TypedTable<KeyId, (), QuotaReservation> = TypedTa
 pub(super) struct QuotaPorts {
     pub(super) store: Arc<dyn RowStore>,
     pub(super) clock: Arc<dyn Clock>,
-    pub(super) tracker: TaskTracker,
+    pub(super) tracker: Tasks,
 }
 
 /// Request count of one key. It never exceeds the durable reservation, so it does no harm if

@@ -1,13 +1,13 @@
 //! The caps that accounts have set. Every node keeps all of them in memory, so that a message of an
 //! account without one costs no read.
 
-use futures_util::future::join_all;
 use parking_lot::RwLock;
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 use zajil_model::id::AccountId;
 use zajil_model::marketing_cap::MarketingCap;
 use zajil_storage::{StoreError, Table};
+use zajil_tasks::join_all;
 
 use super::MarketingCaps;
 use crate::directory::DirectoryError;

@@ -44,7 +44,7 @@ impl Clock for TestClock {
 struct Fixture {
     store: Arc<dyn Store>,
     clock: Arc<TestClock>,
-    tasks: TaskTracker,
+    tasks: Tasks,
     library: MediaLibrary,
 }
 
@@ -62,7 +62,7 @@ impl Fixture {
         let store: Arc<dyn Store> = Arc::new(MemoryStore::new());
         let clock = Arc::new(TestClock(AtomicI64::new(1_800_000_000_000_000)));
         let shared: Arc<dyn Clock> = clock.clone();
-        let tasks = TaskTracker::new();
+        let tasks = Tasks::new();
         let clocks = ShardClocks::new(
             store.clone(),
             shared.clone(),

@@ -1,11 +1,11 @@
 //! Tells other nodes of requests, with or without a barrier.
 
-use futures_util::future::join_all;
 use zajil_model::address::Address;
 use zajil_model::barrier::{BarrierStatus, Confirmations};
 use zajil_model::id::AccountId;
 use zajil_model::lease::NodeId;
 use zajil_model::suppression::{Consent, OptOutRequest};
+use zajil_tasks::join_all;
 
 use crate::opt_outs::OptOuts;
 use crate::runtime::shard_router::{CONFIRM_TIMEOUT, OwnerError, owner_request};

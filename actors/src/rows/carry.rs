@@ -100,7 +100,7 @@ fn fields(value: Option<&[u8]>) -> Option<BTreeMap<&[u8], &[u8]>> {
     let count = rmp::decode::read_map_len(&mut rest).ok()?;
     let mut next = || {
         let from = rest;
-        IgnoredAny::deserialize(&mut rmp_serde::Deserializer::new(&mut rest)).ok()?;
+        zajil_msgpack::read::<IgnoredAny>(&mut rest).ok()?;
         Some(&from[..from.len() - rest.len()])
     };
     let fields = (0..count)

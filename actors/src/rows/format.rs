@@ -16,7 +16,7 @@ pub(crate) fn decode<T: DeserializeOwned>(
     what: &'static str,
     bytes: &[u8],
 ) -> Result<T, StoreError> {
-    rmp_serde::from_slice(bytes).map_err(|error| StoreError::corrupt(what, error))
+    zajil_msgpack::from_slice(bytes).map_err(|error| StoreError::corrupt(what, error))
 }
 
 pub(super) struct Format<V> {

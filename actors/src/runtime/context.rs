@@ -9,7 +9,6 @@ use rand::{Rng, RngCore, SeedableRng};
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use zajil_cluster::{Cluster, Ownership};
 use zajil_model::barrier::Confirmations;
 use zajil_model::id::{InstanceId, Shard};
@@ -18,6 +17,7 @@ use zajil_model::problem;
 use zajil_model::time::Clock;
 use zajil_model::wa_id::WaIdKey;
 use zajil_storage::{MessageQueries, Store, StoreError};
+use zajil_tasks::Tasks;
 
 use super::EngineError;
 use super::duties::Duties;
@@ -56,7 +56,7 @@ pub struct NodeContext {
     pub clocks: Arc<ShardClocks>,
     pub wa_key: WaIdKey,
     /// Background tasks, for which a drain waits.
-    pub tasks: TaskTracker,
+    pub tasks: Tasks,
     /// Has a permit for each of [`MAX_CHANGES`].
     pub(crate) changes: Arc<Semaphore>,
     /// Cancelled when the node stops, to end its background tasks.

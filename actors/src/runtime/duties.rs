@@ -12,12 +12,12 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use zajil_cluster::Ownership;
 use zajil_model::backoff::Backoff;
 use zajil_model::id::Shard;
 use zajil_model::time::Clock;
 use zajil_storage::RowStore;
+use zajil_tasks::Tasks;
 
 pub(crate) mod damaged;
 mod driver;
@@ -38,7 +38,7 @@ pub use report::DutyReport;
 #[derive(Clone, Debug)]
 pub struct Duties {
     shared: Arc<Shared>,
-    tasks: TaskTracker,
+    tasks: Tasks,
     stop: CancellationToken,
 }
 
@@ -67,7 +67,7 @@ impl Duties {
         store: Arc<dyn RowStore>,
         clock: Arc<dyn Clock>,
         ownership: Ownership,
-        tasks: TaskTracker,
+        tasks: Tasks,
         stop: CancellationToken,
     ) -> Self {
         let shared = Arc::new(Shared {
@@ -86,7 +86,7 @@ impl Duties {
     /// Returns a handle whose duties appear in the same list, but have another lifetime than the
     /// engine.
     #[must_use]
-    pub fn running_in(&self, tasks: TaskTracker, stop: CancellationToken) -> Self {
+    pub fn running_in(&self, tasks: Tasks, stop: CancellationToken) -> Self {
         Self {
             shared: Arc::clone(&self.shared),
             tasks,

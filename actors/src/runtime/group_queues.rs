@@ -11,8 +11,8 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use tokio::sync::oneshot;
-use tokio_util::task::TaskTracker;
 use zajil_model::problem;
+use zajil_tasks::Tasks;
 
 use super::EngineError;
 
@@ -113,7 +113,7 @@ where
     /// a group, and returns an answer for each.
     pub(crate) async fn submit<F>(
         self: &Arc<Self>,
-        tasks: &TaskTracker,
+        tasks: &Tasks,
         key: K,
         size: usize,
         request: Q,

@@ -14,13 +14,13 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use tokio_util::task::TaskTracker;
 use zajil_model::id::{
     BatchId, Epoch, MessageId, SHARDS, Shard, ShardClock, TICKS_PER_BUCKET, Tick,
 };
 use zajil_model::id_reservation::ReservationState;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_storage::{MessageLog, StoreError};
+use zajil_tasks::Tasks;
 
 pub(crate) mod generator;
 
@@ -78,7 +78,7 @@ impl ReservedIds {
 pub struct ShardClocks {
     store: Arc<dyn MessageLog>,
     clock: Arc<dyn Clock>,
-    tracker: TaskTracker,
+    tracker: Tasks,
     opening: OpenMode,
     slots: Box<[ClockSlot]>,
 }
@@ -101,7 +101,7 @@ impl ShardClocks {
     pub fn new(
         store: Arc<dyn MessageLog>,
         clock: Arc<dyn Clock>,
-        tracker: TaskTracker,
+        tracker: Tasks,
         opening: OpenMode,
     ) -> Arc<Self> {
         let slots = (0..SHARDS).map(|_| ClockSlot::default()).collect();

@@ -12,15 +12,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use parking_lot::RwLock;
 use ractor::{ActorCell, ActorId, ActorProcessingErr, SpawnErr};
 use rustc_hash::FxHashMap;
 use tokio::runtime::Handle;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use zajil_model::id::Shard;
+use zajil_tasks::{Tasks, join_all};
 
 mod kind;
 mod supervisor;
@@ -38,7 +37,7 @@ pub(crate) struct OwnedActors<K: ActorKind>(Arc<Registry<K>>);
 struct Registry<K: ActorKind> {
     runtime: Handle,
     kind: K,
-    tasks: TaskTracker,
+    tasks: Tasks,
     list: RwLock<List<K>>,
     /// Notified after each end of an actor.
     ended: Notify,
@@ -70,7 +69,7 @@ impl<K: ActorKind> Clone for OwnedActors<K> {
 
 impl<K: ActorKind> OwnedActors<K> {
     /// Must be called within the Tokio runtime.
-    pub(crate) fn start(kind: K, tasks: TaskTracker) -> Self {
+    pub(crate) fn start(kind: K, tasks: Tasks) -> Self {
         let actors = Self(Arc::new(Registry {
             runtime: kind.runtime(),
             kind,

@@ -10,9 +10,9 @@ use std::time::Duration;
 use futures_util::future::{BoxFuture, FutureExt as _, Shared, TryFutureExt as _, WeakShared};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
-use tokio_util::task::TaskTracker;
 use zajil_model::time::{Clock, Mono};
 use zajil_storage::StoreError;
+use zajil_tasks::Tasks;
 
 use super::cache::Cache;
 
@@ -53,7 +53,7 @@ pub struct ReadCache<K, V, E = StoreError> {
     slots: Arc<Cache<K, SharedSlot<V, E>>>,
     lifetime: Lifetime,
     clock: Arc<dyn Clock>,
-    tasks: TaskTracker,
+    tasks: Tasks,
     detached: Arc<Semaphore>,
 }
 
@@ -72,12 +72,7 @@ where
     V: Clone + Send + Sync + 'static,
     E: Clone + Send + Sync + 'static,
 {
-    pub fn new(
-        capacity: usize,
-        lifetime: Lifetime,
-        clock: &Arc<dyn Clock>,
-        tasks: &TaskTracker,
-    ) -> Self {
+    pub fn new(capacity: usize, lifetime: Lifetime, clock: &Arc<dyn Clock>, tasks: &Tasks) -> Self {
         Self {
             slots: Arc::new(Cache::new(capacity)),
             lifetime,

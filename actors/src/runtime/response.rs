@@ -1,16 +1,15 @@
 //! The bytes of a response between nodes, with the code of its problem.
 //!
-//! An error such as `Unavailable(reason)` has room for a sentence only, and nodes of 0.4 cannot
-//! read any other form. So the code of the problem follows the response as a second MessagePack
-//! value. A node of 0.4 stops reading after the first.
+//! An error such as `Unavailable(reason)` is sent as a sentence. The code of its problem follows the
+//! response as a second MessagePack value, which is where nodes of released versions expect it.
 
 use std::collections::BTreeMap;
-use std::io::Cursor;
 
 use bytes::Bytes;
-use serde::de::{DeserializeOwned, IgnoredAny};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use zajil_model::problem::{Problem, ProblemCode};
+use zajil_msgpack::DecodeError;
 use zajil_storage::StoreError;
 
 use super::EngineError;
@@ -33,13 +32,10 @@ pub trait OwnerResponse: CarriesProblem + Serialize + DeserializeOwned + Send {
         }
     }
 
-    fn decode(bytes: &[u8]) -> Result<Self, rmp_serde::decode::Error> {
-        let mut response: Self = rmp_serde::from_slice(bytes)?;
+    fn decode(mut bytes: &[u8]) -> Result<Self, DecodeError> {
+        let mut response: Self = zajil_msgpack::read(&mut bytes)?;
         if let Some(problem) = response.problem() {
-            let mut values = rmp_serde::Deserializer::new(Cursor::new(bytes));
-            IgnoredAny::deserialize(&mut values)?;
-            // A node of 0.4 sends no second value.
-            *problem = problem.with_code(ProblemCode::deserialize(&mut values).ok());
+            *problem = problem.with_code(zajil_msgpack::from_slice::<ProblemCode>(bytes).ok());
         }
         Ok(response)
     }

@@ -85,7 +85,7 @@ mod tests {
     fn reason_of_another_node_reaches_the_caller() {
         let sent = encode(&EngineError::Unavailable(problem::too_many_replies()));
 
-        let received: EngineError = rmp_serde::from_slice(&sent).unwrap();
+        let received: EngineError = zajil_msgpack::from_slice(&sent).unwrap();
 
         assert_eq!(
             received,

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 use serde::Serialize;
@@ -16,9 +17,12 @@ use zajil_cluster::link::{Call, Header, Link, LinkError, RequestOutcome};
 use zajil_cluster::{Ownership, ShardLocation};
 use zajil_model::id::Shard;
 use zajil_model::lease::NodeId;
+use zajil_tasks::boxed;
 
 use crate::runtime::ids::OpenMode;
+use exchange::{Exchange, Rules, TypedExchange};
 
+mod exchange;
 pub(crate) mod ownership_store;
 mod request;
 pub(crate) mod routed_store;
@@ -98,8 +102,8 @@ pub enum Routed<Q: OwnerRequest> {
 }
 
 /// Result of one attempt.
-enum CallOutcome<T> {
-    Answered(T),
+enum CallOutcome {
+    Answered,
     /// Nothing was done: retry, perhaps with another owner.
     Retry,
     /// The request may have been executed.
@@ -170,28 +174,42 @@ impl ShardRouter {
         request: Q,
         until: Instant,
     ) -> Result<Routed<Q>, OwnerError> {
-        let (mut encoded, mut lost_at) = (None, None);
+        if matches!(self.ownership().locate(shard), ShardLocation::Local(_)) {
+            return Ok(Routed::Local(request));
+        }
+        let mut exchange = TypedExchange::of(&request);
+        self.deliver(shard, &mut exchange, until).await?;
+        Ok(match exchange.response {
+            Some(response) => Routed::Remote(response),
+            None => Routed::Local(request),
+        })
+    }
+
+    /// Returns when the exchange has a response, or when this node has become the owner.
+    #[boxed]
+    async fn deliver(
+        &self,
+        shard: Shard,
+        exchange: &mut dyn Exchange,
+        until: Instant,
+    ) -> Result<(), OwnerError> {
+        let (rules, mut encoded, mut lost_at) = (exchange.rules(), None, None);
         loop {
             let location = self.ownership().locate(shard);
             if lost_at.is_some_and(|lost| lost != location) {
                 return Err(OwnerError::Unknown);
             }
             let outcome = match location {
-                ShardLocation::Local(_) => return Ok(Routed::Local(request)),
+                ShardLocation::Local(_) => return Ok(()),
                 ShardLocation::Remote(node, epoch) => {
-                    let body = encoded.get_or_insert_with(|| encode(&request)).clone();
+                    let body = encoded.get_or_insert_with(|| exchange.encode()).clone();
                     let header = Header {
                         shard: Some(shard),
                         epoch,
                     };
-                    let call = Call {
-                        header,
-                        method: Q::METHOD,
-                        traffic_class: Q::TRAFFIC.class_of(&body),
-                        body,
-                        timeout: until.saturating_duration_since(Instant::now()),
-                    };
-                    Box::pin(self.try_call::<Q>(shard, node, call)).await
+                    let timeout = until.saturating_duration_since(Instant::now());
+                    let call = rules.call(header, body, timeout);
+                    self.try_call(shard, node, call, exchange).await
                 }
                 ShardLocation::Moving | ShardLocation::Unowned => {
                     // Only the shard rows name the next owner.
@@ -200,9 +218,9 @@ impl ShardRouter {
                 }
             };
             match outcome {
-                CallOutcome::Answered(response) => return Ok(Routed::Remote(response)),
+                CallOutcome::Answered => return Ok(()),
                 CallOutcome::Retry => {}
-                CallOutcome::Unknown => match Q::RETRY {
+                CallOutcome::Unknown => match rules.retry {
                     RetryPolicy::Never => return Err(OwnerError::Unknown),
                     RetryPolicy::SameOwner => lost_at = Some(location),
                     RetryPolicy::Always => {}
@@ -226,6 +244,7 @@ impl ShardRouter {
     }
 
     /// Waits before a retry, at most until the owner changes. Returns whether there is time for it.
+    #[boxed]
     async fn pause(&self, shard: Shard, before: ShardLocation, until: Instant) -> bool {
         let turn = self.0.delay_seed.fetch_add(1, Ordering::Relaxed);
         let wait = CALL_RETRY_DELAY.mul_f64(SmallRng::seed_from_u64(turn).random_range(1.0..4.0));
@@ -237,21 +256,23 @@ impl ShardRouter {
     }
 
     /// Calls a node, and updates the known owner of the shard if the node refuses.
-    async fn try_call<Q: OwnerRequest>(
+    async fn try_call(
         &self,
         shard: Shard,
         node: NodeId,
         call: Call,
-    ) -> CallOutcome<Q::Response> {
+        exchange: &mut dyn Exchange,
+    ) -> CallOutcome {
         let Some(link) = &self.0.cluster_access.link else {
             return CallOutcome::Retry;
         };
+        let method = call.method;
         match link.call(node, call).await {
-            Ok(reply) => match Q::Response::decode(&reply) {
-                Ok(response) if Q::is_redirect(&response) => CallOutcome::Retry,
-                Ok(response) => CallOutcome::Answered(response),
+            Ok(reply) => match exchange.receive(&reply) {
+                Ok(true) => CallOutcome::Answered,
+                Ok(false) => CallOutcome::Retry,
                 Err(error) => {
-                    tracing::error!(node = node.0, method = %Q::METHOD, %error, "cannot decode the response of a node");
+                    tracing::error!(node = node.0, %method, %error, "cannot decode the response of a node");
                     CallOutcome::Unknown
                 }
             },
@@ -266,7 +287,7 @@ impl ShardRouter {
                 CallOutcome::Retry
             }
             Err(error) => {
-                tracing::debug!(node = node.0, method = %Q::METHOD, %error, "the response of a node was lost");
+                tracing::debug!(node = node.0, %method, %error, "the response of a node was lost");
                 CallOutcome::Unknown
             }
         }
@@ -291,26 +312,24 @@ impl ShardRouter {
     }
 
     /// Like [`Self::call_node`], but returns the encoded response, or the exact error.
-    pub(crate) async fn send<Q: OwnerRequest>(
+    pub(crate) fn send<Q: OwnerRequest>(
         &self,
         node: NodeId,
         request: &Q,
         timeout: Duration,
-    ) -> Result<Bytes, LinkError> {
+    ) -> BoxFuture<'_, Result<Bytes, LinkError>> {
+        let call = Rules::of::<Q>().call(Header::default(), encode(request), timeout);
+        self.send_call(node, call)
+    }
+
+    #[boxed]
+    async fn send_call(&self, node: NodeId, call: Call) -> Result<Bytes, LinkError> {
         let Some(link) = &self.0.cluster_access.link else {
             return Err(LinkError::Unreachable {
                 node,
                 reason: "this node is not part of a cluster".to_owned(),
                 outcome: RequestOutcome::NotExecuted,
             });
-        };
-        let body = encode(request);
-        let call = Call {
-            header: Header::default(),
-            method: Q::METHOD,
-            traffic_class: Q::TRAFFIC.class_of(&body),
-            body,
-            timeout,
         };
         link.call(node, call).await
     }

@@ -6,10 +6,10 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use tokio_util::task::TaskTracker;
 use zajil_model::lease::NodeState;
 use zajil_model::time::{Clock, Mono};
 use zajil_storage::Table;
+use zajil_tasks::Tasks;
 
 use super::EngineError;
 use super::context::NodeContext;
@@ -55,7 +55,7 @@ pub(crate) struct UpgradeCheck {
 }
 
 impl UpgradeCheck {
-    pub(crate) fn new(clock: &Arc<dyn Clock>, tasks: &TaskTracker) -> Self {
+    pub(crate) fn new(clock: &Arc<dyn Clock>, tasks: &Tasks) -> Self {
         Self {
             has_passed: ReadCache::new(1, Lifetime::SETTINGS, clock, tasks),
             awaits_absent_since: OnceLock::new(),

@@ -12,8 +12,8 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use zajil_model::time::{Clock, Mono};
+use zajil_tasks::Tasks;
 
 /// Target of a wake-up. Its actor may have stopped by then.
 pub trait Wake: Send + Sync {
@@ -71,7 +71,7 @@ const MAX_SLEEP: Duration = Duration::from_secs(1);
 const TICK: Duration = Duration::from_millis(1);
 
 impl Timer {
-    pub fn start(clock: Arc<dyn Clock>, tasks: &TaskTracker, stop: CancellationToken) -> Self {
+    pub fn start(clock: Arc<dyn Clock>, tasks: &Tasks, stop: CancellationToken) -> Self {
         let timer = Self {
             deadlines: Arc::default(),
             earlier: Arc::new(Notify::new()),

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 use zajil_model::lifecycle::Status;
+use zajil_tasks::join_all;
 use zajil_transport::TransportEvent;
 
 use crate::support::faulty_store::store_with_faults;

@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use crate::support::whatsapp::CALL_LIMIT;
-use crate::support::{World, fast_forward, opt_out, per_second, simulated, text};
 use zajil_actors::opt_outs::Suppression;
 use zajil_model::channel_template::{ChannelTemplate, TemplateCategory, TemplateStatus};
 use zajil_model::id::MessageId;
@@ -11,6 +9,9 @@ use zajil_model::lifecycle::Status;
 use zajil_model::message::{Message, Payload, Purpose, TemplateMessage};
 use zajil_model::suppression::OptOutScope;
 use zajil_transport::{ManagementError, TransportEvent};
+
+use crate::support::whatsapp::CALL_LIMIT;
+use crate::support::{World, fast_forward, opt_out, per_second, simulated, text};
 
 const ANNA: &str = "+966501234567";
 const OMAR: &str = "+966501234568";
@@ -324,7 +325,7 @@ async fn numbers_share_a_read_only_within_account_and_business() {
     let stored = instances
         .iter()
         .map(|instance| callbacks.store(instance, changed.to_vec()));
-    futures_util::future::try_join_all(stored).await.unwrap();
+    zajil_tasks::try_join_all(stored).await.unwrap();
 
     assert_eq!(world.whatsapp.files.template_reads(), 3);
     for instance in instances {

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use futures_util::future::join_all;
 use parking_lot::Mutex;
 use tokio::time::{sleep, timeout};
 use zajil_actors::directory::NewInstance;
@@ -15,6 +14,7 @@ use zajil_model::first_contacts::Budget;
 use zajil_model::instance::{PauseCause, TransportKind, TransportSettings};
 use zajil_model::lifecycle::Status;
 use zajil_model::time::Clock;
+use zajil_tasks::join_all;
 use zajil_transport::device::{Device, DeviceError, DeviceWrite, RowKind};
 use zajil_transport::{
     Capabilities, EventSink, OpenError, Transport, TransportFactory, TransportSpec,

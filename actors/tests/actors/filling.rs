@@ -8,10 +8,6 @@ mod interrupted;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::support::batches::{create_batch_on, new_batch, rows, send_request};
-use crate::support::faulty_store::store_with_faults;
-use crate::support::test_cluster::TestCluster;
-use crate::support::{per_second, text};
 use zajil_actors::batch::{BatchError, Progress, Upload};
 use zajil_actors::engine::Engine;
 use zajil_actors::engine::dispatch::AppendPartRows;
@@ -19,6 +15,11 @@ use zajil_model::id::{AccountId, BatchId};
 use zajil_model::instance::Instance;
 use zajil_model::lease::SEND_DURATION;
 use zajil_storage::{RowKey, RowWrite, Table};
+
+use crate::support::batches::{create_batch_on, new_batch, rows, send_request};
+use crate::support::faulty_store::store_with_faults;
+use crate::support::test_cluster::TestCluster;
+use crate::support::{per_second, text};
 
 #[tokio::test(start_paused = true)]
 async fn rows_are_not_confirmed_by_a_part_without_a_lease() {
@@ -184,7 +185,7 @@ async fn old_upload_does_not_overwrite_newer_progress() {
     let key = [b"progress".as_slice(), &id.get().to_be_bytes()].concat();
     let key = RowKey::new(Table::Batches, key, []);
     let stored = async || cluster.store.row(&key).await.unwrap().unwrap().value;
-    let mut progress: Progress = rmp_serde::from_slice(&stored().await).unwrap();
+    let mut progress: Progress = zajil_msgpack::from_slice(&stored().await).unwrap();
     progress.rows_received = 300;
     let newer = rmp_serde::to_vec_named(&progress).unwrap();
     let write = RowWrite::put(key.clone(), newer.clone());

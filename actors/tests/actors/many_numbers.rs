@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use futures_util::future::join_all;
 use parking_lot::Mutex;
 use tokio::time::{sleep, timeout};
 use zajil_actors::callbacks::{AppKey, STORE_TIMEOUT};
@@ -15,6 +14,7 @@ use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::{Clock, Timestamp};
 use zajil_model::wa_id::WaIdKey;
+use zajil_tasks::join_all;
 use zajil_transport::{
     Callback, CallbackRoute, Capabilities, EventSink, Notice, OpenError, Secrets, Transport,
     TransportEvent, TransportFactory, TransportSpec, Verifier,

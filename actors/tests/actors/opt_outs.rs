@@ -2,17 +2,18 @@
 
 use std::time::Duration;
 
-use crate::support::faulty_store::store_with_faults;
-use crate::support::people::{nth_person, person, report, suppresses, written};
-use crate::support::{World, opt_out, per_second};
-use futures_util::future::join_all;
-use rand::rngs::SmallRng;
-use rand::seq::SliceRandom;
-use rand::{Rng, SeedableRng};
 use zajil_actors::directory::PageRequest;
 use zajil_actors::opt_outs::Lifted;
 use zajil_model::inbound::{InboundMessage, Sender};
+use zajil_tasks::join_all;
 use zajil_transport::TransportEvent;
+
+use crate::support::faulty_store::store_with_faults;
+use crate::support::people::{nth_person, person, report, suppresses, written};
+use crate::support::{World, opt_out, per_second};
+use rand::rngs::SmallRng;
+use rand::seq::SliceRandom;
+use rand::{Rng, SeedableRng};
 
 mod account_rules;
 mod cluster;

@@ -3,11 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::parts::{count, create_batch, first_frame, run_command, upload};
-use crate::support::batches::{create_batch_on, rows, send_request};
-use crate::support::faulty_store::FaultyStore;
-use crate::support::test_cluster::TestCluster;
-use crate::support::{World, per_second, text};
 use zajil_actors::batch::{BatchError, BatchRecord, PartPhase, PartState, part_state};
 use zajil_actors::engine::dispatch::{RunBatchCommand, SetPartState};
 use zajil_model::batch::{BatchCommand, BatchState};
@@ -15,6 +10,12 @@ use zajil_model::id::{BatchId, Epoch};
 use zajil_model::lease::{NodeId, SEND_DURATION};
 use zajil_model::lifecycle::{MessageEvent, Status};
 use zajil_storage::{Condition, RowKey, RowWrite, Table, WriteResult};
+
+use crate::parts::{count, create_batch, first_frame, run_command, upload};
+use crate::support::batches::{create_batch_on, rows, send_request};
+use crate::support::faulty_store::FaultyStore;
+use crate::support::test_cluster::TestCluster;
+use crate::support::{World, per_second, text};
 
 /// Changes the stored row of a batch, as another node would.
 async fn rewrite(world: &World, id: BatchId, change: impl FnOnce(&mut BatchRecord)) {
@@ -28,7 +29,7 @@ async fn rewritten(world: &World, id: BatchId, change: impl FnOnce(&mut BatchRec
     let [account, batch] = [world.account.get(), id.get()].map(u64::to_be_bytes);
     let key = RowKey::new(Table::Batches, account, batch);
     let row = world.store.row(&key).await.unwrap().unwrap();
-    let mut record = rmp_serde::from_slice(&row.value).unwrap();
+    let mut record = zajil_msgpack::from_slice(&row.value).unwrap();
     change(&mut record);
     let bytes = rmp_serde::to_vec_named(&record).unwrap();
     RowWrite::put(key, bytes).when(Condition::Is(row.value))

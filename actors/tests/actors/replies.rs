@@ -4,14 +4,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::support::clocks::WrongClock;
-use crate::support::faulty_store::{FaultyStore, store_with_faults};
-use crate::support::people::{inbound_page, nth_person, report, written};
-use crate::support::{World, per_second, ports, text};
-use futures_util::FutureExt as _;
-use futures_util::future::join_all;
-use serde_json::json;
-use tokio::time::{Instant, sleep};
 use zajil_actors::engine::Engine;
 use zajil_actors::inbound::{self, InboundRecord};
 use zajil_model::id::{MessageId, Tick};
@@ -19,7 +11,16 @@ use zajil_model::inbound::InboundMessage;
 use zajil_model::lifecycle::Status;
 use zajil_model::wait::WaitDetail;
 use zajil_storage::{MemoryStore, RowKey, RowWrite, Table};
+use zajil_tasks::join_all;
 use zajil_transport::TransportEvent;
+
+use crate::support::clocks::WrongClock;
+use crate::support::faulty_store::{FaultyStore, store_with_faults};
+use crate::support::people::{inbound_page, nth_person, report, written};
+use crate::support::{World, per_second, ports, text};
+use futures_util::FutureExt as _;
+use serde_json::json;
+use tokio::time::{Instant, sleep};
 
 const DAY: Duration = Duration::from_secs(86_400);
 

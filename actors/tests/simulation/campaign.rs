@@ -15,6 +15,7 @@ use zajil_model::instance::Instance;
 use zajil_model::lease::NodeId;
 use zajil_model::lifecycle::Status;
 use zajil_model::pace::PaceSpec;
+use zajil_tasks::SpawnBoxed as _;
 
 use crate::customers::batch::SimulatedBatch;
 use crate::variant::Variant;
@@ -204,7 +205,9 @@ impl Campaign {
     ) -> Option<T> {
         let node = self.world.some_node()?;
         let process = &self.world.nodes[&node];
-        let task = process.handle().spawn(request(process.engine()?.clone()));
+        let task = process
+            .handle()
+            .spawn_boxed(request(process.engine()?.clone()));
         let end = self.world.now() + ASK_TIMEOUT;
         while !task.is_finished() && self.world.now() < end {
             self.step();

@@ -4,7 +4,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use parking_lot::Mutex;
 use rand::Rng;
 use rand::rngs::SmallRng;
@@ -13,6 +12,7 @@ use zajil_model::instance::Instance;
 use zajil_model::message::{DEFAULT_TTL_SECONDS, Lane, Message, OnAmbiguous, Payload};
 use zajil_model::phone::Phone;
 use zajil_model::time::Timestamp;
+use zajil_tasks::{SpawnBoxed as _, join_all};
 
 use crate::clock::wall;
 use crate::history::{BarrierScope, History};
@@ -140,7 +140,7 @@ impl Customers {
                 };
                 let post = self.post(random, count);
                 let refused = Arc::clone(&self.refused);
-                handle.spawn(async move { client.post(post, refused).await });
+                handle.spawn_boxed(async move { client.post(post, refused).await });
             }
             45..57 => {
                 // One bulk request with messages of several instances.
@@ -149,7 +149,7 @@ impl Customers {
                     self.oracle.reached.note(Rare::BulkWhileMoving);
                 }
                 let refused = Arc::clone(&self.refused);
-                handle.spawn(async move {
+                handle.spawn_boxed(async move {
                     let each = |post| client.post(post, Arc::clone(&refused));
                     join_all(posts.into_iter().map(each)).await;
                 });
@@ -176,18 +176,18 @@ impl Customers {
                     self.requests += 1;
                     post.request = self.requests;
                     let refused = Arc::clone(&self.refused);
-                    handle.spawn(async move { client.post(post, refused).await });
+                    handle.spawn_boxed(async move { client.post(post, refused).await });
                 }
             }
             75..77 => {
                 let place = random.random_range(0..self.managed.len());
                 let instance = Arc::clone(&self.managed[place].instance);
-                handle.spawn(async move { client.purge(&instance).await });
+                handle.spawn_boxed(async move { client.purge(&instance).await });
             }
             77..85 => {
                 let account = self.account;
                 if let Some(id) = self.history.some_accepted(random.random_range(0..8)) {
-                    handle.spawn(async move {
+                    handle.spawn_boxed(async move {
                         if client.engine.instances().cancel(account, id).await.is_ok() {
                             client.trace(|| format!("{id} is cancelled"));
                             client.oracle.reached.note(Rare::Cancelled);
@@ -216,7 +216,7 @@ impl Customers {
                 {
                     self.oracle.reached.note(Rare::OptOutWhileMoving);
                 }
-                handle.spawn(async move { client.opt_out(account, phone).await });
+                handle.spawn_boxed(async move { client.opt_out(account, phone).await });
             }
         }
     }
@@ -229,7 +229,7 @@ impl Customers {
         handle: &tokio::runtime::Handle,
     ) {
         let unanswered = Arc::clone(&self.unanswered);
-        handle.spawn(async move { client.ask_with_key(keyed, wait, unanswered).await });
+        handle.spawn_boxed(async move { client.ask_with_key(keyed, wait, unanswered).await });
     }
 
     /// Repeats the requests with an idempotency key that got no response. Sends them to this node.
@@ -300,7 +300,7 @@ impl Customers {
         }
         let (change, client) = (Arc::clone(&managed.change), client.clone());
         let instance = Arc::clone(&managed.instance);
-        handle.spawn(async move {
+        handle.spawn_boxed(async move {
             let done = client.set_paused(&instance, pause).await;
             let mut change = change.lock();
             let overtaken = change.turn != turn;

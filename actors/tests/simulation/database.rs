@@ -307,7 +307,7 @@ impl Log {
 }
 
 fn read<T: serde::de::DeserializeOwned>(value: &[u8]) -> Option<T> {
-    rmp_serde::from_slice(value).ok()
+    zajil_msgpack::from_slice(value).ok()
 }
 
 /// Returns the position of a record in the form that seals use.

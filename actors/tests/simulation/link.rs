@@ -17,6 +17,7 @@ use zajil_cluster::link::{
     Call, CallHandler, DEAD_AFTER, IncomingCall, Link, LinkError, Reply, RequestOutcome,
 };
 use zajil_model::lease::NodeId;
+use zajil_tasks::SpawnBoxed as _;
 
 use crate::rare::{Rare, Reached};
 use crate::wire::{End, Lateness, Wire};
@@ -184,7 +185,7 @@ impl PendingRequest {
             network.0.reached.note(Rare::LateRequest);
         }
         let handle = listener.handle.clone();
-        handle.spawn(self.serve(listener, call, answer));
+        handle.spawn_boxed(self.serve(listener, call, answer));
     }
 
     async fn serve(self, listener: Listener, call: Call, answer: oneshot::Sender<Reply>) {

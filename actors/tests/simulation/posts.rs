@@ -75,7 +75,8 @@ impl Callback for PostFormat {
     }
 
     fn read(&self, body: &[u8]) -> Result<Vec<Notice>, String> {
-        let (number, events) = rmp_serde::from_slice(body).map_err(|error| error.to_string())?;
+        let (number, events) =
+            zajil_msgpack::from_slice(body).map_err(|error| error.to_string())?;
         Ok(vec![Notice {
             account: BUSINESS.into(),
             number,

@@ -9,8 +9,7 @@ use std::time::Duration;
 
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::OnceCell;
-use zajil_actors::engine::OwnerRequestServer;
-use zajil_actors::engine::{Engine, EnginePorts};
+use zajil_actors::engine::{Engine, EnginePorts, OwnerRequestServer};
 use zajil_actors::runtime::shard_router::{ClusterAccess, StoredOwnership};
 use zajil_actors::webhooks::EndpointPorts;
 use zajil_cluster::membership::Membership;
@@ -18,6 +17,7 @@ use zajil_cluster::{
     Cluster, ClusterError, Config, MemoryIncarnationStore, Ownership, OwnershipStore, RenewalMode,
 };
 use zajil_model::lease::NodeId;
+use zajil_tasks::SpawnBoxed as _;
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 
 use crate::clock::SimClock;
@@ -107,7 +107,10 @@ impl Process {
             paused: false,
             ran_to: wire.now(),
         };
-        process.runtime.spawn(run_node(parameters, inside));
+        process
+            .runtime
+            .handle()
+            .spawn_boxed(run_node(parameters, inside));
         process
     }
 
@@ -163,7 +166,7 @@ impl Process {
     pub(crate) fn leave(&mut self) {
         self.leaving = true;
         let inside = Arc::clone(&self.inside);
-        self.runtime.spawn(async move {
+        self.runtime.handle().spawn_boxed(async move {
             if let (Some(cluster), Some(engine)) = (inside.cluster.get(), inside.engine.get()) {
                 cluster.drain(DRAIN_TIMEOUT).await;
                 engine.drain(Duration::from_secs(5)).await;

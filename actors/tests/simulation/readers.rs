@@ -11,6 +11,7 @@ use rand::rngs::SmallRng;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::lifecycle::Status;
 use zajil_storage::{ChangePage, Cursor, StatusChange};
+use zajil_tasks::SpawnBoxed as _;
 
 use crate::oracle::Oracle;
 use crate::process::Process;
@@ -83,7 +84,7 @@ impl Readers {
             reader.waits_until = Some(now + Duration::from_millis(timeout));
             (reader.turn, reader.cursor)
         };
-        at.handle().spawn(async move {
+        at.handle().spawn_boxed(async move {
             let page = engine.feed().statuses(account, after, limit).await;
             let mut reader = reader.lock();
             if reader.turn != turn {

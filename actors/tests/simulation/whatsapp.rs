@@ -14,13 +14,13 @@ use async_trait::async_trait;
 use parking_lot::Mutex;
 use serde_json::json;
 use tokio::runtime::Handle;
-use tokio_util::task::TaskTracker;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::phone::Phone;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_model::wa_id::WaId;
 use zajil_simulator::SimulatorFactory;
+use zajil_tasks::{SpawnBoxed as _, Tasks};
 use zajil_transport::{
     Callback, CallbackRoute, Capabilities, EventSink, OpenError, Outbound, SessionEvent, StopMode,
     Transport, TransportEvent, TransportFactory, TransportSpec,
@@ -103,7 +103,7 @@ impl WhatsApp {
         });
         let clock = Arc::new(TrueClock(wire.clone()));
         Arc::new(Self {
-            simulator: SimulatorFactory::new(clock, TaskTracker::new(), 1),
+            simulator: SimulatorFactory::new(clock, Tasks::new(), 1),
             settings: TransportSettings::default().with("script", script.to_string()),
             events: Arc::default(),
             wire,
@@ -324,7 +324,7 @@ impl ConnectionState {
         let comes = move || {
             let (sink, handle) = (connection.sink.clone(), connection.handle.clone());
             connection.whatsapp.answered(connection.process, id);
-            handle.spawn(async move {
+            handle.spawn_boxed(async move {
                 // The actor may have stopped.
                 sink.push(vec![event]).await.ok();
             });

@@ -8,8 +8,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
-use zajil_actors::engine::Engine;
-use zajil_actors::engine::OwnerRequestServer;
+use zajil_actors::engine::{Engine, OwnerRequestServer};
 use zajil_actors::runtime::shard_router::{ClusterAccess, StoredOwnership};
 use zajil_cluster::membership::Membership;
 use zajil_cluster::membership::fake::{FakeGossip, peer};
@@ -20,6 +19,7 @@ use zajil_model::lease::NodeId;
 use zajil_storage::{
     Budgets, ListFilter, ListRequest, MessageQueries as _, MessageRecord, RowKey, RowWrite, Table,
 };
+use zajil_tasks::SpawnBoxed as _;
 use zajil_transport::TransportFactory;
 
 use crate::campaign::meta::Meta;
@@ -250,7 +250,7 @@ impl World {
         let asked = request(process.engine()?.clone());
         let answer = Arc::new(Mutex::new(None));
         let slot = Arc::clone(&answer);
-        process.handle().spawn(async move {
+        process.handle().spawn_boxed(async move {
             let answer = asked.await;
             *slot.lock() = Some(answer);
         });

@@ -6,8 +6,11 @@
 
 use axum::body::Body;
 use http::Response;
+use serde::de::DeserializeOwned;
 use zajil_contract::page::{PageOf, PagedRoute};
 use zajil_contract::route::{Call, Content, JsonRoute, Route, RouteInfo};
+
+use reply::Undecoded;
 
 mod reply;
 
@@ -100,12 +103,24 @@ impl<R: Route> From<Call<R>> for Outgoing {
     }
 }
 
-async fn exchange<C: Client + ?Sized, T: serde::de::DeserializeOwned>(
+async fn exchange<C: Client + ?Sized, T: DeserializeOwned>(
     client: &C,
     request: Outgoing,
 ) -> Result<Reply<T>, C::Error> {
     let (route, target) = (request.route, request.target.clone());
-    let reply = Reply::read(successful(client, request).await?).await;
+    match receive(client, request).await {
+        Ok(reply) => match reply.decode() {
+            Ok(reply) => Ok(reply),
+            Err(error) => Err(client.explain(route, &target, error)),
+        },
+        Err(error) => Err(error),
+    }
+}
+
+/// Has the part of [`exchange`] that does not depend on the type of the response.
+async fn receive<C: Client + ?Sized>(client: &C, request: Outgoing) -> Result<Undecoded, C::Error> {
+    let (route, target) = (request.route, request.target.clone());
+    let reply = Undecoded::receive(successful(client, request).await?).await;
     reply.map_err(|error| client.explain(route, &target, error))
 }
 

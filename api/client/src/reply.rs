@@ -6,9 +6,10 @@ use axum::body::{Body, to_bytes};
 use bytes::Bytes;
 use http::header::RETRY_AFTER;
 use http::{Response, StatusCode};
+use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, de};
 use serde_json::Value;
+use serde_json::value::RawValue;
 use zajil_contract::causes::Cause;
 use zajil_contract::envelope::Failure;
 use zajil_contract::page::PageOf;
@@ -60,6 +61,9 @@ pub struct Refusal {
     pub retry_after: Option<Duration>,
 }
 
+/// A successful response whose `data` is still JSON. `None` if the response has no data.
+pub(crate) type Undecoded = Reply<Option<Bytes>>;
+
 #[derive(Deserialize)]
 struct Envelope<T> {
     message: Option<String>,
@@ -73,20 +77,42 @@ struct Envelope<T> {
 impl<T: DeserializeOwned> Reply<T> {
     /// Reads a response as a successful one, whatever its status.
     pub async fn read(response: Response<Body>) -> Result<Self, ReplyError> {
+        Undecoded::receive(response).await?.decode()
+    }
+}
+
+impl Undecoded {
+    pub(crate) async fn receive(response: Response<Body>) -> Result<Self, ReplyError> {
         let status = response.status();
         let body = whole_body(response).await?;
         let foreign = |cause| ReplyError::Foreign { status, cause };
-        let envelope: Envelope<T> = serde_json::from_slice(&body).map_err(foreign)?;
-        // Only types such as `()` can be read from nothing.
-        let absent = || T::deserialize(de::value::UnitDeserializer::new()).map_err(foreign);
+        let envelope: Envelope<&RawValue> = serde_json::from_slice(&body).map_err(foreign)?;
         Ok(Self {
             status,
             message: envelope.message,
-            data: envelope.data.map_or_else(absent, Ok)?,
+            data: envelope
+                .data
+                .map(|data| body.slice_ref(data.get().as_bytes())),
             causes: Cause::of_received_warnings(&envelope.warnings, envelope.causes),
             warnings: envelope.warnings,
             source: Source::Body(body),
         })
+    }
+
+    pub(crate) fn decode<T: DeserializeOwned>(self) -> Result<Reply<T>, ReplyError> {
+        let status = self.status;
+        // Only types such as `()` can be read from nothing.
+        match serde_json::from_slice(self.data.as_deref().unwrap_or(b"null")) {
+            Ok(data) => Ok(Reply {
+                status,
+                message: self.message,
+                data,
+                warnings: self.warnings,
+                causes: self.causes,
+                source: self.source,
+            }),
+            Err(cause) => Err(ReplyError::Foreign { status, cause }),
+        }
     }
 }
 

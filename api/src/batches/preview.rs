@@ -232,7 +232,7 @@ async fn try_out(
     let client = CancellationToken::new();
     let disconnected = client.clone();
     let _present = client.drop_guard();
-    let converting = tokio::task::spawn_blocking(move || {
+    let converting = zajil_tasks::spawn_blocking(move || {
         let (mut block, batch) = (RowBlock::default(), preview.record());
         let mut reader = RowReader::for_batch(batch.country, &batch.text);
         reader.origin = reading.origin;

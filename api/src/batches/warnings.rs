@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use futures_util::future::{join_all, try_join_all};
 use zajil_actors::batch::{BatchRecord, BatchView, SAMPLED_PEOPLE};
 use zajil_contract::time::ApiTime;
 use zajil_model::address::Address;
@@ -14,6 +13,7 @@ use zajil_model::lifecycle::Status;
 use zajil_model::problem::{self, Problem};
 use zajil_model::results::{Charge, PriceCategory};
 use zajil_model::time::Timestamp;
+use zajil_tasks::{join_all, try_join_all};
 
 use super::clocks;
 use super::view::deleted_instances;

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use futures_util::future::join_all;
 use zajil_actors::batch::{BatchText, ChosenTemplate};
 use zajil_contract::channel_templates::{BatchTemplate, Components};
 use zajil_contract::media::MediaChoice;
@@ -14,6 +13,7 @@ use zajil_model::instance::Instance;
 use zajil_model::message::link;
 use zajil_model::problem;
 use zajil_model::template::Template;
+use zajil_tasks::join_all;
 
 use super::lookup::find as find_one;
 use crate::error::Answer;

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use futures_util::future::join_all;
 use http::Method;
 use serde_json::{Value, json};
 use zajil_contract::graph::{GraphNumbers, GraphRead};
 use zajil_contract::route::File;
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::instance::{Instance, SessionState};
+use zajil_tasks::join_all;
 
 use super::error::{code_of, not_offered};
 use super::numbers::{self, business_id, number_id};

@@ -1,12 +1,12 @@
 //! Finds and shows the files of inbound messages.
 
-use futures_util::future::try_join_all;
 use zajil_actors::inbound::InboundRecord;
 use zajil_actors::media::{self, StoredMedia};
 use zajil_contract::inbound::InboundFile;
 use zajil_contract::words::FileStatus;
 use zajil_model::id::AccountId;
 use zajil_model::inbound::InboundMedia;
+use zajil_tasks::try_join_all;
 
 use crate::error::Answer;
 use crate::request_url::RequestUrl;

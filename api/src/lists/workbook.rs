@@ -3,8 +3,8 @@
 use std::ops::ControlFlow;
 
 use tokio::sync::mpsc;
-use tokio::task::JoinHandle;
 use zajil_lists::{ListError, ListOptions, Row, Summary};
+use zajil_tasks::Task;
 
 use super::block::RowBlock;
 use super::rows::refused_list;
@@ -17,7 +17,7 @@ const WAITING_BLOCKS: usize = 2;
 
 pub(crate) struct WorkbookRows {
     blocks: mpsc::Receiver<Vec<Row>>,
-    reading: JoinHandle<Result<Summary, ListError>>,
+    reading: Task<Result<Summary, ListError>>,
 }
 
 impl WorkbookRows {
@@ -30,7 +30,7 @@ impl WorkbookRows {
     ) -> Result<Self, ApiError> {
         let permit = api.list_reads.acquire().await?;
         let (sender, blocks) = mpsc::channel(WAITING_BLOCKS);
-        let reading = tokio::task::spawn_blocking(move || {
+        let reading = zajil_tasks::spawn_blocking(move || {
             let mut block = RowBlock::default();
             let summary = permit.read_list(&file, &options, |row| {
                 let Some(rows) = block.push(row) else {

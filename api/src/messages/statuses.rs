@@ -1,8 +1,8 @@
 //! Route that returns the statuses of up to 200 messages.
 
-use futures_util::future::join_all;
 use zajil_contract::messages::{GetMessageStatuses, MessageStatuses};
 use zajil_model::problem;
+use zajil_tasks::join_all;
 
 use super::view::{find_by_id, show_message_status};
 use crate::call::Call;

@@ -22,7 +22,7 @@ pub(super) async fn get_metrics(call: &OpsCall<GetMetrics>) -> Answer<Reply<File
     call.observe_gauges().await;
     call.metrics.set_in_flight(call.in_flight.count());
     let recorder = call.state.metrics.clone();
-    let rendered = tokio::task::spawn_blocking(move || {
+    let rendered = zajil_tasks::spawn_blocking(move || {
         let mut page = recorder.render();
         cpu_time::replace(&mut page, cpu_time::seconds());
         page

@@ -1,6 +1,5 @@
 //! Routes that list, confirm and dismiss possible opt-outs.
 
-use futures_util::future::try_join_all;
 use zajil_actors::opt_outs;
 use zajil_contract::opt_outs::{
     ConfirmPossibleOptOut, DismissPossibleOptOut, ListPossibleOptOuts, OptOutDecision,
@@ -13,6 +12,7 @@ use zajil_model::address::Address;
 use zajil_model::phone::Country;
 use zajil_model::problem;
 use zajil_model::suppression::Decision;
+use zajil_tasks::try_join_all;
 
 use super::{cursor_key, page_request};
 use crate::accounts::country::default_country;

@@ -1,6 +1,5 @@
 //! Routes that list batches with their progress, and show one together with its retries.
 
-use futures_util::future::try_join_all;
 use zajil_actors::batch::{BatchRecord, Retried};
 use zajil_actors::engine::Totals;
 use zajil_contract::overview::{
@@ -9,6 +8,7 @@ use zajil_contract::overview::{
 use zajil_contract::page::PageSize;
 use zajil_model::batch::BatchState;
 use zajil_model::results::MessageResult;
+use zajil_tasks::try_join_all;
 
 use crate::batches::find_record;
 use crate::batches::results::{estimate_cost, show_merged};

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use futures_util::future::join_all;
 use zajil_actors::engine::TotalsFilter;
 use zajil_contract::instances::InstanceSummary;
 use zajil_contract::overview::{CountedInstance, CountedInstances, ListInstanceStates};
 use zajil_contract::page::PageSize;
 use zajil_model::id::AccountId;
 use zajil_model::instance::Instance;
+use zajil_tasks::join_all;
 
 use super::{AccountTotals, of_instance, that_left};
 use crate::call::Call;

@@ -5,7 +5,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::try_join_all;
 use zajil_actors::batch::BatchRecord;
 use zajil_actors::engine::StatusCounts;
 use zajil_actors::runtime::read_cache::Lifetime;
@@ -13,6 +12,7 @@ use zajil_contract::overview::{GetPeriod, PeriodFigures};
 use zajil_model::batch::MAX_BATCH_AGE;
 use zajil_model::results::{MessageResult, ResultCounts};
 use zajil_model::time::Timestamp;
+use zajil_tasks::try_join_all;
 
 use super::LIFETIME;
 use crate::auth::Caller;

@@ -23,9 +23,9 @@ use hyper_util::rt::TokioIo;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::time::timeout;
-use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 use tower::{Service, ServiceExt as _};
 use zajil_actors::callbacks::AppKey;
+use zajil_tasks::{AbortOnDrop, SpawnBoxed as _, Tasks};
 use zajil_transport::polling::ThreadIndex;
 
 use super::repoll::repoll;
@@ -66,7 +66,7 @@ pub(super) struct Connection<S> {
     pub(super) number: usize,
     pub(super) state: ConnectionState,
     pub(super) phase: watch::Receiver<ShutdownPhase>,
-    pub(super) tasks: TaskTracker,
+    pub(super) tasks: Tasks,
     pub(super) workers: Handle,
     pub(super) _guard: ConnectionGuard,
 }
@@ -239,7 +239,7 @@ where
     let handling = service.oneshot(request);
     let response = match workers {
         None => handling.await?,
-        Some(workers) => match AbortOnDropHandle::new(workers.spawn(handling)).await {
+        Some(workers) => match AbortOnDrop::new(workers.spawn_boxed(handling)).await {
             Ok(response) => response?,
             Err(error) => {
                 tracing::error!(%error, "a handler did not end");

@@ -11,7 +11,6 @@ use axum::body::{Body, to_bytes};
 use http::{HeaderMap, Method, Request, StatusCode};
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use tower::ServiceExt;
 use zajil_actors::directory::{NewInstance, NewKey, Permission};
 use zajil_actors::engine::{Engine, EnginePorts};
@@ -27,6 +26,7 @@ use zajil_model::pace::PaceSpec;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_simulator::SimulatorFactory;
 use zajil_storage::MemoryStore;
+use zajil_tasks::Tasks;
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 use zajil_transport::{
     Capabilities, EventSink, OpenError, Transport, TransportFactory, TransportSpec,
@@ -207,7 +207,7 @@ impl TestServer {
         channel: fn(SimulatorFactory) -> Arc<dyn TransportFactory>,
     ) -> Self {
         let clock: Arc<dyn Clock> = Arc::new(TestClock(tokio::time::Instant::now()));
-        let tasks = TaskTracker::new();
+        let tasks = Tasks::new();
         let simulator = SimulatorFactory::new(clock.clone(), tasks, 7);
         let store = Arc::new(MemoryStore::new());
         let ports = EnginePorts {

@@ -15,7 +15,6 @@ use bytes::Bytes;
 use http::Method;
 use serde_json::json;
 use tokio::process::Command;
-use tokio_util::task::TaskTracker;
 use zajil_graph_simulator::credentials::ACCESS_TOKEN;
 use zajil_model::id::{AccountId, Epoch, InstanceId, MessageId, RequestId};
 use zajil_model::message::{Chunk, Message, MessageRef, Payload, Purpose, Queue};
@@ -23,6 +22,7 @@ use zajil_model::suppression::Suppressions;
 use zajil_model::time::Clock;
 use zajil_model::wa_id::WaId;
 use zajil_node::clock::SystemClock;
+use zajil_tasks::Tasks;
 use zajil_transport::{EventSink, NoMedia, Outbound, Transport, TransportFactory, TransportSpec};
 
 use crate::bare::Client;
@@ -185,7 +185,7 @@ impl Work {
 
     async fn hyper(&self) -> Result<f64> {
         let client = Arc::new(Client::new(self.graph.address));
-        let tasks = TaskTracker::new();
+        let tasks = Tasks::new();
         let posts = self.posts().into_iter();
         let mut posts = posts.map(|(path, body)| (path, Bytes::from(body)));
         self.own_cost(send_at_rate(RATE, |_| {
@@ -217,7 +217,7 @@ impl Work {
     /// Measures the Cloud API transport without the rest of the node.
     async fn transport(&self) -> Result<f64> {
         let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
-        let factory = test_node::cloud_factory(self.graph.address, &clock, &TaskTracker::new())?;
+        let factory = test_node::cloud_factory(self.graph.address, &clock, &Tasks::new())?;
         let mut numbers: Vec<Arc<dyn Transport>> = Vec::new();
         for n in 0..NUMBERS {
             let spec = TransportSpec {

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use futures_util::future::try_join_all;
 use http::Method;
 use serde_json::json;
 use tokio::time::sleep;
@@ -11,6 +10,7 @@ use zajil_actors::directory::Role;
 use zajil_model::batch::BatchRules;
 use zajil_model::id::BatchId;
 use zajil_model::phone::Phone;
+use zajil_tasks::try_join_all;
 use zajil_tests::http::{Http, RequestOptions, Response};
 
 use crate::measure::{self, Measurement};

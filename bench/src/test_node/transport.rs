@@ -6,12 +6,12 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
-use tokio_util::task::TaskTracker;
 use zajil_cloud::{CloudConfig, CloudFactory};
 use zajil_egress::{Egress, EgressConfig, SystemResolver};
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::time::Clock;
 use zajil_simulator::script::INSTANT_SCRIPT;
+use zajil_tasks::Tasks;
 use zajil_transport::Secrets;
 use zajil_transport::polling::PollingThreads;
 
@@ -46,7 +46,7 @@ impl TestTransport {
 pub(crate) fn cloud_factory(
     address: SocketAddr,
     clock: &Arc<dyn Clock>,
-    tasks: &TaskTracker,
+    tasks: &Tasks,
 ) -> Result<CloudFactory> {
     let config = CloudConfig {
         base_url: format!("http://{address}"),

@@ -11,8 +11,8 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use zajil_model::lease::NodeId;
+use zajil_tasks::Tasks;
 
 use super::TrafficClass;
 use super::config::{Identity, LinkTimeouts};
@@ -33,7 +33,7 @@ pub(super) struct Dialer {
     pub(super) addresses: Arc<dyn AddressBook>,
     pub(super) credentials: Option<Credentials>,
     pub(super) timeouts: LinkTimeouts,
-    pub(super) tasks: TaskTracker,
+    pub(super) tasks: Tasks,
     pub(super) stop: CancellationToken,
     pub(super) handshake_log: Arc<HandshakeLog>,
     pub(super) random: Mutex<SmallRng>,

@@ -21,8 +21,8 @@ use rand::{Rng, SeedableRng};
 use tokio::sync::{oneshot, watch};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::{CancellationToken, DropGuard};
-use tokio_util::task::TaskTracker;
 use zajil_model::lease::NodeId;
+use zajil_tasks::Tasks;
 
 use super::{Call, CallHandler, DEAD_AFTER, Link, LinkError, Reply, RequestOutcome};
 
@@ -56,7 +56,7 @@ pub struct FakeNetwork(Arc<FakeNetworkInner>);
 #[derive(Debug)]
 struct FakeNetworkInner {
     state: Mutex<FakeNetworkState>,
-    tasks: TaskTracker,
+    tasks: Tasks,
 }
 
 #[derive(Debug)]
@@ -85,7 +85,7 @@ impl FakeNetwork {
                 nodes: BTreeMap::new(),
                 cut: BTreeSet::new(),
             }),
-            tasks: TaskTracker::new(),
+            tasks: Tasks::new(),
         }))
     }
 

@@ -187,9 +187,9 @@ impl Frame {
     }
 
     fn decode(buffer: &mut BytesMut, length: usize) -> Result<Self, FrameError> {
-        let mut reader = rmp_serde::Deserializer::new(std::io::Cursor::new(&buffer[..length]));
-        let head = FrameHeader::deserialize(&mut reader).map_err(|_| FrameError::Head)?;
-        let body_at = usize::try_from(reader.position()).map_err(|_| FrameError::Head)?;
+        let mut rest = &buffer[..length];
+        let head: FrameHeader = zajil_msgpack::read(&mut rest).map_err(|_| FrameError::Head)?;
+        let body_at = length - rest.len();
         let body = if length - body_at <= COPIED {
             let body = Bytes::copy_from_slice(&buffer[body_at..length]);
             buffer.advance(length);

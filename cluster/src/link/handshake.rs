@@ -250,7 +250,7 @@ pub(super) async fn read_hello<T: DeserializeOwned>(
     }
     let mut map = vec![0; length];
     from.read_exact(&mut map).await.map_err(failed)?;
-    rmp_serde::from_slice(&map).map_err(|_| HandshakeError::NotANode)
+    zajil_msgpack::from_slice(&map).map_err(|_| HandshakeError::NotANode)
 }
 
 #[cfg(test)]

@@ -9,8 +9,8 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use zajil_model::lease::NodeId;
+use zajil_tasks::Tasks;
 
 use super::CallHandler;
 use super::dialer::{Dialer, halves};
@@ -42,7 +42,7 @@ pub(super) struct Server {
     /// Cancelled when the node stops. Each connection then notifies its peer.
     pub(super) stopping: CancellationToken,
     /// One task for each connection, so that a stop can wait until the peers have left.
-    pub(super) connections: TaskTracker,
+    pub(super) connections: Tasks,
 }
 
 impl Server {

@@ -8,8 +8,8 @@ use rustc_hash::FxBuildHasher;
 use tokio::task::AbortHandle;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use zajil_model::lease::NodeId;
+use zajil_tasks::Tasks;
 
 use super::client_connection::unsupported;
 use super::config::LinkTimeouts;
@@ -34,7 +34,7 @@ pub(super) struct ServerConnection {
     handler: Arc<dyn CallHandler>,
     queue: SendQueue,
     load: Mutex<ServerLoad>,
-    tasks: TaskTracker,
+    tasks: Tasks,
 }
 
 #[derive(Debug, Default)]
@@ -50,7 +50,7 @@ impl ServerConnection {
         from: NodeId,
         traffic_class: TrafficClass,
         handler: Arc<dyn CallHandler>,
-        tasks: TaskTracker,
+        tasks: Tasks,
     ) -> Arc<Self> {
         Arc::new(Self {
             from,

@@ -14,8 +14,8 @@ use rustc_hash::FxBuildHasher;
 use tokio::net::TcpListener;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::{CancellationToken, DropGuard};
-use tokio_util::task::TaskTracker;
 use zajil_model::lease::NodeId;
+use zajil_tasks::Tasks;
 
 use super::client_connection::CallError;
 use super::config::{Identity, LinkTimeouts};
@@ -48,7 +48,7 @@ pub struct TcpLink {
     dialer: Arc<Dialer>,
     peers: Arc<Mutex<PeerConnections>>,
     stopping: CancellationToken,
-    connections: TaskTracker,
+    connections: Tasks,
     /// Ends all tasks when the last clone is dropped.
     _end: Arc<DropGuard>,
 }
@@ -65,7 +65,7 @@ impl TcpLink {
             addresses: settings.addresses,
             credentials: settings.credentials,
             timeouts: settings.timeouts,
-            tasks: TaskTracker::new(),
+            tasks: Tasks::new(),
             stop: stop.clone(),
             handshake_log: Arc::new(HandshakeLog::default()),
             random: Mutex::new(SmallRng::seed_from_u64(settings.seed)),
@@ -74,7 +74,7 @@ impl TcpLink {
             dialer: Arc::new(dialer),
             peers: Arc::default(),
             stopping: CancellationToken::new(),
-            connections: TaskTracker::new(),
+            connections: Tasks::new(),
             _end: Arc::new(stop.drop_guard()),
         }
     }

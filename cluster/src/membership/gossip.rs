@@ -21,10 +21,10 @@ use chitchat::{
 use rand::rngs::StdRng;
 use tokio::sync::{oneshot, watch};
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use tracing::instrument::WithSubscriber as _;
 use zajil_model::replay_filter::DatagramSender;
 use zajil_model::time::Clock;
+use zajil_tasks::Tasks;
 
 use super::keys::KeyRing;
 use super::socket::{
@@ -68,7 +68,7 @@ pub struct GossipPorts {
     /// in tests.
     pub random: StdRng,
     /// Tracks the gossip task.
-    pub tasks: TaskTracker,
+    pub tasks: Tasks,
 }
 
 #[derive(Debug, thiserror::Error)]

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use tokio::time::timeout;
 use zajil_model::id::{Epoch, Shard};
 use zajil_model::lease::shard::ShardRow;
 use zajil_model::lease::{LeaseRow, NodeId};
 use zajil_model::time::Timestamp;
+use zajil_tasks::join_all;
 
 use crate::ownership_store::OwnershipStoreError;
 use crate::state::ClusterState;

@@ -11,13 +11,13 @@ use rand::SeedableRng;
 use rand::rngs::StdRng;
 use tokio::net::UdpSocket;
 use tokio::time::{Instant, sleep};
-use tokio_util::task::TaskTracker;
 use zajil_cluster::config::gossip::GossipConfig;
 use zajil_cluster::membership::gossip::{Gossip, GossipError, GossipPorts};
 use zajil_cluster::membership::keys::KeyRing;
 use zajil_cluster::membership::{Membership, Peer, Protocols};
 use zajil_model::lease::{Incarnation, NodeId};
 use zajil_model::time::{Clock, Mono, Timestamp};
+use zajil_tasks::Tasks;
 
 /// Time limit of [`until`]. No step takes so long, even on a busy machine.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -96,7 +96,7 @@ impl Start {
         let ports = GossipPorts {
             clock: self.clock.clone(),
             random: StdRng::from_os_rng(),
-            tasks: TaskTracker::new(),
+            tasks: Tasks::new(),
         };
         Gossip::start(&config, self.peer(), ports).await
     }

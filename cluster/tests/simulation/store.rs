@@ -10,12 +10,12 @@ use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 use tokio::sync::oneshot;
 use tokio::time::sleep;
-use tokio_util::task::TaskTracker;
 use zajil_cluster::Member;
 use zajil_model::id::{Epoch, MessageId, Shard};
 use zajil_model::lease::shard::{LogSeals, ShardRow};
 use zajil_model::lease::{LeaseRow, NodeId};
 use zajil_model::time::{Clock as _, Timestamp};
+use zajil_tasks::Tasks;
 
 use crate::clock::SimClock;
 use crate::oracle::Oracle;
@@ -45,7 +45,7 @@ pub(crate) struct Store {
     clock_reads: AtomicU64,
     /// Whether one of three servers has a wrong clock.
     pub(crate) has_wrong_clock: AtomicBool,
-    tasks: TaskTracker,
+    tasks: Tasks,
     pub(crate) oracle: Arc<Oracle>,
     pub(crate) seals: bool,
 }
@@ -84,7 +84,7 @@ impl Store {
             clock,
             clock_reads: AtomicU64::new(0),
             has_wrong_clock: AtomicBool::new(false),
-            tasks: TaskTracker::new(),
+            tasks: Tasks::new(),
             oracle,
             seals,
         })

@@ -9,7 +9,6 @@ use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use zajil_cluster::membership::Membership;
 use zajil_cluster::membership::fake::{FakeGossip, peer};
 use zajil_cluster::{
@@ -18,6 +17,7 @@ use zajil_cluster::{
 };
 use zajil_model::id::Shard;
 use zajil_model::lease::{Incarnation, LeaseState, NodeId, NodeState};
+use zajil_tasks::Tasks;
 
 use crate::client::Client;
 use crate::clock::SimClock;
@@ -76,7 +76,7 @@ pub(crate) struct World {
     pub(crate) store: Arc<Store>,
     pub(crate) gossip: Arc<FakeGossip>,
     pub(crate) network: Arc<Network>,
-    pub(crate) tasks: TaskTracker,
+    pub(crate) tasks: Tasks,
     pub(crate) folders: BTreeMap<NodeId, Arc<MemoryIncarnationStore>>,
     /// The last process of each node, even if it has ended.
     pub(crate) nodes: BTreeMap<NodeId, Process>,
@@ -98,7 +98,7 @@ impl World {
             store,
             gossip: FakeGossip::new(),
             network: Arc::default(),
-            tasks: TaskTracker::new(),
+            tasks: Tasks::new(),
             folders: BTreeMap::new(),
             nodes: BTreeMap::new(),
             started: 0,

@@ -10,8 +10,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use tokio_util::task::TaskTracker;
 use zajil_egress::{Egress, EgressConfig, Limits, Resolver, Target};
+use zajil_tasks::Tasks;
 
 pub(crate) const LIMITS: Limits = Limits {
     timeout: Duration::from_secs(20),
@@ -89,7 +89,7 @@ impl Server {
         };
         let (connections, requests) = (server.connections.clone(), server.requests.clone());
         let response = response.to_owned();
-        TaskTracker::new().spawn(async move {
+        Tasks::new().spawn(async move {
             while let Ok((mut stream, _)) = listener.accept().await {
                 connections.fetch_add(1, Ordering::Relaxed);
                 let request = read_request(&mut stream).await;

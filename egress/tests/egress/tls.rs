@@ -9,8 +9,8 @@ use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::version::TLS12;
-use tokio_util::task::TaskTracker;
 use zajil_egress::EgressError;
+use zajil_tasks::Tasks;
 
 use crate::support::{LIMITS, egress, target};
 
@@ -26,7 +26,7 @@ async fn start_tls() -> u16 {
         .unwrap();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
-    TaskTracker::new().spawn(async move {
+    Tasks::new().spawn(async move {
         let (stream, _) = listener.accept().await.unwrap();
         let acceptor = TlsAcceptor::from(Arc::new(config));
         drop(acceptor.accept(stream).await);
@@ -66,7 +66,7 @@ async fn tls_to_a_plain_server_suggests_http() {
     for answer in ["HTTP/1.1 400 Bad Request\r\ncontent-length: 0\r\n\r\n", ""] {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
-        TaskTracker::new().spawn(async move {
+        Tasks::new().spawn(async move {
             let (mut stream, _) = listener.accept().await.unwrap();
             stream.read_u8().await.unwrap();
             stream.write_all(answer.as_bytes()).await.unwrap();

@@ -130,7 +130,7 @@ mod tests {
     fn kind_is_stored_as_its_name() {
         let stored = rmp_serde::to_vec(&TransportKind::SIMULATOR).unwrap();
         assert_eq!(stored, rmp_serde::to_vec("simulator").unwrap());
-        let read: TransportKind = rmp_serde::from_slice(&stored).unwrap();
+        let read: TransportKind = zajil_msgpack::from_slice(&stored).unwrap();
         assert_eq!(read, TransportKind::SIMULATOR);
         for wrong in ["", "Cloud", "a-b", "sixteen_letters_"] {
             assert!(wrong.parse::<TransportKind>().is_err(), "{wrong}");
@@ -150,7 +150,7 @@ mod tests {
         })
         .unwrap();
 
-        let read: TransportSettings = rmp_serde::from_slice(&old).unwrap();
+        let read: TransportSettings = zajil_msgpack::from_slice(&old).unwrap();
 
         assert_eq!(read.get("address"), Some("127.0.0.1:9090"));
         assert_eq!(rmp_serde::to_vec_named(&read).unwrap(), old);
@@ -162,7 +162,7 @@ mod tests {
         assert_eq!(format!("{sealed:?}"), "SealedSecrets(5 bytes)");
         let stored = rmp_serde::to_vec(&sealed).unwrap();
         assert_eq!(
-            rmp_serde::from_slice::<SealedSecrets>(&stored).unwrap(),
+            zajil_msgpack::from_slice::<SealedSecrets>(&stored).unwrap(),
             sealed
         );
     }

@@ -145,7 +145,10 @@ mod tests {
             b"\xa7caption\xa7Invoice\xa9file_name\xa57.pdf",
         ];
         assert_eq!(stored, expected.concat());
-        assert_eq!(rmp_serde::from_slice::<Payload>(&stored).unwrap(), payload);
+        assert_eq!(
+            zajil_msgpack::from_slice::<Payload>(&stored).unwrap(),
+            payload
+        );
     }
 
     #[test]

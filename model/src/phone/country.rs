@@ -77,7 +77,10 @@ mod tests {
         assert_eq!(country.to_string(), "SA");
         assert_eq!(serde_json::to_string(&country).unwrap(), "\"SA\"");
         let stored = rmp_serde::to_vec(&country).unwrap();
-        assert_eq!(rmp_serde::from_slice::<Country>(&stored).unwrap(), country);
+        assert_eq!(
+            zajil_msgpack::from_slice::<Country>(&stored).unwrap(),
+            country
+        );
     }
 
     #[test]

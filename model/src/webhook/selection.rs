@@ -156,6 +156,9 @@ mod tests {
 
         let stored = rmp_serde::to_vec_named(&some).unwrap();
 
-        assert_eq!(rmp_serde::from_slice::<Selection>(&stored).unwrap(), some);
+        assert_eq!(
+            zajil_msgpack::from_slice::<Selection>(&stored).unwrap(),
+            some
+        );
     }
 }

@@ -252,7 +252,7 @@ fn stored_batches_of_all_versions_are_readable() {
     let stored = rmp_serde::to_vec_named(&batch).unwrap();
     let old = serde_json::json!({ "state": "draft", "created_at": at(0) }).to_string();
 
-    assert_eq!(rmp_serde::from_slice::<Batch>(&stored).unwrap(), batch);
+    assert_eq!(zajil_msgpack::from_slice::<Batch>(&stored).unwrap(), batch);
     assert_eq!(
         serde_json::from_str::<Batch>(&old).unwrap(),
         Batch::draft(at(0))

@@ -187,9 +187,9 @@ fn stored_silence_is_exchanged_with_version_0_4() {
     }
 
     let stored = rmp_serde::to_vec_named(&after_acks(300).silence.saved(at(90))).unwrap();
-    let released: Released = rmp_serde::from_slice(&stored).unwrap();
+    let released: Released = zajil_msgpack::from_slice(&stored).unwrap();
     let returned = rmp_serde::to_vec_named(&released).unwrap();
-    let saved: SavedSilence = rmp_serde::from_slice(&returned).unwrap();
+    let saved: SavedSilence = zajil_msgpack::from_slice(&returned).unwrap();
 
     let mut next: Silence = unheard().silence;
     next.resume(Some(saved), None, at(100));

@@ -280,7 +280,7 @@ proptest! {
 
         let stored = rmp_serde::to_vec_named(&state).unwrap();
 
-        prop_assert_eq!(rmp_serde::from_slice::<MessageState>(&stored).unwrap(), state);
+        prop_assert_eq!(zajil_msgpack::from_slice::<MessageState>(&stored).unwrap(), state);
     }
 }
 

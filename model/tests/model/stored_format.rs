@@ -120,7 +120,7 @@ fn chunk_keeps_its_stored_form() {
 
     assert_eq!(hex(&stored), GOLDEN_CHUNK);
     assert_eq!(
-        rmp_serde::from_slice::<Chunk>(&unhex(GOLDEN_CHUNK)).unwrap(),
+        zajil_msgpack::from_slice::<Chunk>(&unhex(GOLDEN_CHUNK)).unwrap(),
         chunk()
     );
 }
@@ -128,7 +128,7 @@ fn chunk_keeps_its_stored_form() {
 #[test]
 fn chunk_with_unknown_fields_is_readable() {
     let stored = rmp_serde::to_vec_named(&chunk()).unwrap();
-    let mut value: BTreeMap<String, Value> = rmp_serde::from_slice(&stored).unwrap();
+    let mut value: BTreeMap<String, Value> = zajil_msgpack::from_slice(&stored).unwrap();
     value.insert(
         "added_later".to_owned(),
         Value::Array(vec![Value::Nil, Value::Bool(true)]),
@@ -145,13 +145,13 @@ fn chunk_with_unknown_fields_is_readable() {
 
     let later = rmp_serde::to_vec_named(&value).unwrap();
 
-    assert_eq!(rmp_serde::from_slice::<Chunk>(&later).unwrap(), chunk());
+    assert_eq!(zajil_msgpack::from_slice::<Chunk>(&later).unwrap(), chunk());
 }
 
 #[test]
 fn chunk_without_optional_fields_is_readable() {
     let stored = rmp_serde::to_vec_named(&chunk()).unwrap();
-    let mut value: BTreeMap<String, Value> = rmp_serde::from_slice(&stored).unwrap();
+    let mut value: BTreeMap<String, Value> = zajil_msgpack::from_slice(&stored).unwrap();
     let Some(Value::Array(messages)) = value.get_mut("messages") else {
         panic!("no messages")
     };
@@ -167,13 +167,13 @@ fn chunk_without_optional_fields_is_readable() {
         payload: poll().payload,
         ..text()
     };
-    assert_eq!(rmp_serde::from_slice::<Chunk>(&bare).unwrap(), expected);
+    assert_eq!(zajil_msgpack::from_slice::<Chunk>(&bare).unwrap(), expected);
 }
 
 #[test]
 fn default_values_are_not_stored() {
     let stored = rmp_serde::to_vec_named(&text()).unwrap();
-    let value: BTreeMap<String, Value> = rmp_serde::from_slice(&stored).unwrap();
+    let value: BTreeMap<String, Value> = zajil_msgpack::from_slice(&stored).unwrap();
 
     assert_eq!(value.keys().collect::<Vec<_>>(), ["p", "to"]);
 }
@@ -213,7 +213,10 @@ fn outcomes_keep_their_stored_form() {
         let stored = rmp_serde::to_vec_named(&outcome).unwrap();
 
         assert_eq!(hex(&stored), format!("{GOLDEN_HEAD}{golden}"), "{event:?}");
-        assert_eq!(rmp_serde::from_slice::<Outcome>(&stored).unwrap(), outcome);
+        assert_eq!(
+            zajil_msgpack::from_slice::<Outcome>(&stored).unwrap(),
+            outcome
+        );
     }
 }
 

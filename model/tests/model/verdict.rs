@@ -218,12 +218,12 @@ fn waits_are_exchanged_with_nodes_of_version_0_4() {
     }
 
     let sent = rmp_serde::to_vec_named(&WaitStatus::for_node()).unwrap();
-    let released: Released = rmp_serde::from_slice(&sent).unwrap();
+    let released: Released = zajil_msgpack::from_slice(&sent).unwrap();
     let returned = rmp_serde::to_vec_named(&released).unwrap();
 
     let plain = WaitStatus::new(WaitReason::Offline, None);
     assert_eq!(
-        rmp_serde::from_slice::<WaitStatus>(&returned).unwrap(),
+        zajil_msgpack::from_slice::<WaitStatus>(&returned).unwrap(),
         plain
     );
 }

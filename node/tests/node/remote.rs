@@ -11,7 +11,7 @@ use tokio::runtime::Runtime;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::crypto::ring;
-use tokio_util::task::TaskTracker;
+use zajil_tasks::Tasks;
 
 use super::process::{Running, create_key, result, run, stderr, stdout, url, zajil};
 
@@ -30,12 +30,12 @@ fn start_proxy(runtime: &Runtime, folder: &Path) -> Result<String> {
     let serve = async move {
         while let Ok((stream, _)) = listener.accept().await {
             let (client, node) = (acceptor.accept(stream), TcpStream::connect(node.clone()));
-            TaskTracker::new().spawn(async move {
+            Tasks::new().spawn(async move {
                 tokio::io::copy_bidirectional(&mut client.await?, &mut node.await?).await
             });
         }
     };
-    TaskTracker::new().spawn_on(serve, runtime.handle());
+    Tasks::new().spawn_on(serve, runtime.handle());
     Ok(format!("https://{at}"))
 }
 

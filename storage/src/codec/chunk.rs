@@ -88,11 +88,11 @@ pub(super) fn decode(reader: &mut Reader<'_>) -> Result<Arc<Chunk>, StoreError> 
     let version = reader.byte()?;
     let body = reader.rest();
     let chunk = match version {
-        PLAIN => rmp_serde::from_slice(body),
+        PLAIN => zajil_msgpack::from_slice(body),
         LZ4 => {
             let plain = lz4_flex::decompress_size_prepended(body)
                 .map_err(|error| reader.fault(error.to_string()))?;
-            rmp_serde::from_slice(&plain)
+            zajil_msgpack::from_slice(&plain)
         }
         other => return Err(reader.fault(format!("version {other}"))),
     };

@@ -10,10 +10,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use async_trait::async_trait;
-use futures_util::future::try_join_all;
 use futures_util::stream::{self, StreamExt as _};
 use zajil_model::id::{AccountId, SHARD_BITS, Shard, Tick};
 use zajil_model::time::Timestamp;
+use zajil_tasks::try_join_all;
 
 use super::log_clock::LogClock;
 use super::{CqlInner, ServedShard};

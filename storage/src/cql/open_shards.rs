@@ -9,14 +9,14 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout_at};
 use zajil_model::id::{Epoch, Shard};
 use zajil_model::time::Mono;
+use zajil_tasks::SpawnBoxed as _;
 
 use super::lifetime::ShardLifetime;
 use super::retry::STALLED_AFTER;
 use super::shard::{OpenShard, ShardProjection, time_to_live};
 use super::writer::{self, MAX_QUEUED_CALLS, WriterMsg};
 use super::{CqlInner, ServedShard, read_view};
-use crate::codec;
-use crate::{Append, ShardOpened, StoreError, metrics};
+use crate::{Append, ShardOpened, StoreError, codec, metrics};
 
 /// Maximum size of all waiting appends, in bytes.
 const MAX_QUEUED_BYTES: usize = 64 << 20;
@@ -215,7 +215,7 @@ impl CqlInner {
         let open = Arc::new(open);
         let ttl = time_to_live(self.config.retention, self.db.clock.now());
         let handle = self.open_context.handle.clone();
-        handle.spawn(writer::run(Arc::clone(&open), ttl, jobs));
+        handle.spawn_boxed(writer::run(Arc::clone(&open), ttl, jobs));
         self.shards
             .write()
             .insert(shard, ServedShard { open, writer });
@@ -360,7 +360,7 @@ impl CqlInner {
         let answer = async {
             let slot = lifetime.queries.slot().await;
             let lifetime = Arc::clone(&lifetime);
-            let task = self.open_context.handle.spawn_blocking(move || {
+            let task = self.open_context.handle.spawn_blocking_boxed(move || {
                 let _slot = slot;
                 lifetime.queries.run(until, || query(&projection))
             });

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use zajil_model::id::{MessageId, Shard, Tick};
+use zajil_tasks::SpawnBoxed as _;
 
 use super::kv_table::ShardContext;
 use super::lifetime::ShardLifetime;
@@ -52,7 +53,7 @@ pub(super) async fn read_view(
     let view = Arc::new(build_view(shared, shard).await?);
     shared.views.lock().insert(shard, Arc::clone(&view));
     let weak = Arc::downgrade(shared);
-    shared.open_context.handle.spawn(async move {
+    shared.open_context.handle.spawn_boxed(async move {
         tokio::time::sleep(VIEW_TTL).await;
         if let Some(shared) = weak.upgrade() {
             shared.views.lock().remove(&shard);
@@ -86,7 +87,7 @@ pub(super) async fn read_final(
     // reached the ceiling, even if the last record is far below it. They would miss new changes
     // below the ceiling.
     projection.raise_position(Tick(log_ceiling.0 + 1).id(shard));
-    let applied = shared.open_context.handle.spawn_blocking(move || {
+    let applied = shared.open_context.handle.spawn_blocking_boxed(move || {
         apply_pending_cancels(&projection, shard)?;
         Ok(projection)
     });
@@ -111,7 +112,7 @@ fn apply_pending_cancels(projection: &ShardProjection, shard: Shard) -> Result<(
 async fn build_view(shared: &Arc<CqlInner>, shard: Shard) -> Result<ShardProjection, StoreError> {
     let context = context(shared, shard);
     let lifetime = Arc::clone(&context.lifetime);
-    shared.open_context.handle.spawn(async move {
+    shared.open_context.handle.spawn_boxed(async move {
         tokio::time::sleep(VIEW_TIMEOUT).await;
         lifetime.end(StoreError::io(
             "read a shard of another node",

@@ -8,6 +8,7 @@ use tokio::sync::oneshot;
 use tokio::time::sleep;
 use zajil_model::id::Tick;
 use zajil_model::time::Timestamp;
+use zajil_tasks::SpawnBoxed as _;
 
 use super::lifetime::ShardLifetime;
 use super::log_clock::hour;
@@ -79,7 +80,7 @@ impl CqlInner {
             applied.await.map_err(|_| StoreError::Closed)??;
         }
         let own = Arc::clone(open);
-        let trimmed = self.open_context.handle.spawn_blocking(move || {
+        let trimmed = self.open_context.handle.spawn_blocking_boxed(move || {
             // Advance the log position even if the shard has no new records. Otherwise its next
             // owner would read every hour since the last record.
             own.projection

@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use zajil_model::id::{Epoch, SHARD_BITS, Shard, Tick};
 use zajil_model::time::Timestamp;
+use zajil_tasks::SpawnBoxed as _;
 
 use super::db::CqlDatabase;
 use super::kv_table::{CqlKv, FlushContext, ShardContext};
@@ -16,10 +17,9 @@ use super::lifetime::ShardLifetime;
 use super::log_clock::{LogClock, hour};
 use super::log_table::{self, CqlChunkSource, LogRecord};
 use super::person_index::Backlog;
-use super::redo_log;
 use super::retry::retry_until_success;
 use super::shard_head::{self, HeadWriter, ShardHead, StoredHead, seal_id};
-use super::{row_table, writer};
+use super::{redo_log, row_table, writer};
 use crate::codec::{self, Record, RowChange};
 use crate::projection::key::PERIOD_DAYS;
 use crate::projection::{Budgets, Positioned, Projection};
@@ -315,7 +315,7 @@ pub(super) async fn build_projection(
         }
     }
     let count = records.len();
-    let task = context.handle.spawn_blocking(move || {
+    let task = context.handle.spawn_blocking_boxed(move || {
         let kv = CqlKv::open(own, flush_context)?;
         let projection = Projection::open(kv, chunks, budgets)?;
         let (applied, position) = projection.position();

@@ -152,7 +152,7 @@ impl ShardHead {
             last_flush.at = reader.number()? as i64;
             next_flush_at = Some(reader.number()? as i64);
         }
-        let seals = rmp_serde::from_slice(reader.bytes()?);
+        let seals = zajil_msgpack::from_slice(reader.bytes()?);
         Ok(Self {
             ids,
             log_ceiling,

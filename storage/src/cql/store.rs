@@ -11,6 +11,7 @@ use zajil_model::address::Address;
 use zajil_model::id::{AccountId, BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
+use zajil_tasks::SpawnBoxed as _;
 
 use super::shard::ShardProjection;
 use super::writer::{AppendCall, AppendReply, WriterMsg};
@@ -36,7 +37,7 @@ impl CqlStore {
         &self,
         work: impl Future<Output = Result<T, StoreError>> + Send + 'static,
     ) -> Result<T, StoreError> {
-        let done = self.handle.spawn(work).await;
+        let done = self.handle.spawn_boxed(work).await;
         done.unwrap_or(Err(StoreError::Closed))
     }
 

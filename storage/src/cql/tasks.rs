@@ -10,6 +10,7 @@ use tokio::runtime::Handle;
 use tokio::task::{self, JoinError, JoinSet};
 use tokio::time::{Duration, Instant, timeout};
 use zajil_model::id::Shard;
+use zajil_tasks::SpawnBoxed as _;
 
 use super::db::CqlDatabase;
 use super::person_index::fill;
@@ -37,14 +38,14 @@ const BACKFILL_PAUSE: Duration = Duration::from_secs(1);
 
 /// Starts the background tasks, which end with the store.
 pub(super) fn start(handle: &Handle, shared: &Arc<CqlInner>) {
-    handle.spawn(flush_periodically(
+    handle.spawn_boxed(flush_periodically(
         Arc::downgrade(shared),
         shared.config.flush_every,
     ));
-    handle.spawn(finish_intents_periodically(Arc::downgrade(shared)));
-    handle.spawn(backfill(Arc::downgrade(shared)));
-    handle.spawn(fill::follow_logs(Arc::downgrade(shared)));
-    handle.spawn(fill::fill_gaps(Arc::downgrade(shared)));
+    handle.spawn_boxed(finish_intents_periodically(Arc::downgrade(shared)));
+    handle.spawn_boxed(backfill(Arc::downgrade(shared)));
+    handle.spawn_boxed(fill::follow_logs(Arc::downgrade(shared)));
+    handle.spawn_boxed(fill::fill_gaps(Arc::downgrade(shared)));
 }
 
 impl CqlInner {

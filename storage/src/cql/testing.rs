@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tokio::runtime::{Handle, Runtime};
 use zajil_model::time::{Clock, Mono, Timestamp};
+use zajil_tasks::SpawnBoxed as _;
 
 use super::config::{CqlConfig, CqlOpenError};
 use super::db::CqlDatabase;
@@ -111,6 +112,6 @@ impl TestKeyspace {
         &self,
         query: impl FnOnce() -> T + Send + 'static,
     ) -> T {
-        self.handle.spawn_blocking(query).await.unwrap()
+        self.handle.spawn_blocking_boxed(query).await.unwrap()
     }
 }

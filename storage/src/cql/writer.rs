@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use tokio::sync::{mpsc, oneshot};
 use zajil_model::time::Mono;
+use zajil_tasks::SpawnBoxed as _;
 
 use super::log_table::{self, LogRow};
 use super::shard::{OpenShard, put_rows};
@@ -113,7 +114,7 @@ pub(super) async fn run(open: Arc<OpenShard>, ttl: i32, mut jobs: mpsc::Receiver
     let confirming = open
         .context
         .handle
-        .spawn(confirm(Arc::clone(&open), durable));
+        .spawn_boxed(confirm(Arc::clone(&open), durable));
     let mut end_reply = None;
     while end_reply.is_none() {
         let sweep = open.projection.pending_cancels().first().copied();
@@ -320,7 +321,7 @@ async fn allocate_lsns(open: &OpenShard, n: u64) -> Result<Vec<u64>, StoreError>
 
 async fn apply(open: &Arc<OpenShard>, calls: PlacedRecords) -> Result<(), StoreError> {
     let own = Arc::clone(open);
-    let applied = open.context.handle.spawn_blocking(move || {
+    let applied = open.context.handle.spawn_blocking_boxed(move || {
         for records in calls {
             if !records.is_empty() {
                 own.projection.apply(records)?;
@@ -345,7 +346,7 @@ async fn flush_if_due(open: &Arc<OpenShard>) {
         if unflushed > FLUSH_BEHIND * due {
             flush.await;
         } else {
-            open.context.handle.spawn(flush);
+            open.context.handle.spawn_boxed(flush);
         }
     }
 }
@@ -358,7 +359,7 @@ pub(super) async fn flush(open: Arc<OpenShard>) {
     let flushed = open
         .context
         .handle
-        .spawn_blocking(move || own.projection.flush_if_behind());
+        .spawn_blocking_boxed(move || own.projection.flush_if_behind());
     match flushed.await.unwrap_or(Err(StoreError::Closed)) {
         Ok(()) => metrics::cql_flushed(open.context.db.clock.mono().since(begun)),
         Err(error) => open.context.lifetime.end(error),

@@ -100,7 +100,7 @@ impl EmbeddedStore {
     ) -> Result<T, StoreError> {
         self.shared.check()?;
         let shared = Arc::clone(&self.shared);
-        let answer = tokio::task::spawn_blocking(move || query(&shared.projection)).await;
+        let answer = zajil_tasks::spawn_blocking(move || query(&shared.projection)).await;
         let answer = answer.unwrap_or(Err(StoreError::Closed));
         answer.inspect_err(count_failure)
     }
@@ -425,7 +425,7 @@ impl Store for EmbeddedStore {
         self.write_internal(Record::ApplyRetention(below)).await?;
         let dropped = before.saturating_sub(self.shared.projection.kept_periods());
         let (shared, files_lock) = (Arc::clone(&self.shared), Arc::clone(&self.files_lock));
-        let flushed = tokio::task::spawn_blocking(move || {
+        let flushed = zajil_tasks::spawn_blocking(move || {
             let _no_backup = files_lock.lock();
             // If there is no disk space for a flush, stop. The next call deletes the remaining
             // changes.
@@ -448,7 +448,7 @@ impl Store for EmbeddedStore {
     async fn scrub(&self) -> Result<(), StoreError> {
         let (shared, files_lock) = (Arc::clone(&self.shared), Arc::clone(&self.files_lock));
         let dir = self.dir.clone();
-        let scrubbed = tokio::task::spawn_blocking(move || {
+        let scrubbed = zajil_tasks::spawn_blocking(move || {
             let (_no_backup, kv) = (files_lock.lock(), shared.projection.kv());
             if !projector::flush_if_room(&shared)?
                 || !shared.space_monitor.has_room_for(kv.scrub_bytes())
@@ -470,7 +470,7 @@ impl Store for EmbeddedStore {
         self.shared.check()?;
         let (shared, files_lock) = (Arc::clone(&self.shared), Arc::clone(&self.files_lock));
         let (dir, file) = (self.dir.clone(), file.to_owned());
-        let copied = tokio::task::spawn_blocking(move || {
+        let copied = zajil_tasks::spawn_blocking(move || {
             let _nothing_is_retired = files_lock.lock();
             super::backup::write(&shared, &file)?;
             last_backup::record(&dir, shared.clock.now());

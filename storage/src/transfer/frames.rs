@@ -147,7 +147,7 @@ impl<'a> ExportFrameReader<'a> {
         }
         let plain = lz4_flex::decompress(packed, size);
         let plain = plain.map_err(|error| self.damaged(error.to_string()))?;
-        rmp_serde::from_slice(&plain).map_err(|error| self.damaged(error.to_string()))
+        zajil_msgpack::from_slice(&plain).map_err(|error| self.damaged(error.to_string()))
     }
 
     /// Whether the file has ended.

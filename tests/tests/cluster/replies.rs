@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use anyhow::Result;
-use futures_util::future::join_all;
 use http::Method;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
+use zajil_tasks::join_all;
 use zajil_tests::cloud_api::{CloudCluster, People, many};
 use zajil_tests::cluster::{Cluster, ClusterBuilder};
 use zajil_tests::load::phone_number;

@@ -5,7 +5,6 @@ use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use tokio_util::task::TaskTracker;
 use zajil_egress::Egress;
 use zajil_model::advice::Advice;
 use zajil_model::fault::CallbackNeed;
@@ -15,6 +14,7 @@ use zajil_model::pace::PaceSpec;
 use zajil_model::problem;
 use zajil_model::refusal::Failure;
 use zajil_model::time::Clock;
+use zajil_tasks::Tasks;
 use zajil_transport::metrics::TransportMetrics;
 use zajil_transport::polling::PollingThreads;
 use zajil_transport::proof::Prover;
@@ -28,14 +28,13 @@ use crate::config::{CloudConfig, ConfigError};
 use crate::fields::{self, APP_ID, Access};
 use crate::graph::Graph;
 use crate::instance::{ATTEMPT_TIMEOUT, CloudTransport};
-use crate::limits;
-use crate::metrics;
 use crate::metrics::UnreadNames;
 use crate::numbers::Numbers;
 use crate::outage::Outage;
 use crate::shared::Shared;
 use crate::slots::Slots;
 use crate::versions::VersionEnd;
+use crate::{limits, metrics};
 
 pub const KIND: TransportKind = TransportKind::new("cloud");
 
@@ -74,7 +73,7 @@ impl CloudFactory {
     pub fn new(
         config: CloudConfig,
         clock: Arc<dyn Clock>,
-        tasks: TaskTracker,
+        tasks: Tasks,
         polling: PollingThreads,
         egress: Egress,
     ) -> Result<Self, ConfigError> {

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 
-use tokio_util::task::TaskTracker;
 use zajil_egress::Egress;
 use zajil_model::time::Clock;
+use zajil_tasks::Tasks;
 use zajil_transport::metrics::TransportMetrics;
 use zajil_transport::polling::PollingThreads;
 
@@ -25,7 +25,7 @@ pub(crate) struct Shared {
     /// HTTP client for files whose address is outside of the Graph API.
     pub(crate) egress: Egress,
     pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) tasks: TaskTracker,
+    pub(crate) tasks: Tasks,
     /// The threads on which messages are sent.
     pub(crate) polling: PollingThreads,
     /// Number of the messages that were given to these threads. It spreads them evenly.

@@ -8,13 +8,12 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
-use tokio_util::task::TaskTracker;
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::message::Message;
 use zajil_model::phone::Phone;
 use zajil_model::problem;
 use zajil_model::time::Clock;
-
+use zajil_tasks::Tasks;
 use zajil_transport::{
     Capabilities, EventSink, Field, FieldFault, OpenError, Secrets, Transport, TransportFactory,
     TransportSpec, Unfit,
@@ -41,8 +40,9 @@ use pairing::SimulatedPhone;
 use remote::RemoteSimulators;
 use runtime::SimulatorRuntime;
 pub use script::{Script, ScriptError};
-use seen_ids::SEEN_IN_PROCESS;
 use zajil_model::channel_template::ChannelTemplate;
+
+use seen_ids::SEEN_IN_PROCESS;
 
 /// Setting with the address of a simulator process.
 const ADDRESS: &str = "address";
@@ -86,7 +86,7 @@ pub struct SimulatorFactory {
     clock: Arc<dyn Clock>,
     runtime: Arc<SimulatorRuntime>,
     remotes: Arc<RemoteSimulators>,
-    tasks: TaskTracker,
+    tasks: Tasks,
     /// The script that was parsed last: most instances share one.
     last_script: Mutex<Option<(String, Arc<Script>)>>,
     default_script: Arc<Script>,
@@ -96,7 +96,7 @@ pub struct SimulatorFactory {
 impl SimulatorFactory {
     /// Creates a factory that starts its background tasks on `tasks`. The background tasks end when
     /// no instance is open.
-    pub fn new(clock: Arc<dyn Clock>, tasks: TaskTracker, seed: u64) -> Self {
+    pub fn new(clock: Arc<dyn Clock>, tasks: Tasks, seed: u64) -> Self {
         Self {
             runtime: SimulatorRuntime::new(
                 clock.clone(),

@@ -4,10 +4,10 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 use zajil_model::pairing::{Pairing, PairingFailure, QrCode};
 use zajil_model::phone::Phone;
 use zajil_model::time::Clock;
+use zajil_tasks::{AbortOnDrop, Tasks};
 use zajil_transport::device::{CallError, Device, DeviceAnswer, DeviceCall};
 use zajil_transport::{EventSink, Outbound, SessionEvent, StopMode, Transport, TransportEvent};
 
@@ -29,7 +29,7 @@ pub(super) struct SimulatedPhone {
 #[derive(Debug)]
 pub(super) struct LinkedTransport {
     session: Arc<OnceLock<Arc<dyn Transport>>>,
-    pairing: AbortOnDropHandle<()>,
+    pairing: AbortOnDrop<()>,
 }
 
 /// Parses the setting `pairing`. `own` is the number of the phone, unless the setting names one.
@@ -49,12 +49,12 @@ pub(super) fn end_of(setting: &str, own: Phone) -> Option<Pairing> {
 impl SimulatedPhone {
     pub(super) fn link(
         self,
-        tasks: &TaskTracker,
+        tasks: &Tasks,
         connect: impl FnOnce(Phone) -> Arc<dyn Transport> + Send + 'static,
     ) -> LinkedTransport {
         let session = Arc::new(OnceLock::new());
         let opened = Arc::clone(&session);
-        let pairing = AbortOnDropHandle::new(tasks.spawn(async move {
+        let pairing = AbortOnDrop::new(tasks.spawn(async move {
             if let Some(phone) = self.pair().await {
                 opened.get_or_init(|| connect(phone));
             }

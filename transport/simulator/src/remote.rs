@@ -11,17 +11,17 @@ use async_trait::async_trait;
 use parking_lot::Mutex;
 use rustc_hash::{FxHashMap, FxHashSet};
 use tokio::sync::Notify;
-use tokio_util::task::TaskTracker;
 use zajil_model::id::InstanceId;
 use zajil_model::phone::Phone;
 use zajil_model::time::Clock;
 use zajil_model::wa_id::WaId;
-
-use super::frame_outcome::Frame;
-use super::wire::{EngineMessage, FRAMES_A_MESSAGE, WireEvent, WireFrame};
+use zajil_tasks::Tasks;
 use zajil_transport::event_queue::EventQueue;
 use zajil_transport::metrics::TransportMetrics;
 use zajil_transport::{EventSink, Outbound, SessionEvent, StopMode, Transport, TransportEvent};
+
+use super::frame_outcome::Frame;
+use super::wire::{EngineMessage, FRAMES_A_MESSAGE, WireEvent, WireFrame};
 
 mod link;
 
@@ -37,13 +37,13 @@ const UNANSWERED_KEPT: usize = 4_096;
 #[derive(Debug)]
 pub(super) struct RemoteSimulators {
     clock: Arc<dyn Clock>,
-    tasks: TaskTracker,
+    tasks: Tasks,
     metrics: TransportMetrics,
     by_address: Mutex<FxHashMap<String, Arc<RemoteSimulator>>>,
 }
 
 impl RemoteSimulators {
-    pub(super) fn new(clock: Arc<dyn Clock>, tasks: TaskTracker) -> Self {
+    pub(super) fn new(clock: Arc<dyn Clock>, tasks: Tasks) -> Self {
         let metrics = TransportMetrics::new("simulator");
         Self {
             clock,
@@ -108,7 +108,7 @@ impl RemoteSimulators {
 struct RemoteSimulator {
     address: String,
     clock: Arc<dyn Clock>,
-    tasks: TaskTracker,
+    tasks: Tasks,
     metrics: TransportMetrics,
     /// Notified when there is something to write, and when the last instance was closed.
     changed: Notify,
@@ -395,7 +395,7 @@ mod tests {
 
     #[tokio::test]
     async fn newest_transport_of_an_instance_connects_last() {
-        let remotes = RemoteSimulators::new(Arc::new(Still), TaskTracker::new());
+        let remotes = RemoteSimulators::new(Arc::new(Still), Tasks::new());
         let (instance, phone) = (
             InstanceId::new(1).unwrap(),
             "+966501234567".parse().unwrap(),

@@ -10,24 +10,24 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use tokio::sync::Notify;
-use tokio_util::task::TaskTracker;
 use zajil_model::id::InstanceId;
 use zajil_model::phone::Phone;
 use zajil_model::time::{Clock, Mono};
+use zajil_tasks::Tasks;
+use zajil_transport::EventSink;
+use zajil_transport::event_queue::EventQueue;
+use zajil_transport::metrics::TransportMetrics;
 
 use super::frame_outcome::Frame;
 use super::instance::ClockReading;
 use super::ledger::Ledger;
 use super::script::Script;
 use super::world::{FrameSource, SessionKey, World};
-use zajil_transport::EventSink;
-use zajil_transport::event_queue::EventQueue;
-use zajil_transport::metrics::TransportMetrics;
 
 #[derive(Debug)]
 pub(crate) struct SimulatorRuntime {
     clock: Arc<dyn Clock>,
-    tasks: TaskTracker,
+    tasks: Tasks,
     metrics: TransportMetrics,
     wake: Arc<Notify>,
     state: Mutex<RuntimeState>,
@@ -46,7 +46,7 @@ impl SimulatorRuntime {
     /// `seen` is the minimum number of shown message ids to remember, to detect repeated ones.
     pub(crate) fn new(
         clock: Arc<dyn Clock>,
-        tasks: TaskTracker,
+        tasks: Tasks,
         seed: u64,
         seen: usize,
         ledger: Option<Ledger>,

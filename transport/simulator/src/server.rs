@@ -11,8 +11,8 @@ use std::sync::Arc;
 use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, mpsc};
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use zajil_model::time::Clock;
+use zajil_tasks::Tasks;
 
 use super::Script;
 use super::ledger::Ledger;
@@ -54,7 +54,7 @@ pub struct Server {
     path: PathBuf,
     runtime: Arc<SimulatorRuntime>,
     script: Arc<Script>,
-    tasks: TaskTracker,
+    tasks: Tasks,
 }
 
 impl Server {
@@ -76,7 +76,7 @@ impl Server {
         let listen = |source| ServerError::Listen { address, source };
         let listener = TcpListener::bind(address).await.map_err(listen)?;
         let address = listener.local_addr().map_err(listen)?;
-        let tasks = TaskTracker::new();
+        let tasks = Tasks::new();
         let runtime =
             SimulatorRuntime::new(clock, tasks.clone(), seed, SEEN_BY_SERVER, Some(ledger));
         Ok(Self {

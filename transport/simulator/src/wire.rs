@@ -13,9 +13,9 @@ use zajil_model::phone::Phone;
 use zajil_model::refusal::{Failure, Reason, Refusal};
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
+use zajil_transport::{SessionEvent, TransportEvent};
 
 use super::frame_outcome::Frame;
-use zajil_transport::{SessionEvent, TransportEvent};
 
 /// Protocol version. Both sides must use the same version.
 pub(crate) const VERSION: u16 = 1;
@@ -247,7 +247,7 @@ pub(crate) enum WireError {
     #[error("message of {0} bytes exceeds the limit of {MESSAGE_LIMIT}")]
     TooLong(usize),
     #[error("invalid message")]
-    Garbage(#[from] rmp_serde::decode::Error),
+    Garbage(#[from] zajil_msgpack::DecodeError),
     #[error("message not completed within {MESSAGE_TIMEOUT:?}")]
     Stalled,
 }
@@ -273,7 +273,7 @@ pub(crate) async fn read<T: DeserializeOwned>(
     let message = tokio::time::timeout(MESSAGE_TIMEOUT, rest)
         .await
         .map_err(|_| WireError::Stalled)??;
-    Ok(Some(rmp_serde::from_slice(&message)?))
+    Ok(Some(zajil_msgpack::from_slice(&message)?))
 }
 
 /// Appends a message with its length to `to`.

@@ -54,7 +54,7 @@ fn thread_is_kept_until_the_room_has_lasted() {
 #[test]
 fn busy_thread_reads_many_packets_at_once_and_then_sleeps() {
     const SOCKETS: usize = 8;
-    let (runtime, tasks) = (runtime(), TaskTracker::new());
+    let (runtime, tasks) = (runtime(), Tasks::new());
     let threads = PollingThreads::start([runtime.handle().clone()]);
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
     let most_at_once = Arc::new(AtomicUsize::new(0));
@@ -99,7 +99,7 @@ fn busy_thread_reads_many_packets_at_once_and_then_sleeps() {
 
 #[test]
 fn second_thread_is_used_only_while_the_first_is_full() {
-    let (runtimes, tasks) = ([runtime(), runtime()], TaskTracker::new());
+    let (runtimes, tasks) = ([runtime(), runtime()], Tasks::new());
     let threads = PollingThreads::start(runtimes.iter().map(|one| one.handle().clone()));
     let (first, second) = (ThreadIndex(0), ThreadIndex(1));
     assert_eq!(threads.thread_for(1), Some(first));

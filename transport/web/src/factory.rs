@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use tokio::sync::Semaphore;
-use tokio_util::task::TaskTracker;
 use zajil_model::address::Address;
 use zajil_model::advice::Advice;
 use zajil_model::instance::{TransportKind, TransportSettings};
@@ -14,6 +13,7 @@ use zajil_model::pace::PaceSpec;
 use zajil_model::problem::Problem;
 use zajil_model::refusal::Failure;
 use zajil_model::time::Clock;
+use zajil_tasks::Tasks;
 use zajil_transport::device::{Device, DeviceError};
 use zajil_transport::metrics::TransportMetrics;
 use zajil_transport::proof::Prover;
@@ -50,7 +50,7 @@ pub struct WebFactory {
 #[derive(Debug)]
 pub(crate) struct Shared {
     pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) tasks: TaskTracker,
+    pub(crate) tasks: Tasks,
     pub(crate) network: Arc<Network>,
     pub(crate) versions: Versions,
     /// One at a time, because a sweep has a whole table in memory.
@@ -64,7 +64,7 @@ impl WebFactory {
     pub fn new(
         config: WebConfig,
         clock: Arc<dyn Clock>,
-        tasks: TaskTracker,
+        tasks: Tasks,
     ) -> Result<Self, WebConfigError> {
         let WebConfig {
             client_version,

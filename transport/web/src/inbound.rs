@@ -6,12 +6,12 @@ use std::time::Duration;
 use async_trait::async_trait;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
-use tokio_util::task::TaskTracker;
 use whatsapp_rust::wacore::store::error::Result;
 use whatsapp_rust::wacore::types::events::InboundMessage as Decrypted;
 use whatsapp_rust::wacore::types::message::MessageInfo;
 use whatsapp_rust::wacore_binary::JidExt;
 use whatsapp_rust::{Client, InboundDurabilityHook, anyhow};
+use zajil_tasks::Tasks;
 use zajil_transport::TransportEvent;
 use zajil_transport::device::DeviceError;
 use zajil_transport::metrics::TransportMetrics;
@@ -46,7 +46,7 @@ const QUIET_AFTER: Duration = Duration::from_millis(500);
 /// The messages that a session is storing.
 #[derive(Default)]
 pub(crate) struct Receiving {
-    running: TaskTracker,
+    running: Tasks,
     stored: Notify,
 }
 

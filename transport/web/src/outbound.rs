@@ -4,19 +4,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::timeout;
-use tokio_util::task::task_tracker::TaskTrackerToken;
 use whatsapp_rust::waproto::whatsapp as wa;
 use whatsapp_rust::{ErrorChainExt, Freshness, SendError, SendOptions};
 use zajil_model::address::Address;
 use zajil_model::message::MessageRef;
 use zajil_model::refusal::Reason;
 use zajil_model::wa_id::WaId;
+use zajil_tasks::TaskToken;
 use zajil_transport::Outbound;
 
 use crate::connection::Connection;
 use crate::metrics;
 use crate::new_chats::{self, Event, LOCKED, QUOTA_USED};
-
 use chat::Chat;
 pub(crate) use outcome::Outcome;
 use outcome::STALE_GROUP;
@@ -68,7 +67,7 @@ struct Attempt {
     id: WaId,
     /// What is true if the attempt ends now.
     outcome: Outcome,
-    _counted: TaskTrackerToken,
+    _counted: TaskToken,
 }
 
 impl Attempt {

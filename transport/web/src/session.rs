@@ -4,9 +4,9 @@ use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use zajil_model::id::InstanceId;
 use zajil_model::time::Timestamp;
+use zajil_tasks::Tasks;
 use zajil_transport::device::Device;
 use zajil_transport::event_queue::EventQueue;
 use zajil_transport::{EventSink, SessionEvent, TransportEvent, TransportSpec};
@@ -35,7 +35,7 @@ pub(crate) struct Session {
     pub(crate) new_chats: NewChats,
     pub(crate) first_sync: SyncTracker,
     /// Counts the messages in flight. Closed when the transport takes no more.
-    pub(crate) attempts: TaskTracker,
+    pub(crate) attempts: Tasks,
     pub(crate) receiving: Arc<Receiving>,
     /// Held during an upload, so that messages with the same file share it.
     pub(crate) uploading: Arc<tokio::sync::Mutex<()>>,
@@ -65,7 +65,7 @@ impl Session {
             events: Arc::new(events),
             new_chats: NewChats::default(),
             first_sync: SyncTracker::default(),
-            attempts: TaskTracker::new(),
+            attempts: Tasks::new(),
             receiving: Arc::default(),
             uploading: Arc::default(),
             checking_numbers: tokio::sync::Mutex::default(),

@@ -100,7 +100,7 @@ impl Store {
         key: impl AsRef<[u8]>,
     ) -> Result<Option<T>> {
         let row = self.get(table, key.as_ref()).await?;
-        let record = row.map(|row| rmp_serde::from_slice(&row)).transpose();
+        let record = row.map(|row| zajil_msgpack::from_slice(&row)).transpose();
         record.map_err(|_| self.damaged(table))
     }
 

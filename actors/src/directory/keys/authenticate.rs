@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::Semaphore;
-use tokio_util::task::TaskTracker;
 use zajil_model::id::KeyId;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_storage::StoreError;
+use zajil_tasks::Tasks;
 
 use super::{HASHES, KEYS};
 use crate::directory::accounts::ACCOUNTS;
@@ -49,7 +49,7 @@ struct CachedKey {
 }
 
 impl KeyCache {
-    pub(in crate::directory) fn new(clock: &Arc<dyn Clock>, tasks: &TaskTracker) -> Self {
+    pub(in crate::directory) fn new(clock: &Arc<dyn Clock>, tasks: &Tasks) -> Self {
         Self {
             known: ReadCache::new(KEY_CACHE_CAPACITY, Lifetime::SETTINGS, clock, tasks),
             unknown: Cache::new(UNKNOWN_CACHE_CAPACITY),

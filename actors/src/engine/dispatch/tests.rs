@@ -101,7 +101,7 @@ fn no_number_is_used_twice() {
 #[test]
 fn each_shape_of_request_keeps_its_bytes() {
     fn sent_on<Q: OwnerRequest>(fields: &Value) -> Vec<u8> {
-        let request: Q = rmp_serde::from_slice(&encode(fields)).unwrap();
+        let request: Q = zajil_msgpack::from_slice(&encode(fields)).unwrap();
         encode(&request).into()
     }
     let quota = json!({ "count": true, "key": 7, "limit": 9 });

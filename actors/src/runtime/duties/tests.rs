@@ -74,7 +74,7 @@ impl Chores {
     /// Starts a node on a store.
     fn on(store: Arc<dyn RowStore>) -> Self {
         let (clock, stop) = (PausedClock::start(), CancellationToken::new());
-        let duties = Duties::new(store, clock, Ownership::alone(), TaskTracker::new(), stop);
+        let duties = Duties::new(store, clock, Ownership::alone(), Tasks::new(), stop);
         Self {
             driver: Arc::new(Driver::new::<Self>(&duties)),
             duties,

@@ -8,8 +8,8 @@ use std::time::Duration;
 use ractor::{Actor, ActorCell, ActorId, ActorProcessingErr, ActorRef, ActorStatus};
 use tokio::sync::Mutex;
 use tokio::time::sleep;
-use tokio_util::task::TaskTracker;
 use zajil_model::id::Shard;
+use zajil_tasks::Tasks;
 
 use super::{ActorKind, AfterEnd, OwnedActors, ShardSupervisor, Started, spawn};
 
@@ -83,7 +83,7 @@ impl ActorKind for FragileKind {
 }
 
 fn actors() -> OwnedActors<FragileKind> {
-    OwnedActors::start(FragileKind, TaskTracker::new())
+    OwnedActors::start(FragileKind, Tasks::new())
 }
 
 /// Starts an actor unless it runs, and waits until it has failed.

@@ -2,8 +2,8 @@
 
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use futures_util::future::join_all;
 use tokio::time::{sleep, timeout};
+use zajil_tasks::join_all;
 
 use super::*;
 use crate::runtime::paused_clock::PausedClock;
@@ -16,7 +16,7 @@ impl Counter {
     fn new() -> Self {
         let clock = PausedClock::start();
         Self(
-            ReadCache::new(10, Lifetime::SETTINGS, &clock, &TaskTracker::new()),
+            ReadCache::new(10, Lifetime::SETTINGS, &clock, &Tasks::new()),
             AtomicU32::new(1),
         )
     }

@@ -244,7 +244,7 @@ impl OwnershipStore for StoredOwnership {
             OWNERS.scan(partition).next(&*self.store, limit).await
         });
         let mut shards = Vec::new();
-        for rows in futures_util::future::join_all(reads).await {
+        for rows in zajil_tasks::join_all(reads).await {
             let rows = rows.map_err(|error| failed(ACTION, &error))?;
             for row in rows.into_iter().flatten() {
                 let shard = row.sort().ok_or_else(|| OwnershipStoreError {

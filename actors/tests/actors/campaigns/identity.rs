@@ -54,7 +54,7 @@ impl World {
 
     async fn stopped(&self) -> Vec<bool> {
         let all = [LISTED, WA_ID, USER].map(|to| suppresses(&self.engine, self.account, to));
-        futures_util::future::join_all(all).await
+        zajil_tasks::join_all(all).await
     }
 
     async fn addresses_of(&self, text: &str) -> Vec<String> {

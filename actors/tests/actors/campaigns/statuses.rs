@@ -1,9 +1,9 @@
 //! Statuses of confirmed messages, which are stored in groups without the actor of their instance.
 
-use futures_util::future::join_all;
 use tokio::time::{Instant, sleep};
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::Status;
+use zajil_tasks::join_all;
 
 use super::*;
 use crate::support::faulty_store::{FaultyStore, store_with_faults};

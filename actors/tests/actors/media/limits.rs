@@ -3,8 +3,8 @@
 
 use std::sync::Arc;
 
-use futures_util::future::try_join_all;
 use zajil_storage::RowWrite;
+use zajil_tasks::try_join_all;
 use zajil_transport::{MediaIdError, MediaIds as _};
 
 use super::*;

@@ -37,10 +37,7 @@ async fn concurrent_imports_lose_no_group() {
     let shop = Shop::indexed().await;
 
     let imports = [1, 2, 2, 3].map(|group| shop.import(0..200, group));
-    let rows = futures_util::future::try_join_all(imports)
-        .await
-        .unwrap()
-        .concat();
+    let rows = zajil_tasks::try_join_all(imports).await.unwrap().concat();
 
     assert_eq!(rows.iter().filter(|row| row.is_new).count(), 200);
     assert_eq!(rows.iter().filter(|row| row.has_joined).count(), 400);

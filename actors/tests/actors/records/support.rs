@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
-use tokio_util::task::TaskTracker;
 use zajil_actors::channel::Channels;
 use zajil_actors::directory::records::DEFAULT_RATE_LIMIT;
 use zajil_actors::directory::{Account, Directory, NewInstance, NewKey, Permission};
@@ -18,6 +17,7 @@ use zajil_model::pace::PaceSpec;
 use zajil_model::phone::Phone;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_storage::{MemoryStore, Store};
+use zajil_tasks::Tasks;
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 
 /// 2026-11-23T09:46:40Z.
@@ -55,7 +55,7 @@ pub(crate) struct Node {
     pub(crate) clock: Arc<TestClock>,
     pub(crate) clocks: Arc<ShardClocks>,
     pub(crate) ids: IdGenerator,
-    pub(crate) tracker: TaskTracker,
+    pub(crate) tracker: Tasks,
     pub(crate) directory: Directory,
     pub(crate) opt_outs: OptOutList,
 }
@@ -75,7 +75,7 @@ impl Node {
     }
 
     pub(crate) fn on(store: Arc<dyn Store>, clock: Arc<TestClock>) -> Self {
-        let tracker = TaskTracker::new();
+        let tracker = Tasks::new();
         let clocks = ShardClocks::new(
             store.clone(),
             as_clock(&clock),

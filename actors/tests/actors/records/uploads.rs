@@ -246,7 +246,7 @@ async fn move_to_shared_list(fixture: &BatchFixture, id: BatchId) {
     let (store, account) = (&fixture.node.store, fixture.account.id.get().to_be_bytes());
     let key = RowKey::new(Table::Batches, account, id.get().to_be_bytes());
     let stored = store.row(&key).await.unwrap().unwrap();
-    let mut record: BatchRecord = rmp_serde::from_slice(&stored.value).unwrap();
+    let mut record: BatchRecord = zajil_msgpack::from_slice(&stored.value).unwrap();
     record.is_spread = false;
     let entry = |list: &[u8]| {
         let partition = [b"active batches", list].concat();

@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use zajil_actors::batch::{BatchText, Batches, Duplicates, NewBatch, NewRow, RowErrors};
 use zajil_actors::directory::{Directory, NewContact};
-use zajil_actors::engine::Engine;
-use zajil_actors::engine::OwnerRequestServer;
+use zajil_actors::engine::{Engine, OwnerRequestServer};
 use zajil_actors::runtime::shard_router::OwnerRequest;
 use zajil_cluster::link::{CallHandler as _, IncomingCall, Reply};
 use zajil_model::batch::BatchRules;
@@ -123,7 +122,7 @@ pub(crate) async fn send_request<Q: OwnerRequest>(
         time_left: Duration::from_secs(10),
     };
     match answers.serve(NodeId(9), call).await {
-        Reply::Ok(answer) => rmp_serde::from_slice(&answer).unwrap(),
+        Reply::Ok(answer) => zajil_msgpack::from_slice(&answer).unwrap(),
         other => panic!("{other:?}"),
     }
 }

@@ -8,7 +8,6 @@ use std::time::Duration;
 use async_trait::async_trait;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
-use tokio_util::task::TaskTracker;
 use zajil_model::advice::{Advice, Resend};
 use zajil_model::fault::CallbackNeed;
 use zajil_model::id::{InstanceId, MessageId};
@@ -18,6 +17,7 @@ use zajil_model::refusal::{Failure, Reason};
 use zajil_model::time::{Clock, Mono};
 use zajil_model::wa_id::WaId;
 use zajil_simulator::{Script, SimulatorFactory};
+use zajil_tasks::Tasks;
 use zajil_transport::{
     CallbackRoute, Capabilities, EventSink, Management, MediaIds, OpenError, Outbound, StopMode,
     Transport, TransportEvent, TransportFactory, TransportSpec,
@@ -85,7 +85,7 @@ impl WhatsApp {
     pub(crate) fn new(clock: Arc<dyn Clock>) -> Self {
         let whatsapp = Self {
             files: ChannelFiles::new(clock.clone()),
-            simulator: Arc::new(SimulatorFactory::new(clock.clone(), TaskTracker::new(), 1)),
+            simulator: Arc::new(SimulatorFactory::new(clock.clone(), Tasks::new(), 1)),
             inside: Arc::default(),
             clock,
             node: 0,

@@ -14,7 +14,6 @@ use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::try_join_all;
 use rand::Rng;
 use zajil_actors::engine::Engine;
 use zajil_model::address::Address;
@@ -22,6 +21,7 @@ use zajil_model::batch::audience::RowOutcome;
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::marketing_cap::MarketingCap;
 use zajil_model::phone::Phone;
+use zajil_tasks::try_join_all;
 
 use super::meta::Fault;
 use super::{Campaign, PROGRESS_WITHIN};

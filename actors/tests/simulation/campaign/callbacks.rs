@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use rand::seq::IndexedRandom;
 use zajil_model::id::InstanceId;
+use zajil_tasks::SpawnBoxed as _;
 use zajil_transport::TransportEvent;
 
 use super::Campaign;
@@ -106,7 +107,7 @@ impl Campaign {
             };
             let posted = post(engine.clone(), Arc::clone(instance), events);
             let (meta, number) = (Arc::clone(&self.meta), process.number);
-            process.handle().spawn(async move {
+            process.handle().spawn_boxed(async move {
                 if posted.await.is_ok() {
                     meta.on_confirmed(id, number, now);
                 }

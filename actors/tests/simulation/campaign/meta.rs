@@ -14,6 +14,7 @@ use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::refusal::{Reason, Refusal};
 use zajil_model::time::{Clock, Timestamp};
+use zajil_tasks::SpawnBoxed as _;
 use zajil_transport::{
     CallbackRoute, Capabilities, EventSink, OpenError, Outbound, SentTo, SessionEvent, StopMode,
     Transport, TransportEvent, TransportFactory, TransportSpec,
@@ -274,7 +275,7 @@ impl Transport for Connection {
             let (sink, handle) = (self.sink.clone(), self.handle.clone());
             let at = meta.wire.now() + Duration::from_millis(meta.wire.dice(100..400));
             meta.wire.deliver(at, move || {
-                handle.spawn(async move { sink.push(events).await.ok() });
+                handle.spawn_boxed(async move { sink.push(events).await.ok() });
             });
         }
         Vec::new()

@@ -9,6 +9,7 @@ use rand::rngs::SmallRng;
 use zajil_actors::batch::BatchError;
 use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::id::{AccountId, Shard};
+use zajil_tasks::SpawnBoxed as _;
 
 use super::batch::SimulatedBatch;
 use super::client::Client;
@@ -48,16 +49,17 @@ impl SimulatedBatch {
         match self.next(random, finishing, now) {
             Some(Next::Upload) => {
                 let upload = self.begin_upload(random, until, epoch, &client);
-                handle.spawn(async move { client.upload(account, batch, upload).await });
+                handle.spawn_boxed(async move { client.upload(account, batch, upload).await });
             }
             Some(Next::Command(command)) => {
                 let turn = self.begin_command(command, (now, until), &client);
-                handle
-                    .spawn(async move { client.send_command(account, batch, command, turn).await });
+                handle.spawn_boxed(async move {
+                    client.send_command(account, batch, command, turn).await
+                });
             }
             Some(Next::Poll) => {
                 let turn = self.notes.lock().last_command.begin(until);
-                handle.spawn(async move { client.poll(account, batch, turn).await });
+                handle.spawn_boxed(async move { client.poll(account, batch, turn).await });
             }
             None => {}
         }

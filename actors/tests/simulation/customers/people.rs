@@ -9,6 +9,7 @@ use rand::rngs::SmallRng;
 use zajil_model::inbound::{InboundMessage, Sender};
 use zajil_model::instance::Instance;
 use zajil_model::phone::Phone;
+use zajil_tasks::SpawnBoxed as _;
 use zajil_transport::TransportEvent;
 
 use super::client::Client;
@@ -121,7 +122,7 @@ impl Customers {
         let stopped: Option<Phone> = written.message.sender.phone;
         let stopped = stopped.filter(|_| written.person.is_none());
         let events = vec![TransportEvent::Inbound(Box::new(written.message))];
-        at.handle().spawn(async move {
+        at.handle().spawn_boxed(async move {
             let stored = post(client.engine.clone(), written.instance, events).await;
             client.trace(|| format!("reply {index}: {stored:?}"));
             if stored.is_ok() {

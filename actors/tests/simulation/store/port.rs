@@ -17,6 +17,7 @@ use zajil_storage::{
     MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore,
     RowWrite, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult,
 };
+use zajil_tasks::SpawnBoxed as _;
 
 use super::NodeStore;
 use super::owned_shard::{self, Call, OwnedShard, replay};
@@ -182,7 +183,7 @@ impl MessageLog for NodeStore {
         };
         if owned.push(Call { entries, done }) {
             let writes = self.clone().write_all(shard, owned);
-            tokio::runtime::Handle::current().spawn(writes);
+            tokio::runtime::Handle::current().spawn_boxed(writes);
         }
     }
 
@@ -191,7 +192,7 @@ impl MessageLog for NodeStore {
         let store = self.clone();
         let handle = tokio::runtime::Handle::current();
         let durable = move |result: Result<(), StoreError>| {
-            handle.spawn(async move {
+            handle.spawn_boxed(async move {
                 let counts = match result {
                     Ok(()) => store.still_counts(shard, epoch).await,
                     Err(error) => Err(error),

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use rand::Rng;
 use zajil_actors::batch::NewBatch;
 use zajil_actors::directory::NewInstance;
@@ -14,6 +13,7 @@ use zajil_model::id::{AccountId, BatchId, Shard, Tick};
 use zajil_model::instance::{Instance, TransportKind};
 use zajil_model::pace::{PaceSpec, Per};
 use zajil_storage::StoreError;
+use zajil_tasks::join_all;
 
 use super::{SHARDS, World};
 use crate::customers::Customers;

@@ -64,7 +64,7 @@ pub(super) async fn get_draft_columns(call: &Call<GetDraftColumns>) -> Answer<Dr
     );
     let file = read(call, &find(call, call.id).await?).await?;
     let permit = call.list_reads.acquire().await?;
-    let names = tokio::task::spawn_blocking(move || names_in(&permit, &file, &options));
+    let names = zajil_tasks::spawn_blocking(move || names_in(&permit, &file, &options));
     names.await.map_err(|_| ApiError::INTERNAL)?
 }
 

@@ -3,11 +3,11 @@
 //! Each list has the order of its ids, in which a queue is sent. So no index by time is needed,
 //! which every sent message would have to write.
 
-use futures_util::future::try_join_all;
 use zajil_actors::engine::{DayFilter, ListFilter, ListPage, ListRequest};
 use zajil_contract::page::PairsCursor;
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::time::Day;
+use zajil_tasks::try_join_all;
 
 use super::{Found, Listing, time_of};
 use crate::error::Answer;

@@ -15,8 +15,8 @@ use http_body_util::Full;
 use ring::hmac;
 use serde::Deserialize;
 use tokio::sync::{Semaphore, mpsc};
-use tokio_util::task::TaskTracker;
 use zajil_graph_simulator::credentials::APP_SECRET;
+use zajil_tasks::Tasks;
 use zajil_tests::load::phone_number;
 
 use super::{Campaign, Sent, TEMPLATE};
@@ -72,7 +72,7 @@ pub(super) async fn send(
     let server = receive(Arc::clone(&read), webhook).await?;
     graph.post_statuses_to(server.address).await?;
     let client = Client::with_tls(graph.tls.as_ref().context("the simulator has no TLS")?)?;
-    let (client, tasks) = (Arc::new(client), TaskTracker::new());
+    let (client, tasks) = (Arc::new(client), Tasks::new());
     let slots = Arc::new(Semaphore::new(MAX_CONNECTIONS));
     // The bare sender does not retry, so the first failed request ends the run.
     let (failures, mut failure) = mpsc::channel(1);
@@ -122,7 +122,7 @@ fn body(n: u32) -> Bytes {
 
 /// Starts a receiver of callbacks that counts the statuses `read`.
 async fn receive(read: Arc<AtomicU32>, webhook: Option<Arc<Client>>) -> Result<Server> {
-    let tasks = TaskTracker::new();
+    let tasks = Tasks::new();
     let key = hmac::Key::new(hmac::HMAC_SHA256, APP_SECRET.as_bytes());
     Server::answering(move |head, body| {
         let mut query = head.uri.query().unwrap_or_default().split('&');

@@ -8,7 +8,7 @@ use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
 use http::Request;
 use http_body_util::Full;
-use tokio_util::task::TaskTracker;
+use zajil_tasks::Tasks;
 
 use crate::bare::Client;
 use crate::measure::{cpu, each};
@@ -31,7 +31,7 @@ pub(super) async fn cpu_each(
         .map(|request| post(request).context("unexpected request to a receiver"))
         .collect::<Result<_>>()?;
     ensure!(!posts.is_empty(), "no request arrived");
-    let tasks = TaskTracker::new();
+    let tasks = Tasks::new();
     let posting = send_at_rate(rate, |n| {
         let (client, request) = posts[n % posts.len()].clone();
         tasks.spawn(async move { client.send(request).await });

@@ -7,7 +7,6 @@ use http::{Method, Request, Response, StatusCode};
 use serde_json::Value;
 use tokio::runtime::Runtime;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use tower::ServiceExt as _;
 use zajil_actors::engine::{Engine, EnginePorts};
 use zajil_actors::runtime::shard_router::ClusterAccess;
@@ -18,6 +17,7 @@ use zajil_contract::route::{DASHBOARD, RouteInfo};
 use zajil_model::time::Clock;
 use zajil_node::{Config, maintenance};
 use zajil_storage::Store;
+use zajil_tasks::Tasks;
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 
 use super::disk::Mount;
@@ -73,14 +73,7 @@ impl Process {
                 max_in_flight: 8,
                 polling: Default::default(),
             });
-            maintenance::start(
-                config,
-                &engine,
-                &store,
-                &clock,
-                &TaskTracker::new(),
-                &mount.death,
-            );
+            maintenance::start(config, &engine, &store, &clock, &Tasks::new(), &mount.death);
             tokio::spawn(network.clone().post_callbacks(engine.clone()));
             let operator = Some(OperatorToken::new(TOKEN));
             let state = ApiState::new(

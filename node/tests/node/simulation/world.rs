@@ -12,13 +12,13 @@ use rand::{Rng as _, SeedableRng as _};
 use serde_json::json;
 use tempfile::TempDir;
 use tokio::time::sleep;
-use tokio_util::task::TaskTracker;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::time::{Clock as _, Timestamp};
 use zajil_node::Config;
 use zajil_simulator::SimulatorFactory;
 use zajil_storage::RowWrite;
 use zajil_storage::transfer::wa_key_row_key;
+use zajil_tasks::Tasks;
 use zajil_transport::TransportEvent;
 
 use super::choices::{Choices, PRIVATE};
@@ -163,7 +163,7 @@ impl World {
         let network = Network {
             outside: self.outside.clone(),
             ledger: self.ledger.clone(),
-            simulator: Arc::new(SimulatorFactory::new(clock.clone(), TaskTracker::new(), 0)),
+            simulator: Arc::new(SimulatorFactory::new(clock.clone(), Tasks::new(), 0)),
             death: mount.death.clone(),
             clock,
         };

@@ -9,7 +9,6 @@ use axum::body::{Body, to_bytes};
 use http::Request;
 use serde_json::{Value, json};
 use tokio::time::Instant;
-use tokio_util::task::TaskTracker;
 use tower::ServiceExt as _;
 use zajil_actors::engine::{Engine, EnginePorts};
 use zajil_actors::runtime::shard_router::ClusterAccess;
@@ -20,6 +19,7 @@ use zajil_model::instance::Instance;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_simulator::SimulatorFactory;
 use zajil_storage::{MemoryStore, Row, RowKey};
+use zajil_tasks::Tasks;
 use zajil_transport::TransportEvent;
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 
@@ -64,7 +64,7 @@ impl TestNode {
             days_ahead: AtomicI64::new(0),
         });
         let channel = Channel {
-            simulator: SimulatorFactory::new(clock.clone(), TaskTracker::new(), 1),
+            simulator: SimulatorFactory::new(clock.clone(), Tasks::new(), 1),
             clock: clock.clone(),
             refuses_messages,
         };

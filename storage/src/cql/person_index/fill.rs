@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt as _};
 use zajil_model::id::{SHARD_BITS, TICKS_PER_BUCKET, Tick};
+use zajil_tasks::SpawnBoxed as _;
 
 use super::table::{self, IndexEntry, entries_of};
 use crate::cql::CqlInner;
@@ -144,7 +145,7 @@ async fn index_records(open: &OpenShard, from: u64) -> Result<u64, StoreError> {
     );
     read.await.map_err(|failed| failed.of("read the log"))?;
     // Not on the threads of the store, which also renew the lease.
-    let rows = open.context.handle.spawn_blocking(move || {
+    let rows = open.context.handle.spawn_blocking_boxed(move || {
         let mut rows = Vec::new();
         for (lsn, ttl, payload) in records {
             let (_, record) = codec::decode(&payload)?;

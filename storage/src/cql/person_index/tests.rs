@@ -1,10 +1,10 @@
 //! The store runs without its tasks, so each test decides what is indexed, and counts exactly.
 
-use futures_util::future::join_all;
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::phone::Phone;
 use zajil_model::time::Timestamp;
+use zajil_tasks::join_all;
 
 use super::*;
 use crate::cql::CqlStore;

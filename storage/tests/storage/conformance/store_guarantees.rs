@@ -9,6 +9,7 @@ use zajil_model::message::{Payload, Queue};
 use zajil_storage::{
     Append, Budgets, Condition, Entry, Health, RowKey, RowWrite, StoreError, Table, WriteResult,
 };
+use zajil_tasks::SpawnBoxed as _;
 
 use crate::conformance::compare::assert_matches_model;
 use crate::conformance::model::Naive;
@@ -150,7 +151,7 @@ fn concurrent_claims_of_a_name_have_one_winner() {
         let claims: Vec<_> = (0..64_u8)
             .map(|n| {
                 let store = Arc::clone(&world.store);
-                runtime.handle().spawn(async move {
+                runtime.handle().spawn_boxed(async move {
                     let row = RowWrite::put(key("name"), vec![n]).when(Condition::Absent);
                     store.write(vec![row]).await.unwrap()
                 })

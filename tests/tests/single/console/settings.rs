@@ -1,10 +1,10 @@
 //! Settings, groups, imports, stop buttons, retries and holds, all without a terminal.
 
 use anyhow::Result;
-use futures_util::future::join_all;
 use http::Method;
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use zajil_tasks::join_all;
 use zajil_tests::cloud_api::CloudApi;
 use zajil_tests::eventually;
 use zajil_tests::http::{RequestOptions, Response};

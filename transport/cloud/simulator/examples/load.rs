@@ -19,8 +19,8 @@ use hyper_util::rt::TokioExecutor;
 use serde_json::json;
 use tokio::net::TcpListener;
 use tokio::time::MissedTickBehavior;
-use tokio_util::task::TaskTracker;
 use zajil_graph_simulator::credentials::{ACCESS_TOKEN, WABA_ID, phone_number_id};
+use zajil_tasks::Tasks;
 
 /// Phone numbers that share the rate, so that each stays below 80 messages per second.
 const NUMBERS: u64 = 20;
@@ -45,7 +45,7 @@ async fn main() -> Result<(), Failure> {
         return Err("usage: load GRAPH WEBHOOK RATE SECONDS".into());
     };
     let (rate, seconds): (u64, u64) = (rate.parse()?, seconds.parse()?);
-    let (tasks, counts) = (TaskTracker::new(), Arc::new(Counts::default()));
+    let (tasks, counts) = (Tasks::new(), Arc::new(Counts::default()));
     let receiver = Router::new().fallback(receive).with_state(counts.clone());
     let listener = TcpListener::bind(webhook).await?;
     tasks.spawn(async move { axum::serve(listener, receiver).await });

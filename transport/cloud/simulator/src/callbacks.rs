@@ -7,8 +7,8 @@ use http::Uri;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, Semaphore};
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use zajil_model::time::{Clock, Mono};
+use zajil_tasks::Tasks;
 
 pub(crate) use client::{CallbackClient, CallbackError};
 pub(crate) use render::{contact, envelope};
@@ -94,7 +94,7 @@ impl Callbacks {
     }
 
     /// Sends due updates until `stop`.
-    pub(crate) async fn run(self: Arc<Self>, tasks: TaskTracker, stop: CancellationToken) {
+    pub(crate) async fn run(self: Arc<Self>, tasks: Tasks, stop: CancellationToken) {
         let posts = match self.queue.lock().separate_posts {
             true => client::MAX_SEPARATE_POSTS,
             false => client::MAX_POSTS,

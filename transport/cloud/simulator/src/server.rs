@@ -17,9 +17,9 @@ use hyper_util::rt::TokioIo;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, mpsc};
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use tower::ServiceExt;
 use zajil_model::time::Clock;
+use zajil_tasks::Tasks;
 
 use crate::callbacks::{Callbacks, Receivers};
 use crate::config::{GraphConfig, MAX_NUMBERS};
@@ -58,7 +58,7 @@ pub struct GraphServer {
     ledger: PathBuf,
     ledger_failure: mpsc::Receiver<io::Error>,
     simulator: Arc<Simulator>,
-    tasks: TaskTracker,
+    tasks: Tasks,
 }
 
 impl GraphServer {
@@ -113,7 +113,7 @@ impl GraphServer {
             ledger: path,
             ledger_failure,
             simulator: Arc::new(simulator),
-            tasks: TaskTracker::new(),
+            tasks: Tasks::new(),
         })
     }
 
@@ -159,7 +159,7 @@ fn callback_address(base: &str) -> Result<Uri, GraphServerError> {
 async fn accept(
     listener: &TcpListener,
     simulator: &Arc<Simulator>,
-    tasks: &TaskTracker,
+    tasks: &Tasks,
     stop: &CancellationToken,
 ) {
     let connections = Arc::new(Semaphore::new(MAX_CONNECTIONS));

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use futures_util::future::{BoxFuture, poll_immediate, try_join_all};
+use futures_util::future::{BoxFuture, poll_immediate};
 use http::StatusCode;
 use zajil_model::hold::HoldScope;
 use zajil_model::message::{Lane, Payload};
 use zajil_model::refusal::{ChannelError, Reason, Refusal};
+use zajil_tasks::try_join_all;
 use zajil_transport::{MediaIdError, Outbound};
 
 use super::Instance;

@@ -9,9 +9,9 @@ use tokio::sync::mpsc;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::crypto::ring;
-use tokio_util::task::TaskTracker;
 use zajil_cloud::{CloudConfig, ConfigError};
 use zajil_model::problem;
+use zajil_tasks::Tasks;
 use zajil_transport::TransportFactory;
 
 use crate::support::{NUMBER, TOKEN, TestClient, secrets, settings};
@@ -46,7 +46,7 @@ impl Proxy {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let (seen, heads) = mpsc::channel(64);
-        TaskTracker::new().spawn(async move {
+        Tasks::new().spawn(async move {
             while let Ok((mut stream, _)) = listener.accept().await {
                 seen.send(head(&mut stream).await).await.unwrap();
                 stream.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await.unwrap();

@@ -14,13 +14,13 @@ use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio::time::Instant;
-use tokio_util::task::TaskTracker;
 use zajil_model::hold::HoldScope;
 use zajil_model::id::InstanceId;
 use zajil_model::message::{
     MediaFile, MediaKind, MediaMessage, Payload, RawContent, RawFile, TemplateMessage,
 };
 use zajil_model::refusal::{Reason, Refusal};
+use zajil_tasks::Tasks;
 use zajil_transport::{
     ManagementError, MediaBytes, MediaIdError, MediaIds, Outbound, SessionEvent, TransportEvent,
     TransportFactory,
@@ -331,7 +331,7 @@ async fn serve_half_a_file() -> String {
         format!("HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {length}\r\n\r\n")
     };
     let answers = [head(address.len()) + &address, head(5) + "hel"];
-    TaskTracker::new().spawn(async move {
+    Tasks::new().spawn(async move {
         let mut open = Vec::new();
         for answer in answers {
             let (mut stream, _) = listener.accept().await.unwrap();

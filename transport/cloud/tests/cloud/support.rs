@@ -16,7 +16,6 @@ use hyper_util::rt::TokioIo;
 use serde_json::Value;
 use tokio::net::TcpListener;
 use tokio::sync::{Mutex, Notify, mpsc, oneshot};
-use tokio_util::task::TaskTracker;
 use zajil_cloud::{CloudConfig, CloudFactory, ConfigError, KIND};
 use zajil_egress::{Egress, EgressConfig, SystemResolver};
 use zajil_model::id::{AccountId, Epoch, InstanceId, MessageId, RequestId};
@@ -24,6 +23,7 @@ use zajil_model::instance::TransportSettings;
 use zajil_model::message::{Chunk, Message, MessageRef, OnAmbiguous, Payload, Purpose, Queue};
 use zajil_model::suppression::Suppressions;
 use zajil_model::time::{Clock, Mono, Timestamp};
+use zajil_tasks::Tasks;
 use zajil_transport::polling::PollingThreads;
 use zajil_transport::{
     EventBatch, EventSink, MediaIds, NoMedia, Outbound, Secrets, Transport, TransportEvent,
@@ -115,7 +115,7 @@ impl Server {
         let (sent_in, sent) = mpsc::channel(1_024);
         let (reads_in, reads) = mpsc::channel(1_024);
         let queues = (sent_in, reads_in);
-        TaskTracker::new().spawn(serve(listener, connections.clone(), token.clone(), queues));
+        Tasks::new().spawn(serve(listener, connections.clone(), token.clone(), queues));
         Self {
             url,
             connections,
@@ -157,7 +157,7 @@ async fn serve(
     token: Arc<TokenInfo>,
     (sent, reads): (mpsc::Sender<Arrived>, mpsc::Sender<Arrived>),
 ) {
-    let tasks = TaskTracker::new();
+    let tasks = Tasks::new();
     while let Ok((stream, _)) = listener.accept().await {
         connections.fetch_add(1, Ordering::Relaxed);
         let (sent, reads, token) = (sent.clone(), reads.clone(), token.clone());
@@ -254,7 +254,7 @@ impl TestClient {
     pub(crate) fn with(config: CloudConfig) -> Result<Self, ConfigError> {
         let clock = Arc::new(TestClock::default());
         let egress = Egress::new(EgressConfig::default(), Arc::new(SystemResolver::default()));
-        let (tasks, polling) = (TaskTracker::new(), PollingThreads::default());
+        let (tasks, polling) = (Tasks::new(), PollingThreads::default());
         let factory = CloudFactory::new(config, clock.clone(), tasks, polling, egress.unwrap());
         Ok(Self {
             factory: factory?,

@@ -10,7 +10,6 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, Epoch, InstanceId, MessageId, RequestId};
 use zajil_model::instance::{TransportKind, TransportSettings};
@@ -22,6 +21,7 @@ use zajil_simulator::ledger::{LedgerLine, read_ledger};
 use zajil_simulator::script::INSTANT_SCRIPT;
 use zajil_simulator::server::{Server, ServerConfig};
 use zajil_simulator::{Script, SimulatorFactory};
+use zajil_tasks::Tasks;
 use zajil_transport::{
     EventSink, NoMedia, Outbound, Secrets, SessionEvent, StopMode, Transport, TransportEvent,
     TransportFactory, TransportSpec,
@@ -162,7 +162,7 @@ impl TestServer {
         let server = Server::bind(config, RealClock::shared()).await.unwrap();
         let (address, stop) = (server.address(), CancellationToken::new());
         let shutdown = stop.clone();
-        let tasks = TaskTracker::new();
+        let tasks = Tasks::new();
         let serving = tasks.spawn(async move { server.serve(shutdown).await.unwrap() });
         Self {
             address,
@@ -184,8 +184,8 @@ impl TestServer {
     }
 }
 
-fn factory() -> (SimulatorFactory, TaskTracker) {
-    let tasks = TaskTracker::new();
+fn factory() -> (SimulatorFactory, Tasks) {
+    let tasks = Tasks::new();
     (
         SimulatorFactory::new(RealClock::shared(), tasks.clone(), 1),
         tasks,

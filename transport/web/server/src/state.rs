@@ -9,7 +9,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio_util::{
     sync::{CancellationToken, DropGuard},
-    task::TaskTracker,
+    task::Tasks,
 };
 
 use crate::{
@@ -84,7 +84,7 @@ impl State {
 /// Tasks that end with the server.
 #[derive(Default)]
 pub(crate) struct Tasks {
-    tracker: TaskTracker,
+    tracker: Tasks,
     stop: CancellationToken,
 }
 

@@ -4,11 +4,10 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use whatsapp_rust::TokioRuntime;
 use whatsapp_rust::wacore::runtime::{AbortHandle, Runtime};
+use zajil_tasks::Tasks;
 
 use super::Ending;
 use crate::diagnosis::Observer;
@@ -23,15 +22,15 @@ pub(crate) struct Scope {
     /// Drops all tasks, and with them the socket, and ends the access to the store.
     pub(crate) cut: CancellationToken,
     /// Counts what must be stored before the socket writes again.
-    pub(super) unstored: TaskTracker,
+    pub(super) unstored: Tasks,
     ending: OnceLock<Ending>,
-    tasks: TaskTracker,
+    tasks: Tasks,
     observer: Arc<Observer>,
 }
 
 impl Scope {
     pub(super) fn new(cut: CancellationToken, observer: Arc<Observer>) -> Self {
-        let unstored = TaskTracker::new();
+        let unstored = Tasks::new();
         // Only a closed tracker reports that it is empty.
         unstored.close();
         Self {
@@ -40,7 +39,7 @@ impl Scope {
             cut,
             unstored,
             ending: OnceLock::new(),
-            tasks: TaskTracker::new(),
+            tasks: Tasks::new(),
             observer,
         }
     }
@@ -79,7 +78,7 @@ impl Scope {
         self.tasks.wait().await;
     }
 
-    fn start_boxed(&self, task: Task) -> JoinHandle<()> {
+    fn start_boxed(&self, task: Task) -> zajil_tasks::Task<()> {
         let (cut, task) = (self.cut.clone(), self.observer.watch(task));
         self.tasks.spawn(async move {
             tokio::select! {

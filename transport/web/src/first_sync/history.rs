@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-use tokio::task::{spawn_blocking, yield_now};
+use tokio::task::yield_now;
 use tokio::time::timeout;
 use whatsapp_rust::async_channel::Receiver;
 use whatsapp_rust::buffa::Message as _;
@@ -26,6 +26,7 @@ use whatsapp_rust::waproto::whatsapp::message::{
 use whatsapp_rust::{ErrorChainExt, NodeBuilder, anyhow};
 use zajil_model::pairing::SyncState;
 use zajil_model::time::Timestamp;
+use zajil_tasks::spawn_blocking;
 
 use super::{change, log_failure, pause};
 use crate::connection::{Connection, own_addresses};

@@ -7,7 +7,6 @@
 use std::sync::Arc;
 
 use tokio::sync::mpsc;
-use tokio_util::task::task_tracker::TaskTrackerToken;
 use whatsapp_rust::Client;
 use whatsapp_rust::wacore::message_processing::EncType;
 use whatsapp_rust::wacore::messages::parse_message_info;
@@ -18,6 +17,7 @@ use whatsapp_rust::wacore::types::events::{DecryptFailMode, Event, InboundMessag
 use whatsapp_rust::wacore::types::message::{EditAttribute, MessageInfo, MessageSource};
 use whatsapp_rust::wacore_binary::NodeRef;
 use zajil_model::inbound::InboundMessage;
+use zajil_tasks::TaskToken;
 use zajil_transport::device::DeviceError;
 
 use super::content::{CALL, Content};
@@ -35,7 +35,7 @@ pub(crate) enum Unhooked {
 }
 
 /// The socket waits for the token.
-pub(crate) type Unstored = (Unhooked, TaskTrackerToken);
+pub(crate) type Unstored = (Unhooked, TaskToken);
 
 impl Unhooked {
     pub(crate) fn of(event: &Event, own: &Person) -> Option<Self> {

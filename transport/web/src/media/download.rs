@@ -45,7 +45,7 @@ pub(crate) fn file_id(kind: MediaKind, file: &dyn Downloadable) -> Option<Box<st
 pub(crate) async fn download(network: &Network, id: &str) -> Result<MediaBytes, ManagementError> {
     let invalid = || refused(0, "the id of the file is not one of a linked phone");
     let record = BASE64_URL_SAFE_NO_PAD.decode(id).map_err(|_| invalid())?;
-    let file: RemoteFile = rmp_serde::from_slice(&record).map_err(|_| invalid())?;
+    let file: RemoteFile = zajil_msgpack::from_slice(&record).map_err(|_| invalid())?;
     if file.size > MAX_FILE_BYTES {
         return Err(refused(0, "the file is too large"));
     }

@@ -69,7 +69,7 @@ impl Store {
         }
         let mut rows = self.scan(table).await?;
         rows.retain(|(_, row)| {
-            rmp_serde::from_slice(row).is_ok_and(|Link(hidden, number, ..)| {
+            zajil_msgpack::from_slice(row).is_ok_and(|Link(hidden, number, ..)| {
                 jids.iter()
                     .any(|jid| jid.user == hidden || jid.user == number)
             })

@@ -41,7 +41,7 @@ impl Store {
     /// `name` is the channel id of an inbound message.
     pub(crate) async fn excerpt(&self, name: &str) -> Result<Option<String>> {
         let text = self.text(&TextRow::excerpt(name)).await?;
-        Ok(text.and_then(|text| rmp_serde::from_slice(&text).ok()))
+        Ok(text.and_then(|text| zajil_msgpack::from_slice(&text).ok()))
     }
 
     pub(crate) async fn set_excerpt(&self, name: &str, text: Option<&str>) -> Result<()> {

@@ -7,7 +7,6 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use parking_lot::Mutex;
 use serde_json::{Value, json};
-use tokio_util::task::TaskTracker;
 use whatsapp_rust::wacore::time::{TimeProvider, set_time_provider};
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, Epoch, InstanceId, MessageId, RequestId};
@@ -19,6 +18,7 @@ use zajil_model::refusal::Refusal;
 use zajil_model::suppression::Suppressions;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_model::wa_id::WaId;
+use zajil_tasks::Tasks;
 use zajil_transport::{
     EventSink, NoMedia, Outbound, Secrets, SessionEvent, StopMode, Transport, TransportEvent,
     TransportFactory, TransportSpec,
@@ -83,7 +83,7 @@ impl Rig {
             url: Some(server.url()),
             ..WebConfig::default()
         };
-        let factory = WebFactory::new(config, clock.clone(), TaskTracker::new()).unwrap();
+        let factory = WebFactory::new(config, clock.clone(), Tasks::new()).unwrap();
         Self {
             server,
             factory,

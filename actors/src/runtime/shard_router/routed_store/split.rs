@@ -5,7 +5,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use futures_util::future::try_join_all;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
@@ -14,6 +13,7 @@ use zajil_cluster::link::{LinkError, RequestOutcome};
 use zajil_model::id::Shard;
 use zajil_model::lease::NodeId;
 use zajil_storage::{MessageQueries, StoreError};
+use zajil_tasks::try_join_all;
 
 use super::RoutedStore;
 use crate::runtime::context::NodeContext;
@@ -130,7 +130,7 @@ impl RoutedStore {
         Q: OwnerRequest<Response = Result<T, StoreError>>,
     {
         let reply = self.shard_router.send(node, request, Q::TIMEOUT).await;
-        rmp_serde::from_slice::<Q::Response>(&reply.map_err(ReadError::Link)?)
+        zajil_msgpack::from_slice::<Q::Response>(&reply.map_err(ReadError::Link)?)
             .unwrap_or_else(|error| Err(StoreError::io("decode the response of a node", error)))
             .map_err(ReadError::Store)
     }

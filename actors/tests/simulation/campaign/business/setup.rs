@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use futures_util::future::try_join_all;
 use zajil_actors::batch::{BatchError, ChosenTemplate, NewBatch, NewRow};
 use zajil_actors::directory::NewContact;
 use zajil_actors::engine::Engine;
@@ -15,6 +14,7 @@ use zajil_model::instance::Instance;
 use zajil_model::lease::NodeId;
 use zajil_model::pace::PaceSpec;
 use zajil_model::webhook::{Selection, WebhookFormat};
+use zajil_tasks::try_join_all;
 use zajil_transport::{Quality, Secrets, TransportEvent};
 
 use super::requests::copy_audience;

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use futures_util::future::join_all;
 use serde_json::json;
 use tokio::time::sleep;
+use zajil_tasks::join_all;
 use zajil_tests::cloud_api::People;
 use zajil_tests::load::phone_number;
 use zajil_tests::wait::millis;

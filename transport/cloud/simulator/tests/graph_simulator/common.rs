@@ -21,12 +21,12 @@ use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use zajil_graph_simulator::credentials::{ACCESS_TOKEN, WABA_ID, phone_number_id};
 use zajil_graph_simulator::{
     GraphConfig, GraphScript, GraphServer, LedgerLine, Limits, StatusTimes, Wait, read_ledger,
 };
 use zajil_model::time::{Clock, Mono, Timestamp};
+use zajil_tasks::Tasks;
 
 /// Time after which a test fails.
 const TEST_TIMEOUT: Duration = Duration::from_secs(30);
@@ -94,7 +94,7 @@ pub(crate) struct Graph {
     client: Client<HttpConnector, Full<Bytes>>,
     folder: TempDir,
     stop: CancellationToken,
-    tasks: TaskTracker,
+    tasks: Tasks,
 }
 
 impl Graph {
@@ -112,7 +112,7 @@ impl Graph {
     }
 
     pub(crate) async fn with_config(config: GraphConfig) -> Self {
-        let (tasks, stop) = (TaskTracker::new(), CancellationToken::new());
+        let (tasks, stop) = (Tasks::new(), CancellationToken::new());
         let (sender, callbacks) = mpsc::channel(100_000);
         let refusals = Refusals::default();
         let receiver = receive(&tasks, &stop, sender, refusals.clone()).await;
@@ -283,7 +283,7 @@ impl Graph {
 }
 
 async fn receive(
-    tasks: &TaskTracker,
+    tasks: &Tasks,
     stop: &CancellationToken,
     sender: mpsc::Sender<Callback>,
     refusals: Refusals,

@@ -51,11 +51,11 @@ mod notify;
 mod outlook;
 pub(crate) mod part_append;
 mod people;
-pub mod port;
 mod preview;
 mod price;
 pub(crate) mod provenance;
 mod rate;
+mod reader;
 mod recent;
 pub mod record;
 mod refusal_counts;
@@ -77,16 +77,17 @@ mod watch;
 mod wording;
 mod zones;
 
-pub use attempts::{Campaign, Holders, Retried};
+pub use attempts::{Campaign, Retried};
 pub use audience::{AudienceReader, Gaps};
 pub use cells::{CellReader, Cells};
 pub use change::BatchSettings;
 pub use check::CheckProgress;
 pub use figures::BatchFigures;
 pub use list_order::ListOrder;
-pub use port::{BatchInstances, PartContent, PartOutlook, PartPhase, PartRules, PartState};
+pub use crate::batch::port::{BatchInstances, PartContent, PartOutlook, PartPhase, PartRules, PartState};
 pub use preview::{BatchPreview, SAMPLED_PEOPLE};
 pub use provenance::Provenance;
+pub use reader::BatchReader;
 pub use record::{BatchRecord, BatchText, ChosenTemplate, Duplicates, Progress, RefusedRow};
 pub use refusal_counts::RefusalCounts;
 pub use remote_upload::Upload;
@@ -205,13 +206,13 @@ impl Batches {
             has_converted_attempts: AtomicBool::new(false),
             retried_totals: attempts::retried::TotalsCache::default(),
         });
-        inner.open.open_due_batches().await;
+        BatchKind::open_due_batches(&inner.open).await;
         Self(inner)
     }
 
     /// Opens batches with work after this node has acquired a shard.
     pub(crate) fn resume_batches(&self) {
-        self.0.open.search_soon();
+        BatchKind::search_soon(&self.0.open);
     }
 
     /// Stops the batch actors of a shard that leaves this node.
@@ -288,6 +289,6 @@ impl Batches {
             self.0.open.wait_ended(id, &open.actor).await;
         }
         let loaded = LoadedBatch::load(self.store(), epoch, account, id).await?;
-        self.0.open.open_batch(loaded)
+        BatchKind::open_batch(&self.0.open, loaded)
     }
 }

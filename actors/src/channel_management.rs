@@ -237,18 +237,23 @@ impl ChannelManagement {
     }
 }
 
+/// Tells a transport which ids its channel has given to the messages of this node.
+#[derive(Debug)]
+pub(crate) struct ChannelIds(pub(crate) Arc<NodeContext>);
+
 #[async_trait]
-impl MessageIds for NodeContext {
+impl MessageIds for ChannelIds {
     async fn channel_id(
         &self,
         instance: InstanceId,
         wa_id: WaId,
     ) -> std::io::Result<Option<Box<str>>> {
-        let Some(id) = self.wa_key.message_id(wa_id) else {
+        let node = &self.0;
+        let Some(id) = node.wa_key.message_id(wa_id) else {
             return Ok(None);
         };
-        let today = self.clock.now().day();
-        let found = channel::ids::channel_id_of(self.store.as_ref(), instance, today, id).await;
+        let today = node.clock.now().day();
+        let found = channel::ids::channel_id_of(node.store.as_ref(), instance, today, id).await;
         found.map_err(std::io::Error::other)
     }
 }

@@ -27,6 +27,7 @@ use zajil_transport::Unfit;
 
 use crate::directory::Directory;
 use crate::media::metrics::MediaMetrics;
+use crate::runtime::context::NodeContext;
 use crate::runtime::duties::{Driver, Duties};
 use crate::runtime::ids::IdGenerator;
 use crate::runtime::shard_locks::ShardLocks;
@@ -60,9 +61,7 @@ pub use save::FileCheck;
 pub(crate) use save::MediaSource;
 /// Link to a file.
 pub use zajil_egress::Target;
-
-/// Maximum size of a file: the largest that WhatsApp accepts, a document.
-pub const MAX_FILE_BYTES: u64 = 100 << 20;
+pub use zajil_model::message::MAX_FILE_BYTES;
 
 /// Default for the maximum size of all files of an account together: a hundred of the largest
 /// files.
@@ -171,6 +170,21 @@ pub enum MediaError {
     Link(Problem),
     #[error(transparent)]
     Store(#[from] StoreError),
+}
+
+impl MediaPorts {
+    pub fn of(node: &NodeContext, directory: Directory) -> Self {
+        Self {
+            store: node.store.clone(),
+            clock: node.clock.clone(),
+            ids: node.ids(),
+            directory,
+            ownership: node.ownership.clone(),
+            duties: node.duties.clone(),
+            tasks: node.tasks.clone(),
+            stop: node.stop.clone(),
+        }
+    }
 }
 
 impl MediaLibrary {

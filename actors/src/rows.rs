@@ -19,7 +19,7 @@
 //! A key of several parts is a tuple, and an empty key is `()`. Keys are stored, so their types
 //! never change: pin each table with `testing::assert_key`.
 //!
-//! Every table is listed in [`engine::tables`](crate::engine::tables), which also says
+//! Every table is listed in `actors/src/engine/tables.rs`, which also says
 //! [what a restore carries over](Carry). That is the only reason why tables are visible outside
 //! their feature.
 
@@ -40,7 +40,7 @@ mod plain;
 mod row;
 mod scan;
 pub(crate) mod sweep;
-#[cfg(test)]
+#[cfg(any(test, feature = "test-util"))]
 pub(crate) mod testing;
 #[cfg(test)]
 mod tests;

@@ -8,7 +8,7 @@ pub mod duties;
 pub(crate) mod group_queues;
 pub mod ids;
 pub(crate) mod owned_actors;
-#[cfg(test)]
+#[cfg(any(test, feature = "test-util"))]
 pub(crate) mod paused_clock;
 pub mod read_cache;
 mod response;

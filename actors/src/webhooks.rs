@@ -67,7 +67,7 @@ mod resend_job;
 mod saver;
 mod shards;
 #[cfg(test)]
-mod test_engine;
+mod testing;
 mod test_event;
 mod view;
 mod work;

@@ -132,7 +132,7 @@ fn program() -> String {
     let is_quick_build = !cfg!(any(feature = "cluster", feature = "web"));
     // Cargo sets this variable for the programs that it runs.
     let is_run_by_cargo = env::var_os("CARGO").is_some();
-    if is_quick_build && is_run_by_cargo && cfg!(debug_assertions) {
+    if is_quick_build && is_run_by_cargo && cfg!(feature = "test-util") {
         return "cargo zajil".to_owned();
     }
     let path = env::args_os().next().unwrap_or_else(|| "zajil".into());

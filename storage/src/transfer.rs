@@ -56,7 +56,7 @@ pub const META_ROWS: [&str; 9] = [
 ];
 
 pub(crate) fn meta(name: &str) -> RowKey {
-    debug_assert!(META_ROWS.contains(&name), "add {name} to META_ROWS");
+    assert!(META_ROWS.contains(&name), "add {name} to META_ROWS");
     RowKey::new(Table::Meta, name, Vec::new())
 }
 

@@ -17,6 +17,7 @@ owner_request!(
         pub bulk: bool,
     }
 
+    #[number(2)]
     #[retry(Always)]
     #[redirect(Err(AcceptError::Moved))]
     async fn execute(self, acceptor: &Acceptor) -> Result<ReservedIds, AcceptError> {

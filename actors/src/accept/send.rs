@@ -23,6 +23,7 @@ owner_request!(
     }
 
     // The owner remembers the id of the request, but its successor would accept the messages again.
+    #[number(1)]
     #[retry(SameOwner)]
     #[traffic(BySize)]
     #[redirect(Err(AcceptError::Moved))]

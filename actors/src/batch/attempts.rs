@@ -4,7 +4,7 @@
 //!
 //! 1. When rows are copied, the [`Campaign`] tells which of them another attempt has. Those are left
 //!    out, so that previews and advice are right.
-//! 2. When a copy is about to be sent, [`Holders`] decides. Only this step has to be exact.
+//! 2. When a copy is about to be sent, [`Holders`](crate::batch::attempts::holders::Holders) decides. Only this step has to be exact.
 
 use std::collections::BTreeSet;
 
@@ -21,12 +21,10 @@ use crate::rows::{Kept, Personal, TypedTable};
 
 mod campaign;
 pub(crate) mod earlier;
-pub(crate) mod holders;
 mod results;
 pub(super) mod retried;
 
 pub use campaign::Campaign;
-pub use holders::Holders;
 pub use retried::Retried;
 
 /// Only batches that have attempts, or are one, have a row.

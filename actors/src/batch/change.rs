@@ -61,6 +61,7 @@ owner_request!(
         after: u64,
     }
 
+    #[number(37)]
     #[retry(Always)]
     #[timeout(JOB_TIMEOUT)]
     #[redirect(Err(BatchError::Moved))]

@@ -41,6 +41,7 @@ owner_request!(
     }
 
     // A late copy does no harm: see `after`.
+    #[number(31)]
     #[retry(Always)]
     #[timeout(JOB_TIMEOUT)]
     #[redirect(Err(BatchError::Moved))]

@@ -32,6 +32,7 @@ owner_request!(
     }
 
     // The owner skips rows that it has already copied.
+    #[number(36)]
     #[retry(Always)]
     #[traffic(Bulk)]
     #[redirect(Err(BatchError::Moved))]

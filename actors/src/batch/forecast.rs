@@ -12,7 +12,7 @@ use zajil_model::wait::WaitStatus;
 use zajil_storage::Totals;
 
 use super::outlook::Outlooks;
-use super::port::PartOutlook;
+use crate::batch::port::PartOutlook;
 use super::zones::{PartZones, UnsettledZones};
 use super::{BatchError, BatchPorts, BatchRecord, rate};
 use crate::daily_limit::Business;

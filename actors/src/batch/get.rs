@@ -22,6 +22,7 @@ owner_request!(
         pub id: BatchId,
     }
 
+    #[number(30)]
     #[retry(Always)]
     #[redirect(Err(BatchError::Moved))]
     async fn execute(self, batches: &Batches) -> Result<BatchView, BatchError> {

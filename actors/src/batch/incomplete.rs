@@ -94,6 +94,7 @@ owner_request!(
         after: u64,
     }
 
+    #[number(230)]
     #[retry(Always)]
     #[timeout(JOB_TIMEOUT)]
     #[redirect(Err(BatchError::Moved))]

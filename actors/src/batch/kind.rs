@@ -154,24 +154,24 @@ impl ActorKind for BatchKind {
         }
         let reviews = batches.kind().reviews.fetch_add(1, Ordering::Relaxed) + 1;
         if reviews.is_multiple_of(REVIEWS_PER_SEARCH) {
-            batches.search_soon();
+            Self::search_soon(batches);
         }
     }
 }
 
-impl OwnedActors<BatchKind> {
+impl BatchKind {
     /// Starts the actor of a batch, unless it runs.
     pub(super) fn open_batch(
-        &self,
+        actors: &OwnedActors<Self>,
         loaded: Box<LoadedBatch>,
     ) -> Result<Arc<BatchHandle>, BatchError> {
         let (id, epoch) = (loaded.record.id, loaded.epoch);
-        let served = || match self.kind().ports.owned_epoch(id.shard())? {
+        let served = || match actors.kind().ports.owned_epoch(id.shard())? {
             now if now == epoch => Ok(()),
             _ => Err(BatchError::Moved),
         };
         served()?;
-        let opened = self.open(id, loaded);
+        let opened = actors.open(id, loaded);
         let (open, _) = opened.ok_or(BatchError::Unavailable(problem::node_stopping()))?;
         // Check again: the shard may have been closed before this batch was added to the open ones.
         served().inspect_err(|_| open.actor.stop(None))?;
@@ -180,8 +180,8 @@ impl OwnedActors<BatchKind> {
 
     /// Opens every unfinished batch that needs an actor even without a request. If a batch cannot
     /// be read, skips it until the next search.
-    pub(super) async fn open_due_batches(&self) {
-        let ports = &self.kind().ports;
+    pub(super) async fn open_due_batches(actors: &OwnedActors<Self>) {
+        let ports = actors: &OwnedActors<Self>.kind().ports;
         let active = store::active(&*ports.rows, None).await;
         let active = active
             .inspect_err(|error| tracing::warn!(%error, "cannot search for batches with work"));
@@ -190,10 +190,10 @@ impl OwnedActors<BatchKind> {
             let Ok(epoch) = ports.owned_epoch(id.shard()) else {
                 continue;
             };
-            if self.read(id, |_| ()).is_some() {
+            if actors.read(id, |_| ()).is_some() {
                 continue;
             }
-            let Err(error) = self.open_if_due(epoch, account, id).await else {
+            let Err(error) = Self::open_if_due(actors, epoch, account, id).await else {
                 failures = 0;
                 continue;
             };
@@ -208,15 +208,15 @@ impl OwnedActors<BatchKind> {
     }
 
     async fn open_if_due(
-        &self,
+        actors: &OwnedActors<Self>,
         epoch: Epoch,
         account: AccountId,
         id: BatchId,
     ) -> Result<(), BatchError> {
-        let ports = &self.kind().ports;
+        let ports = actors: &OwnedActors<Self>.kind().ports;
         match LoadedBatch::load(&*ports.rows, epoch, account, id).await {
             // An error means that the shard moves or the node stops.
-            Ok(loaded) if loaded.has_work(ports.clock.now()) => drop(self.open_batch(loaded)),
+            Ok(loaded) if loaded.has_work(ports.clock.now()) => drop(Self::open_batch(actors, loaded)),
             Ok(_) | Err(BatchError::NotFound) => {}
             Err(error) => return Err(error),
         }
@@ -224,15 +224,15 @@ impl OwnedActors<BatchKind> {
     }
 
     /// Searches in the background for batches with work.
-    pub(super) fn search_soon(&self) {
-        if self.kind().search_due.swap(true, Ordering::AcqRel) {
+    pub(super) fn search_soon(actors: &OwnedActors<Self>) {
+        if actors.kind().search_due.swap(true, Ordering::AcqRel) {
             return;
         }
-        let batches = self.clone();
-        self.kind().ports.tracker.spawn(async move {
+        let batches = actors.clone();
+        actors.kind().ports.tracker.spawn(async move {
             tokio::time::sleep(SEARCH_DEBOUNCE).await;
             batches.kind().search_due.store(false, Ordering::Release);
-            batches.open_due_batches().await;
+            Self::open_due_batches(&batches).await;
         });
     }
 }

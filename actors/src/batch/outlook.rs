@@ -12,7 +12,7 @@ use zajil_model::wait::WaitStatus;
 use zajil_storage::{StatusCounts, Totals};
 use zajil_tasks::join_all;
 
-use super::port::{PartContent, PartOutlook};
+use crate::batch::port::{PartContent, PartOutlook};
 use super::record::BatchRecord;
 use super::zones::UnsettledZones;
 use super::{BatchError, BatchPorts, PartWait, rate};

@@ -40,6 +40,7 @@ owner_request!(
     }
 
     // Rows that the part already has are skipped.
+    #[number(35)]
     #[retry(Always)]
     #[traffic(Bulk)]
     #[redirect(Err(StoreError::NotOpen(_) | StoreError::Fenced { .. }))]

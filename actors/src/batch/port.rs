@@ -1,9 +1,10 @@
-//! Interface of batches to the instances that send their rows.
+//! What batches and instances know of each other. Neither of their crates imports the other.
 
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use zajil_storage::StoreError;
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 use zajil_model::batch::hours::{LocalHours, SendingHours};
@@ -193,4 +194,18 @@ pub trait BatchInstances: Send + Sync + fmt::Debug {
         batch: BatchId,
         state: PartState,
     ) -> bool;
+}
+
+/// What instances read from the stored batches.
+#[async_trait]
+pub trait StoredBatches: Send + Sync + fmt::Debug {
+    /// Returns the state of a batch for one of its instances, or `None` if there is no such batch.
+    async fn part_state(
+        &self,
+        batch: BatchId,
+        instance: InstanceId,
+    ) -> Result<Option<PartState>, StoreError>;
+
+    /// Searches the original of a row that version 0.4 or earlier has copied into a retry.
+    async fn find_original(&self, copy: MessageId) -> Result<Option<MessageId>, StoreError>;
 }

@@ -66,6 +66,7 @@ owner_request!(
     }
 
     // The owner skips rows that it has already processed.
+    #[number(32)]
     #[retry(Always)]
     #[traffic(Bulk)]
     #[redirect(Err(BatchError::Moved))]

@@ -156,6 +156,7 @@ owner_request!(
     }
 
     // A repetition finds its step done.
+    #[number(301)]
     #[retry(Always)]
     #[timeout(JOB_TIMEOUT)]
     #[redirect(Err(BatchError::Moved))]

@@ -159,6 +159,7 @@ owner_request!(
     }
 
     // No step changes a confirmed batch.
+    #[number(225)]
     #[retry(Always)]
     #[timeout(JOB_TIMEOUT)]
     #[redirect(Err(BatchError::Moved))]

@@ -13,7 +13,7 @@ use zajil_model::batch::rate::PartRate;
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, Shard, Tick};
 use zajil_storage::{RowStore, RowWrite, StoreError, Table, TotalsFilter};
 
-use super::port::{PartPhase, PartState};
+use crate::batch::port::{PartPhase, PartState};
 use super::record::{BatchRecord, Progress, RefusedRow};
 use super::{BatchPorts, PartRules};
 use crate::directory::{Page, PageRequest};

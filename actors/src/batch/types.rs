@@ -19,7 +19,7 @@ use zajil_model::wait::WaitStatus;
 use zajil_storage::{MessageLog, MessageQueries, RowStore, StatusCounts, StoreError};
 use zajil_tasks::Tasks;
 
-use super::port::BatchInstances;
+use crate::batch::port::BatchInstances;
 use super::record::{BatchRecord, BatchText, Duplicates, Progress};
 use super::reports::BatchEvents;
 use super::{CheckProgress, ZoneRows};

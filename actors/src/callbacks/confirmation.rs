@@ -57,6 +57,7 @@ owner_request!(
     }
 
     /// Returns for each opt-out whether this instance is the first to claim it.
+    #[number(85)]
     #[retry(Always)]
     // Short, because further replies wait meanwhile.
     #[timeout(Duration::from_millis(500))]

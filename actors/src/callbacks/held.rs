@@ -52,7 +52,7 @@ pub(super) enum Addressee {
 
 #[derive(Debug)]
 pub(super) struct HeldReplies {
-    queues: Arc<GroupQueues<Addressee, (Reply, Holding), HeldIds>>,
+    queues: Arc<GroupQueues<Addressee, HeldReply, HeldIds>>,
     room: Arc<Semaphore>,
 }
 
@@ -62,7 +62,10 @@ struct Holding {
     _backlog: Job,
 }
 
-impl Grouped for (Reply, Holding) {}
+#[derive(Debug)]
+struct HeldReply(Reply, Holding);
+
+impl Grouped for HeldReply {}
 
 impl Default for HeldReplies {
     fn default() -> Self {
@@ -99,7 +102,7 @@ impl Callbacks {
                     _backlog: self.node.duties.job_of_one(OptOuts::NAME),
                 };
                 queue.state.insert(reply.id_text().into());
-                queue.waiting.push_back((reply, holding));
+                queue.waiting.push_back(HeldReply(reply, holding));
             }
         };
         let (account, key) = (self.last_known_account(&to), to.clone());
@@ -139,11 +142,12 @@ impl Callbacks {
     async fn store_held(
         self,
         to: Addressee,
-        mut groups: Groups<Addressee, (Reply, Holding), HeldIds>,
+        mut groups: Groups<Addressee, HeldReply, HeldIds>,
     ) {
         let job = self.node.duties.job(OptOuts::NAME);
         while let Some(group) = groups.next_group() {
-            let (replies, _holdings): (Vec<_>, Vec<_>) = group.into_iter().unzip();
+            let pairs = group.into_iter().map(|HeldReply(reply, holding)| (reply, holding));
+            let (replies, _holdings): (Vec<_>, Vec<_>) = pairs.unzip();
             let store = || Box::pin(self.store_for_all(&to, &replies));
             job.retry(PAUSES, store).await;
             groups.with_queue(|queue| {

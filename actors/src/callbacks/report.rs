@@ -35,6 +35,7 @@ owner_request!(
     }
 
     // Channels may report any event more than once.
+    #[number(13)]
     #[retry(Always)]
     #[timeout(STORE_TIMEOUT)]
     #[traffic(Bulk)]

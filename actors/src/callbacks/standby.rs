@@ -37,6 +37,7 @@ owner_request!(
         events: Vec<TransportEvent>,
     }
 
+    #[number(303)]
     #[retry(Always)]
     #[traffic(BySize)]
     async fn execute(self, callbacks: &Callbacks) {

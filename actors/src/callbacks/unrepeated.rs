@@ -23,7 +23,9 @@ const RETRIES: usize = 30;
 
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-impl Grouped for TransportEvent {}
+struct Waiting(TransportEvent);
+
+impl Grouped for Waiting {}
 
 impl Callbacks {
     /// Starts the task that stores these events until the node stops.
@@ -32,9 +34,9 @@ impl Callbacks {
         self.node.duties.spawn(async move {
             while let Some((instance, event)) = reports.recv().await {
                 let id = instance.id;
-                let add = |queue: &mut Queue<TransportEvent>| {
+                let add = |queue: &mut Queue<Waiting>| {
                     if queue.waiting.len() < MAX_REPORTS {
-                        queue.waiting.push_back(event);
+                        queue.waiting.push_back(Waiting(event));
                     } else {
                         tracing::error!(instance = %id, "lost an event of the channel");
                     }
@@ -52,14 +54,14 @@ impl Callbacks {
     async fn store_reported(
         self,
         instance: Arc<Instance>,
-        mut groups: Groups<InstanceId, TransportEvent>,
+        mut groups: Groups<InstanceId, Waiting>,
     ) {
         let job = self.node.duties.job(DUTY);
         while let Some(events) = groups.next_group() {
             let attempt = || {
                 let stored = self.send_to_owner(ReportEvents {
                     instance: Arc::clone(&instance),
-                    events: events.clone(),
+                    events: events.iter().map(|Waiting(event)| event.clone()).collect(),
                 });
                 job.attempt_on(|| format!("instance {}", instance.id), Box::pin(stored))
             };

@@ -22,6 +22,7 @@ owner_request!(
     }
 
     // The node hands out each observation once, so a repetition would miss the lost ones.
+    #[number(220)]
     #[retry(Never)]
     async fn execute(self, management: &ChannelManagement) -> Option<Vec<Observation>> {
         management.collect_here(&self.instance, self.run).ok()

@@ -23,6 +23,7 @@ owner_request!(
         pub kind: TransportKind,
     }
 
+    #[number(112)]
     #[retry(Always)]
     async fn execute(self, management: &ChannelManagement) -> Support {
         let channels = &management.channels;

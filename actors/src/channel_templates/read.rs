@@ -59,6 +59,7 @@ owner_request!(
         pub cause: ReadCause,
     }
 
+    #[number(170)]
     #[retry(Always)]
     // Meta's maximum of 6,000 templates takes 30 requests.
     #[timeout(Duration::from_secs(60))]

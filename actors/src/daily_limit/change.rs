@@ -71,6 +71,7 @@ owner_request!(
         pub(crate) block: Option<BlockChange>,
     }
 
+    #[number(87)]
     #[retry(Always)]
     #[traffic(BySize)]
     async fn execute(self, limits: &DailyLimits) -> Result<Counted, EngineError> {

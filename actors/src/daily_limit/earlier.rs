@@ -18,6 +18,7 @@ owner_request!(
     /// A node of version 0.5 asks this before it begins a count: whether no node counts in shares.
     pub struct HaveSharesEnded {}
 
+    #[number(215)]
     #[retry(Always)]
     async fn execute(self, _limits: &DailyLimits) -> bool {
         true
@@ -29,6 +30,7 @@ owner_request!(
     pub struct GetPeopleOfShare(InstanceId);
 
     /// Returns the hash of each counted person with its time: at most 2 MB.
+    #[number(88)]
     #[retry(Always)]
     #[traffic(Bulk)]
     async fn execute(self, limits: &DailyLimits) -> Result<Vec<(Timestamp, u64)>, EngineError> {

@@ -43,6 +43,7 @@ owner_request!(
         pub(super) blocks: Vec<BlockId>,
     }
 
+    #[number(302)]
     #[retry(Always)]
     async fn execute(self, limits: &DailyLimits) {
         limits.holdings.give_up(self.business, &self.blocks);

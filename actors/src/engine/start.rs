@@ -1,24 +1,21 @@
 //! Creates the features of an engine, each after those that it uses.
 
-use std::sync::atomic::{AtomicBool, AtomicU64};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use rand::TryRngCore;
 use rand::rngs::OsRng;
 use tokio::runtime::Handle;
-use tokio::sync::{Semaphore, mpsc};
-use tokio_util::sync::CancellationToken;
+use tokio::sync::mpsc;
 use zajil_model::id::Shard;
 use zajil_model::wa_id::WaIdKey;
 use zajil_storage::transfer::wa_key_row_key;
-use zajil_storage::{Condition, MessageQueries, RowStore, RowWrite, StoreError, WriteResult};
-use zajil_tasks::Tasks;
+use zajil_storage::{Condition, RowStore, RowWrite, StoreError, WriteResult};
 
 use super::features::Features;
 use super::{EnginePorts, StartError, tables};
 use crate::accept::Acceptor;
 use crate::audit::AuditLog;
-use crate::batch::{BatchPorts, BatchReporter, Batches};
+use crate::batch::{BatchPorts, BatchReader, BatchReporter, Batches};
 use crate::callbacks::{Callbacks, MAX_REPORTS};
 use crate::channel::Channels;
 use crate::channel_management::ChannelManagement;
@@ -29,22 +26,18 @@ use crate::drafts::Drafts;
 use crate::feed::Feed;
 use crate::idempotency::Idempotency;
 use crate::identity::Identity;
-use crate::instance::context::InstanceContext;
+use crate::instance::context::{InstanceContext, InstancePorts};
 use crate::instance::{Instances, restore_hold};
 use crate::key_quota::KeyQuotas;
 use crate::marketing_cap::MarketingCaps;
 use crate::media::{MediaLibrary, MediaPorts};
-use crate::metrics::Metrics;
 use crate::opt_outs::{OptOutList, OptOuts, WithoutErased};
 use crate::people::People;
 use crate::replies::Replies;
 use crate::restore::Restore;
 use crate::restore::rows::begin_hold;
-use crate::runtime::context::{MAX_CHANGES, NodeContext, Runtimes};
-use crate::runtime::duties::{self, Driver, Duties};
-use crate::runtime::ids::{OpenMode, ShardClocks};
-use crate::runtime::shard_router::{RoutedStore, ShardRouter};
-use crate::runtime::stored_format::UpgradeCheck;
+use crate::runtime::context::{NodeContext, NodePorts};
+use crate::runtime::duties::{self, Driver};
 use crate::webhooks::Webhooks;
 
 impl Features {
@@ -63,7 +56,7 @@ impl Features {
             Channels::new(ports.transports, ports.secrets),
             (!is_alone).then_some(feeds),
         );
-        let media = create_media(&node, &directory);
+        let media = MediaLibrary::new(MediaPorts::of(&node, directory.clone()));
         let channel_management = ChannelManagement::new(node.clone(), directory.clone());
         let list = OptOutList::new(node.store.clone());
         let (reports, reported) = mpsc::channel(MAX_REPORTS);
@@ -75,15 +68,16 @@ impl Features {
             list.clone(),
             receiving,
         );
-        let context = InstanceContext::new(
-            node.clone(),
-            directory.clone(),
-            media.clone(),
-            list.clone(),
+        let used_by_instances = InstancePorts {
+            directory: directory.clone(),
+            media: media.clone(),
+            opt_outs: list.clone(),
             reports,
             devices,
-            marketing_caps.clone(),
-        );
+            marketing_caps: marketing_caps.clone(),
+            batches: Arc::new(BatchReader(node.clone())),
+        };
+        let context = InstanceContext::new(node.clone(), used_by_instances);
         let daily_limits = context.daily_limits.clone();
         let holders = context.holders.clone();
         let instances = Instances::new(context, channel_management.clone());
@@ -193,57 +187,20 @@ impl Features {
 }
 
 async fn create_context(ports: &EnginePorts, sending: Handle) -> Result<NodeContext, StartError> {
-    let (store, clock) = (ports.store.clone(), ports.clock.clone());
-    let (tasks, opening) = (Tasks::new(), ports.cluster_access.opening());
-    let shard_router = ShardRouter::new(ports.cluster_access.clone());
-    let queries: Arc<dyn MessageQueries> = match opening {
-        OpenMode::OnDemand => store.clone(),
-        OpenMode::ByOwner => Arc::new(RoutedStore::new(store.clone(), shard_router.clone())),
-    };
-    let main = Handle::current();
-    let hold = restore_hold::read(store.as_ref()).await?;
+    let store = ports.store.as_ref();
+    let hold = restore_hold::read(store).await?;
     if let Some(hold) = hold {
-        Box::pin(begin_hold(store.as_ref(), hold, &tables::with_carry())).await?;
+        Box::pin(begin_hold(store, hold, &tables::with_carry())).await?;
     }
-    let (ownership, stop) = (shard_router.ownership().clone(), CancellationToken::new());
-    Ok(NodeContext {
-        duties: Duties::new(
-            store.clone(),
-            clock.clone(),
-            ownership.clone(),
-            tasks.clone(),
-            stop.clone(),
-        ),
-        upgrade: UpgradeCheck::new(&clock, &tasks),
-        runtimes: Runtimes { sending, main },
-        clocks: ShardClocks::new(store.clone(), clock.clone(), tasks.clone(), opening),
-        wa_key: wa_key(store.as_ref()).await?,
-        sending_held: AtomicBool::new(hold.is_some()),
-        cluster: OnceLock::new(),
-        changes: Arc::new(Semaphore::new(MAX_CHANGES)),
-        metrics: Metrics::new(),
-        seed: AtomicU64::new(ports.seed),
-        store,
-        queries,
-        clock,
-        ownership,
-        shard_router,
-        tasks,
-        stop,
-    })
-}
-
-fn create_media(node: &NodeContext, directory: &Directory) -> MediaLibrary {
-    MediaLibrary::new(MediaPorts {
-        store: node.store.clone(),
-        clock: node.clock.clone(),
-        ids: node.ids(),
-        directory: directory.clone(),
-        ownership: node.ownership.clone(),
-        duties: node.duties.clone(),
-        tasks: node.tasks.clone(),
-        stop: node.stop.clone(),
-    })
+    Ok(NodeContext::new(NodePorts {
+        store: ports.store.clone(),
+        clock: ports.clock.clone(),
+        cluster_access: ports.cluster_access.clone(),
+        sending,
+        wa_key: wa_key(store).await?,
+        is_sending_held: hold.is_some(),
+        seed: ports.seed,
+    }))
 }
 
 /// Also opens the batches that are running or have a start time.

@@ -15,7 +15,7 @@ pub use crate::rows::{
 };
 use crate::rows::{TypedTable, carry};
 use crate::runtime::duties::Duty as _;
-use crate::{
+use crate::{holders, 
     audit, batch, channel, daily_limit, devices, directory, drafts, feed, idempotency, identity,
     inbound, instance, key_quota, marketing_cap, media, opt_outs, people, restore, rows, runtime,
     webhooks,
@@ -84,7 +84,7 @@ const RECORDS: &[Declaration] = &[
     batch::provenance::PROVENANCE.declaration,
     batch::attempts::earlier::FOLLOW_UP_NOTES.declaration,
     batch::attempts::earlier::RETRY_LISTS.declaration,
-    batch::attempts::holders::HOLDERS.declaration,
+    holders::HOLDERS.declaration,
     batch::cells::PIECES.declaration,
     batch::store::ACCOUNTS.declaration,
     batch::store::PARTS.declaration,

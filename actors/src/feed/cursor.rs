@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use zajil_model::webhook::FeedPosition;
 use serde::{Deserialize, Serialize};
 use zajil_model::time::Timestamp;
 use zajil_storage::Cursor;
@@ -62,6 +63,15 @@ fn pair(text: &str) -> Option<(u64, u64)> {
     let (first, second) = text.split_once('.')?;
     let number = |digits| u64::from_str_radix(digits, 16).ok();
     Some((number(first)?, number(second)?))
+}
+
+impl FeedPosition for FeedCursor {
+    fn with_statuses_of(&self, other: &Self) -> Self {
+        Self {
+            statuses: other.statuses,
+            ..*self
+        }
+    }
 }
 
 #[cfg(test)]

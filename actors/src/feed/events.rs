@@ -211,7 +211,7 @@ pub(crate) async fn append_with(
 }
 
 /// Appends an event to the shard of its account.
-#[cfg(test)]
+#[cfg(feature = "test-util")]
 pub(crate) async fn write(
     node: &NodeContext,
     account: AccountId,
@@ -243,6 +243,7 @@ owner_request!(
     }
 
     // A repeated event has the same time and serial, so its receiver recognizes it.
+    #[number(150)]
     #[retry(Always)]
     async fn execute(self, node: &NodeContext) -> Result<(), EngineError> {
         let Self { account, events } = self;

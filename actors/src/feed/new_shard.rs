@@ -51,6 +51,7 @@ owner_request!(
     }
 
     /// Returns a position that no reader with the former list has passed.
+    #[number(152)]
     #[retry(Always)]
     #[redirect(Err(StoreError::NotOpen(_)))]
     async fn execute(self, feed: &Feed) -> Result<Cursor, StoreError> {
@@ -75,6 +76,7 @@ owner_request!(
     }
 
     /// Returns the position below which the log gets no more items.
+    #[number(153)]
     #[retry(Always)]
     #[redirect(Err(StoreError::NotOpen(_)))]
     async fn execute(self, feed: &Feed) -> Result<Cursor, StoreError> {

@@ -53,6 +53,7 @@ owner_request!(
         pub watcher: Option<NodeId>,
     }
 
+    #[number(151)]
     #[retry(Always)]
     #[traffic(Bulk)]
     async fn execute(mut self, feed: &Feed) -> Result<OwnerPage, StoreError> {

@@ -223,6 +223,7 @@ owner_request!(
         pub keys: Vec<FeedKey>,
     }
 
+    #[number(155)]
     #[retry(Always)]
     async fn execute(self, feed: &Feed) -> Result<(), StoreError> {
         for key in &self.keys {

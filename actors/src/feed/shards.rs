@@ -184,6 +184,7 @@ owner_request!(
     }
 
     /// Returns the shards that have items, and all shards that were searched.
+    #[number(154)]
     #[retry(Always)]
     async fn execute(self, feed: &Feed) -> Result<(Vec<Shard>, Vec<u16>), StoreError> {
         let node = &feed.0.node;

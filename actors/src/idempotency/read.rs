@@ -14,6 +14,7 @@ owner_request!(
         pub key: KeyHash,
     }
 
+    #[number(14)]
     #[retry(Always)]
     #[redirect(Err(StoreError::NotOpen(_)))]
     async fn execute(self, keys: &Idempotency) -> Result<Vec<Vec<u8>>, StoreError> {

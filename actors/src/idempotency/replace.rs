@@ -24,6 +24,7 @@ owner_request!(
 
     /// Returns `false` if the newest response is not `before`.
     // When the request is repeated, the owner finds the new response and changes nothing.
+    #[number(15)]
     #[retry(Always)]
     #[traffic(BySize)]
     #[redirect(Err(StoreError::NotOpen(_)))]

@@ -48,6 +48,7 @@ owner_request!(
         pub reserved_at: Mono,
     }
 
+    #[number(12)]
     #[retry(Always)]
     #[redirect(Err(StoreError::NotOpen(_)))]
     async fn execute(self, keys: &Idempotency) -> Result<ReservationOutcome, StoreError> {

@@ -12,7 +12,7 @@ use zajil_model::refusal::Reason;
 
 use super::Instances;
 use super::commands::parts::{GetPartOutlook, PartAppended, SetPartState};
-use crate::batch::{BatchInstances, PartContent, PartOutlook, PartState};
+use crate::batch::port::{BatchInstances, PartContent, PartOutlook, PartState};
 use crate::media::upload_ahead::UploadAhead;
 
 #[async_trait]

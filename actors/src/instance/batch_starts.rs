@@ -4,10 +4,10 @@ use rustc_hash::FxHashMap;
 use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
-use zajil_storage::{QueueBacklog, RowStore};
+use zajil_storage::{QueueBacklog};
 use zajil_tasks::join_all;
 
-use crate::batch::{PartPhase, PartState, part_state};
+use crate::batch::port::{PartPhase, PartState, StoredBatches};
 
 /// Number of batches that are read at the same time.
 const READ_BATCH_SIZE: usize = 32;
@@ -17,7 +17,7 @@ const READ_BATCH_SIZE: usize = 32;
 pub(super) struct BatchStarts(FxHashMap<BatchId, Option<PartState>>);
 
 impl BatchStarts {
-    pub(super) async fn read(store: &dyn RowStore, work: &[QueueBacklog]) -> Self {
+    pub(super) async fn read(batches: &dyn StoredBatches, work: &[QueueBacklog]) -> Self {
         let parts = work
             .iter()
             .filter_map(|work| Some((work.queue.batch()?, work.instance)));
@@ -26,7 +26,7 @@ impl BatchStarts {
         for some in parts.chunks(READ_BATCH_SIZE) {
             let reads = some
                 .iter()
-                .map(|(batch, instance)| part_state(store, *batch, *instance));
+                .map(|(batch, instance)| batches.part_state(*batch, *instance));
             let reads = join_all(reads).await;
             for ((batch, _), read) in some.iter().zip(reads) {
                 match read {

@@ -17,7 +17,8 @@ use super::statuses::StatusGroups;
 use super::timeline::Timelines;
 use super::totals::TotalsByInstance;
 use super::uptime::KnownUptime;
-use crate::batch::Holders;
+use crate::batch::port::StoredBatches;
+use crate::batch::attempts::holders::Holders;
 use crate::channel::Channels;
 use crate::daily_limit::DailyLimits;
 use crate::devices::Devices;
@@ -58,6 +59,7 @@ pub struct InstanceContext {
     pub(crate) marketing_caps: MarketingCaps,
     pub(crate) daily_limits: DailyLimits,
     pub(crate) holders: Holders,
+    pub(crate) batches: Arc<dyn StoredBatches>,
     pub(crate) identity: Identity,
     pub(crate) recent_links: RecentLinks,
     /// State that former owners of shards handed over.
@@ -78,16 +80,22 @@ pub struct InstanceContext {
     pub counted_reports: Mutex<CountedReports>,
 }
 
+/// The other features that instances use.
+#[derive(derive_more::Debug)]
+#[debug("InstancePorts")]
+pub struct InstancePorts {
+    pub directory: Directory,
+    pub media: MediaLibrary,
+    pub opt_outs: OptOutList,
+    pub reports: mpsc::Sender<Report>,
+    pub devices: Devices,
+    pub marketing_caps: MarketingCaps,
+    pub batches: Arc<dyn StoredBatches>,
+}
+
 impl InstanceContext {
-    pub(crate) fn new(
-        node: Arc<NodeContext>,
-        directory: Directory,
-        media: MediaLibrary,
-        opt_outs: OptOutList,
-        reports: mpsc::Sender<Report>,
-        devices: Devices,
-        marketing_caps: MarketingCaps,
-    ) -> Self {
+    pub(crate) fn new(node: Arc<NodeContext>, ports: InstancePorts) -> Self {
+        let InstancePorts { directory, media, opt_outs, reports, devices, marketing_caps, batches } = ports;
         let start_timer = || {
             let _sending = node.runtimes.sending.enter();
             Timer::start(node.clock.clone(), &node.tasks, node.stop.clone())
@@ -96,7 +104,8 @@ impl InstanceContext {
             timer: start_timer(),
             append_timer: start_timer(),
             daily_limits: DailyLimits::new(node.clone(), directory.clone()),
-            holders: Holders::new(node.clone()),
+            holders: Holders::new(node.clone(), batches.clone()),
+            batches,
             channels: directory.channels().clone(),
             directory,
             devices: Arc::new(devices),

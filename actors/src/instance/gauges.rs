@@ -139,7 +139,7 @@ impl Instances {
     /// backlog. Returns the number of their messages. Messages of a started batch wait only from
     /// its start. So an earlier `since` is replaced by the time of the start.
     pub(super) async fn remove_drafts(&self, work: &mut Vec<QueueBacklog>) -> u64 {
-        let starts = BatchStarts::read(&*self.node.store, work).await;
+        let starts = BatchStarts::read(&*self.context.batches, work).await;
         let mut drafts = 0;
         work.retain_mut(|queue| {
             if queue.queue.batch().is_none() {
@@ -161,7 +161,7 @@ impl Instances {
         late.retain(|queue| {
             stopped.contains(&queue.instance) && now.since(queue.since) > LATE_AFTER
         });
-        let starts = BatchStarts::read(&*self.node.store, &late).await;
+        let starts = BatchStarts::read(&*self.context.batches, &late).await;
         late.retain(|queue| !starts.is_paused(queue.queue));
         late.iter()
             .map(|queue| queue.counts[Status::Pending as usize])

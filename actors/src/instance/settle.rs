@@ -6,7 +6,6 @@ use zajil_model::id::{BatchId, InstanceId, MessageId};
 use zajil_model::lifecycle::{MessageEvent, Outcome, Status};
 use zajil_storage::{Entry, ListFilter, ListRequest, MessageQueries, MessageRecord, StoreError};
 
-use crate::batch::part_state;
 use crate::instance::Instances;
 use crate::instance::actor::purge::PURGED;
 use crate::runtime::EngineError;
@@ -101,7 +100,7 @@ impl Instances {
             batches.extend(work.queue.batch().filter(|_| work.instance == instance));
         }
         for batch in batches {
-            let part = part_state(store, batch, instance).await?;
+            let part = self.context.batches.part_state(batch, instance).await?;
             if part.is_some_and(|part| part.rules.unconfirmed.is_some()) {
                 self.give_up_part(instance, batch).await?;
             }

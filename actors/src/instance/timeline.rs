@@ -45,6 +45,7 @@ owner_request!(
     /// Asks a node for the counts of an account, by minutes since 1970.
     pub struct GetTimeline(pub AccountId);
 
+    #[number(180)]
     #[retry(Always)]
     async fn execute(self, instances: &Instances) -> BTreeMap<i64, MinuteCounts> {
         instances.context.timelines.of(self.0)

@@ -30,6 +30,7 @@ owner_request!(
 
     // A call that is repeated after a lost response counts the request twice. The limit still
     // holds.
+    #[number(20)]
     #[retry(Always)]
     #[redirect(Err(QuotaError::Moved))]
     async fn execute(self, quotas: &KeyQuotas) -> Result<Quota, QuotaError> {

@@ -60,6 +60,7 @@ owner_request!(
     }
 
     /// Returns for each change whether it was made.
+    #[number(86)]
     #[retry(Always)]
     #[traffic(BySize)]
     async fn execute(self, caps: &MarketingCaps) -> Result<Vec<bool>, EngineError> {

@@ -41,6 +41,7 @@ owner_request!(
         setting: Setting,
     }
 
+    #[number(195)]
     #[retry(Always)]
     async fn execute(self, caps: &MarketingCaps) {
         caps.caps.merge(self.account, self.setting);

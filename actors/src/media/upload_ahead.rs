@@ -16,6 +16,7 @@ owner_request!(
         pub file: MediaFile,
     }
 
+    #[number(50)]
     #[retry(Always)]
     async fn execute(self, media: &MediaLibrary) {
         media.upload_ahead(self.instance, self.file);

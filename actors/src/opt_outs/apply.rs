@@ -20,6 +20,7 @@ owner_request!(
     }
 
     /// Returns the instances that have not confirmed the change yet.
+    #[number(120)]
     #[retry(Always)]
     #[traffic(BySize)]
     async fn execute(self, opt_outs: &OptOuts) -> Vec<String> {

@@ -11,7 +11,7 @@ pub(crate) const THREE: &[u8] = &[0, 0, 0, 0, 0, 0, 0, 3];
 
 /// Returns an id of any type.
 pub(crate) fn id<T: FromBytes>(number: u64) -> T {
-    T::from_bytes(&number.to_be_bytes()).unwrap()
+    T::from_bytes(&number.to_be_bytes()).expect("the type is an id")
 }
 
 /// Compares a key with the pieces of its partition key and its sort key.

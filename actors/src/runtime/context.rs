@@ -21,8 +21,8 @@ use zajil_tasks::Tasks;
 
 use super::EngineError;
 use super::duties::Duties;
-use super::ids::{IdGenerator, ShardClocks};
-use super::shard_router::ShardRouter;
+use super::ids::{IdGenerator, OpenMode, ShardClocks};
+use super::shard_router::{ClusterAccess, RoutedStore, ShardRouter};
 use super::stored_format::UpgradeCheck;
 use crate::metrics::Metrics;
 
@@ -70,7 +70,45 @@ pub struct NodeContext {
     pub(crate) seed: AtomicU64,
 }
 
+/// What a [`NodeContext`] is made from.
+#[derive(derive_more::Debug)]
+#[debug("NodePorts")]
+pub struct NodePorts {
+    pub store: Arc<dyn Store>,
+    pub clock: Arc<dyn Clock>,
+    pub cluster_access: ClusterAccess,
+    /// See [`Runtimes::sending`]. The main runtime is the current one.
+    pub sending: Handle,
+    pub wa_key: WaIdKey,
+    pub is_sending_held: bool,
+    pub seed: u64,
+}
+
 impl NodeContext {
+    pub fn new(ports: NodePorts) -> Self {
+        let (store, clock) = (ports.store, ports.clock);
+        let (tasks, opening) = (Tasks::new(), ports.cluster_access.opening());
+        let shard_router = ShardRouter::new(ports.cluster_access);
+        let queries: Arc<dyn MessageQueries> = match opening {
+            OpenMode::OnDemand => store.clone(),
+            OpenMode::ByOwner => Arc::new(RoutedStore::new(store.clone(), shard_router.clone())),
+        };
+        let (ownership, stop) = (shard_router.ownership().clone(), CancellationToken::new());
+        Self {
+            duties: Duties::new(store.clone(), clock.clone(), ownership.clone(), tasks.clone(), stop.clone()),
+            upgrade: UpgradeCheck::new(&clock, &tasks),
+            runtimes: Runtimes { sending: ports.sending, main: Handle::current() },
+            clocks: ShardClocks::new(store.clone(), clock.clone(), tasks.clone(), opening),
+            wa_key: ports.wa_key,
+            sending_held: AtomicBool::new(ports.is_sending_held),
+            cluster: OnceLock::new(),
+            changes: Arc::new(Semaphore::new(MAX_CHANGES)),
+            metrics: Metrics::new(),
+            seed: AtomicU64::new(ports.seed),
+            store, queries, clock, ownership, shard_router, tasks, stop,
+        }
+    }
+
     /// Returns a random number generator for one actor.
     pub fn random(&self, instance: InstanceId) -> SmallRng {
         let turn = self.seed.fetch_add(1, Ordering::Relaxed);

@@ -29,8 +29,9 @@ pub(crate) mod routed_store;
 
 pub use super::response::{CarriesProblem, OwnerResponse};
 pub use ownership_store::{StoredOwnership, free_shards};
-pub(crate) use request::owner_request;
-pub use request::{Numbered, OwnerRequest, RetryPolicy, Traffic};
+pub use crate::owner_request;
+pub use zajil_cluster::link::Method;
+pub use request::{OwnerRequest, RetryPolicy, Traffic};
 pub use routed_store::RoutedStore;
 
 /// Time limit of a request with all its attempts. A takeover after a crash takes about 9 s, so most

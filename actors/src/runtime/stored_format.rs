@@ -40,6 +40,7 @@ owner_request!(
     /// Asks a node for the newest stored format that it reads.
     pub struct GetStoredFormat {}
 
+    #[number(113)]
     #[retry(Always)]
     async fn execute(self, _node: &NodeContext) -> u32 {
         NEWEST_FORMAT

@@ -31,6 +31,7 @@ owner_request!(
     pub struct GetProgress(pub EndpointId);
 
     /// Returns `None` if the endpoint has no actor: it is starting, or was disabled.
+    #[number(62)]
     #[retry(Always)]
     #[timeout(READ_TIMEOUT)]
     // The response can have a thousand events.

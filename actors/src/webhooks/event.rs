@@ -10,7 +10,7 @@ use zajil_model::inbound::Sender;
 use zajil_model::instance::Instance;
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
-use zajil_model::webhook::{EventKind, FeedItem, FeedPart, FeedPosition, WebhookFormat};
+use zajil_model::webhook::{EventKind, FeedItem, FeedPart, WebhookFormat};
 use zajil_storage::MessageRecord;
 
 use crate::feed::events::AccountEvent;
@@ -128,15 +128,6 @@ impl FeedItem for EndpointEvent {
 
     fn at(&self) -> Timestamp {
         self.event.at()
-    }
-}
-
-impl FeedPosition for FeedCursor {
-    fn with_statuses_of(&self, other: &Self) -> Self {
-        Self {
-            statuses: other.statuses,
-            ..*self
-        }
     }
 }
 

@@ -153,7 +153,7 @@ mod tests {
     use crate::rows::testing::{ONE, assert_key, id};
     use crate::webhooks::post::PostResult;
     use crate::webhooks::record::example;
-    use crate::webhooks::test_engine::empty_queue;
+    use crate::webhooks::testing::empty_queue;
 
     const NOW: Timestamp = Timestamp::from_seconds(1_800_000_000);
 

@@ -19,6 +19,7 @@ owner_request!(
         pub id: EndpointId,
     }
 
+    #[number(60)]
     #[retry(Always)]
     // The old actor may take two seconds to end.
     #[timeout(Duration::from_secs(5))]

@@ -41,6 +41,7 @@ owner_request!(
     }
 
     // Receivers recognize repetitions by their id.
+    #[number(61)]
     #[retry(Always)]
     #[redirect(Ok(ResendResponse::NotRunning))]
     async fn execute(self, endpoints: &Webhooks) -> Result<ResendResponse, StoreError> {

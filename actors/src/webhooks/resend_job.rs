@@ -127,7 +127,7 @@ impl Resending {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::webhooks::test_engine::empty_queue;
+    use crate::webhooks::testing::empty_queue;
 
     const NOW: Timestamp = Timestamp::from_seconds(1_800_000_000);
 

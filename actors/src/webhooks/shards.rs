@@ -142,7 +142,7 @@ mod tests {
     use super::*;
     use crate::webhooks::NewEndpoint;
     use crate::webhooks::record::ENDPOINTS;
-    use crate::webhooks::test_engine::engine;
+    use crate::webhooks::testing::{create_account, start_webhooks};
 
     /// The node that creates an endpoint may fail to notify the owner.
     #[test]
@@ -157,8 +157,8 @@ mod tests {
     /// The node that deletes an endpoint may fail to notify the owner.
     #[tokio::test(start_paused = true)]
     async fn owner_finds_deleted_endpoints() {
-        let engine = engine().await;
-        let account = engine.directory().create_account("Acme").await.unwrap().id;
+        let webhooks = start_webhooks();
+        let account = create_account(&webhooks).await;
         let receiver = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}/", receiver.local_addr().unwrap());
         let new = NewEndpoint {
@@ -171,8 +171,8 @@ mod tests {
             headers: Secrets::default(),
             enabled: true,
         };
-        let (record, _) = engine.webhooks().create(account, new).await.unwrap();
-        let Webhooks(endpoints) = engine.webhooks();
+        let (record, _) = webhooks.create(account, new).await.unwrap();
+        let Webhooks(endpoints) = &webhooks;
         assert_eq!(endpoints.actors.len(), 1);
 
         let deleted = vec![

@@ -1,9 +1,12 @@
-//! Engine in memory for tests of endpoints.
+//! The features that tests of endpoints need, on a store in memory.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use zajil_egress::{Egress, EgressConfig, SystemResolver};
+use tokio::runtime::Handle;
+use zajil_model::id::AccountId;
+use zajil_model::wa_id::WaIdKey;
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{
     DEFAULT_MAX_IN_FLIGHT, DeliveryLimits, DeliveryProgress, DeliveryQueue, EventKind,
@@ -12,9 +15,14 @@ use zajil_model::webhook::{
 use zajil_storage::MemoryStore;
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 
-use super::{EndpointEvent, EndpointPorts, EventDetails, EventFormat};
-use crate::engine::{Engine, EnginePorts};
-use crate::feed::FeedCursor;
+use super::{EndpointEvent, EndpointPorts, EventDetails, EventFormat, Webhooks};
+use crate::audit::AuditLog;
+use crate::channel::Channels;
+use crate::directory::Directory;
+use crate::feed::{Feed, FeedCursor};
+use crate::media::{MediaLibrary, MediaPorts};
+use crate::opt_outs::{OptOutList, WithoutErased};
+use crate::runtime::context::{NodeContext, NodePorts};
 use crate::runtime::paused_clock::PausedClock;
 use crate::runtime::shard_router::ClusterAccess;
 
@@ -43,26 +51,41 @@ pub(super) fn empty_queue(now: Timestamp) -> DeliveryQueue<EndpointEvent, FeedCu
     DeliveryQueue::restored(DeliveryProgress::new(FeedCursor::default()), limits, now)
 }
 
-/// Starts an engine that may post to loopback.
-pub(super) async fn engine() -> Engine {
-    let ports = EnginePorts {
+/// Starts webhooks that may post to loopback.
+pub(super) fn start_webhooks() -> Webhooks {
+    let node = Arc::new(NodeContext::new(NodePorts {
         store: Arc::new(MemoryStore::new()),
         clock: PausedClock::start(),
-        transports: Vec::new(),
-        secrets: SecretKeys::parse(&SecretKeys::file_text([1; KEY_BYTES])).unwrap(),
         cluster_access: ClusterAccess::alone(),
+        sending: Handle::current(),
+        wa_key: WaIdKey::new([1; 32]),
+        is_sending_held: false,
         seed: 1,
-    };
-    let engine = Engine::start(ports).await.unwrap();
+    }));
+    let secrets = SecretKeys::parse(&SecretKeys::file_text([1; KEY_BYTES])).unwrap();
+    let directory = Directory::new(node.store.clone(), node.clock.clone(), node.ids(), node.tasks.clone(), Channels::new(Vec::new(), secrets), None);
+    let webhooks = Webhooks::new(
+        node.clone(),
+        directory.clone(),
+        MediaLibrary::new(MediaPorts::of(&node, directory)),
+        Feed::new(node.clone()),
+        AuditLog::new(node.clone()),
+        WithoutErased::new(&node.queries, &OptOutList::new(node.store.clone())),
+    );
     let config = EgressConfig {
         allow_networks: vec!["127.0.0.1".parse().unwrap()],
         own_listeners: Vec::new(),
     };
-    engine.webhooks().start(EndpointPorts {
+    webhooks.start(EndpointPorts {
         client: Arc::new(Egress::new(config, Arc::new(SystemResolver::default())).unwrap()),
         max_in_flight: DEFAULT_MAX_IN_FLIGHT,
         polling: Default::default(),
         format: Arc::new(EmptyFormat),
     });
-    engine
+    webhooks
+}
+
+pub(super) async fn create_account(webhooks: &Webhooks) -> AccountId {
+    let created = webhooks.0.context.directory.create_account("Acme");
+    created.await.unwrap().id
 }

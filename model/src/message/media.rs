@@ -7,6 +7,9 @@ use serde::{Deserialize, Serialize};
 use crate::address::Address;
 use crate::time::Timestamp;
 
+/// Maximum size of a file: the largest that WhatsApp accepts, a document.
+pub const MAX_FILE_BYTES: u64 = 100 << 20;
+
 /// A file that is sent as a message.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct MediaMessage {

@@ -115,7 +115,7 @@ impl Batches {
 
 /// Searches the original of a row of a retry that does not name it: the message with the same
 /// recipient and row number in the batch that was retried first.
-pub(super) async fn find_original(
+pub(in crate::batch) async fn find_original(
     node: &NodeContext,
     copy: MessageId,
 ) -> Result<Option<MessageId>, StoreError> {

@@ -17,7 +17,7 @@ use zajil_model::id::{MessageId, Shard};
 use zajil_model::time::Day;
 use zajil_storage::{Entry, StoreError, Table};
 
-use super::earlier;
+use crate::batch::port::StoredBatches;
 use crate::rows::{
     Age, ExpiringTable, FromBytes, KnownPeriods, Personal, RowGroup, ToBytes, read_all,
 };
@@ -43,6 +43,7 @@ const RECORD_ROWS: usize = 1_000;
 #[derive(Clone, Debug)]
 pub struct Holders {
     node: Arc<NodeContext>,
+    batches: Arc<dyn StoredBatches>,
     queues: Arc<GroupQueues<Shard, Request<HoldRows, Vec<MessageId>>>>,
     periods: Arc<KnownPeriods>,
 }
@@ -60,6 +61,7 @@ owner_request!(
     }
 
     /// Returns the copies that must not be sent.
+    #[number(281)]
     #[retry(Always)]
     #[traffic(BySize)]
     async fn execute(self, holders: &Holders) -> Result<Vec<MessageId>, EngineError> {
@@ -73,9 +75,10 @@ owner_request!(
 );
 
 impl Holders {
-    pub(crate) fn new(node: Arc<NodeContext>) -> Self {
+    pub(crate) fn new(node: Arc<NodeContext>, batches: Arc<dyn StoredBatches>) -> Self {
         Self {
             node,
+            batches,
             queues: Arc::default(),
             periods: Arc::default(),
         }
@@ -90,7 +93,7 @@ impl Holders {
         let originals = read_all(copies.iter().map(|&(copy, named)| async move {
             match named {
                 Some(_) => Ok(named),
-                None => Box::pin(earlier::find_original(node, copy)).await,
+                None => self.batches.find_original(copy).await,
             }
         }));
         let mut by_shard = BTreeMap::<_, Vec<_>>::new();

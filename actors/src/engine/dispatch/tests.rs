@@ -99,6 +99,11 @@ fn no_number_is_used_twice() {
 }
 
 #[test]
+fn table_is_in_the_order_of_the_numbers() {
+    assert!(TABLE.is_sorted_by_key(|(number, _)| number));
+}
+
+#[test]
 fn each_shape_of_request_keeps_its_bytes() {
     fn sent_on<Q: OwnerRequest>(fields: &Value) -> Vec<u8> {
         let request: Q = zajil_msgpack::from_slice(&encode(fields)).unwrap();

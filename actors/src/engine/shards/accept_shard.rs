@@ -47,6 +47,7 @@ owner_request!(
     }
 
     /// Returns the epoch under which the shard was opened, or `None` if it was not opened.
+    #[number(111)]
     #[retry(Always)]
     async fn execute(self, engine: &Engine) -> Option<Epoch> {
         let (cluster, shard) = (engine.cluster()?, Shard::new(self.shard)?);

@@ -19,7 +19,7 @@ use zajil_model::wait::WaitStatus;
 use zajil_storage::{MessageRecord, StoreError, ZoneBacklog};
 use zajil_transport::{OpenError, Transport};
 
-use crate::batch::{PartContent, PartOutlook, PartState};
+use crate::batch::port::{PartContent, PartOutlook, PartState};
 use crate::instance::actor::daily_cap::CapReservationWritten;
 use crate::instance::actor::expiry_scan::ScannedPage;
 use crate::instance::actor::handover::InstanceHandover;

@@ -331,7 +331,7 @@ impl Outbox {
         random: f64,
     ) {
         let allowed = self.pace.try_acquire(mono, random);
-        debug_assert!(allowed, "the message was not due");
+        assert!(allowed || !cfg!(feature = "test-util"), "the message was not due");
         self.flights.insert(prepared, wa_id, mono, timeout);
     }
 

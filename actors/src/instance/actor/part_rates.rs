@@ -6,7 +6,7 @@ use zajil_model::id::BatchId;
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
 
-use crate::batch::PartState;
+use crate::batch::port::PartState;
 use crate::instance::actor::message_window::MessageWindow;
 
 #[derive(Debug, Default)]

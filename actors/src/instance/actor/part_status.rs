@@ -4,7 +4,7 @@ use zajil_model::batch::hours::Span;
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
 
-use crate::batch::{PartPhase, PartState};
+use crate::batch::port::{PartPhase, PartState};
 
 #[derive(Debug, Default)]
 pub(super) struct PartStatus {
@@ -162,7 +162,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::batch::PartRules;
+    use crate::batch::port::PartRules;
     use crate::rows::testing::id;
 
     /// This also holds the rows after a long downtime, before the actor of the batch has started.

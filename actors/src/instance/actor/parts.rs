@@ -11,7 +11,7 @@ use zajil_model::message::{MessageRef, Queue};
 use zajil_model::time::Timestamp;
 use zajil_storage::ZoneBacklog;
 
-use crate::batch::PartState;
+use crate::batch::port::PartState;
 use crate::instance::actor::InstanceState;
 use crate::instance::actor::part_status::{Gate, PartChange};
 use crate::instance::actor::queue_checks::QueueChecks;

@@ -8,7 +8,6 @@ use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
 use zajil_storage::{StoreError, TotalsFilter};
 
-use crate::batch::part_state;
 use crate::instance::actor::InstanceMsg;
 use crate::instance::actor::actor_context::ActorContext;
 use crate::instance::actor::daily_cap::CapReservation;
@@ -110,7 +109,7 @@ impl ActorContext {
                 // sure that one is available.
                 context.node.clocks.ensure_available(shard, 1).await?;
                 let store = context.node.store.as_ref();
-                let Some(part) = part_state(store, batch, instance).await? else {
+                let Some(part) = context.batches.part_state(batch, instance).await? else {
                     return Ok::<_, StoreError>(None);
                 };
                 let filter = TotalsFilter {

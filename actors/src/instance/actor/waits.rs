@@ -11,7 +11,7 @@ use zajil_model::verdict::{Count, Delays, MessageFacts, NumberFacts, Place, Posi
 use zajil_model::wait::{SLOW_AFTER, WaitDetail, WaitStatus};
 use zajil_storage::MessageRecord;
 
-use crate::batch::{PartContent, PartOutlook};
+use crate::batch::port::{PartContent, PartOutlook};
 use crate::instance::actor::InstanceState;
 use crate::instance::actor::daily_limit::ReplyWindow;
 use crate::instance::actor::part_status::Gate;

@@ -12,6 +12,7 @@ use crate::runtime::{Barrier, EngineError};
 owner_request!(
     pub struct ApplyInstance(pub Arc<Instance>);
 
+    #[number(7)]
     #[retry(Always)]
     async fn execute(self, instances: &Instances) -> Result<Barrier, EngineError> {
         let changed = self.0;

@@ -6,7 +6,6 @@ use zajil_model::lifecycle::{MessageEvent, Status};
 use zajil_model::problem::{self, Problem};
 use zajil_storage::{MessageRecord, StoreError};
 
-use crate::batch::part_state;
 use crate::instance::actor::InstanceMsg;
 use crate::instance::{Instances, call_actor};
 use crate::runtime::EngineError;
@@ -41,6 +40,7 @@ owner_request!(
     }
 
     // A repetition would report "already cancelled", although this request has cancelled it.
+    #[number(4)]
     #[retry(Never)]
     #[redirect(Err(CancelError::Engine(EngineError::Store(StoreError::NotOpen(_)))))]
     async fn execute(self, instances: &Instances) -> Result<MessageRecord, CancelError> {
@@ -113,7 +113,7 @@ impl Instances {
             let hold = self.restore_hold().await?;
             return Ok(hold.is_some_and(|hold| hold.was_due(&record.chunk, record.message())));
         };
-        let part = part_state(&*self.node.store, batch, record.chunk.instance).await?;
+        let part = self.context.batches.part_state(batch, record.chunk.instance).await?;
         Ok(part.is_some_and(|part| part.rules.unconfirmed.is_some()))
     }
 }

@@ -31,6 +31,7 @@ pub enum DeviceCallError {
 owner_request!(
     pub struct CallDevice(pub Arc<Instance>, pub DeviceCall);
 
+    #[number(18)]
     #[retry(Always)]
     async fn execute(self, instances: &Instances) -> Result<DeviceAnswer, DeviceCallError> {
         // No guard is kept: a shard must be able to leave while WhatsApp is silent.

@@ -15,6 +15,7 @@ use crate::runtime::shard_router::owner_request;
 owner_request!(
     pub struct EraseInDevice(pub Arc<Instance>, pub Vec<Address>);
 
+    #[number(166)]
     #[retry(Always)]
     async fn execute(self, instances: &Instances) -> Result<(), EngineError> {
         let (instance, devices) = (self.0.id, Arc::clone(&instances.context.devices));

@@ -45,6 +45,7 @@ pub enum PairingRefusal {
 owner_request!(
     pub struct PairInstance(pub Arc<Instance>, pub PairingAction);
 
+    #[number(17)]
     #[retry(Always)]
     async fn execute(
         self,

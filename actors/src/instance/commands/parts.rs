@@ -8,7 +8,7 @@ use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_model::instance::Instance;
 use zajil_model::problem;
 
-use crate::batch::{PartContent, PartOutlook, PartPhase, PartState};
+use crate::batch::port::{PartContent, PartOutlook, PartPhase, PartState};
 use crate::instance::actor::handle::InstanceGuard;
 use crate::instance::actor::{InstanceMsg, stored_cap_usage};
 use crate::instance::{Instances, call_actor};
@@ -26,6 +26,7 @@ owner_request!(
         pub batch: BatchId,
     }
 
+    #[number(33)]
     #[retry(Always)]
     async fn execute(self, instances: &Instances) {
         instances.notify_in_background(self.instance, self.batch);
@@ -39,6 +40,7 @@ owner_request!(
         pub content: PartContent,
     }
 
+    #[number(16)]
     #[retry(Always)]
     #[timeout(READ_TIMEOUT)]
     async fn execute(self, instances: &Instances) -> Option<PartOutlook> {
@@ -66,6 +68,7 @@ owner_request!(
     }
 
     /// Returns whether it is certain that the instance follows the new state.
+    #[number(34)]
     #[retry(Always)]
     async fn execute(self, instances: &Instances) -> bool {
         let (instance, batch) = (self.instance, self.batch);

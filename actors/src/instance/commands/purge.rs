@@ -14,6 +14,7 @@ owner_request!(
     pub struct PurgeInstance(pub Arc<Instance>);
 
     // A repetition finds the messages already cancelled.
+    #[number(9)]
     #[retry(Always)]
     #[redirect(Err(EngineError::Store(StoreError::NotOpen(_))))]
     async fn execute(self, instances: &Instances) -> Result<Barrier, EngineError> {

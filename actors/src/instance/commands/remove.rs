@@ -14,6 +14,7 @@ use crate::runtime::{Barrier, EngineError};
 owner_request!(
     pub struct RemoveInstance(pub Arc<Instance>);
 
+    #[number(10)]
     #[retry(Always)]
     async fn execute(self, instances: &Instances) -> Result<Barrier, EngineError> {
         let instance = self.0;

@@ -16,6 +16,7 @@ owner_request!(
     /// Opens the session of an instance with its channel again.
     pub struct ConnectInstance(pub Arc<Instance>);
 
+    #[number(8)]
     #[retry(Always)]
     async fn execute(self, instances: &Instances) {
         let guard = instances.registry.acquire(&self.0);
@@ -29,6 +30,7 @@ owner_request!(
     /// Asks the channel whether the restrictions of an instance still apply.
     pub struct ReviewHolds(pub Arc<Instance>);
 
+    #[number(205)]
     #[retry(Always)]
     async fn execute(self, instances: &Instances) -> Option<NextStep> {
         let guard = instances.guard(&self.0);
@@ -40,6 +42,7 @@ owner_request!(
     /// Returns the session status of an instance without a call to its actor.
     pub struct GetSessionStatus(pub Arc<Instance>);
 
+    #[number(5)]
     #[retry(Always)]
     #[timeout(READ_TIMEOUT)]
     async fn execute(self, instances: &Instances) -> SessionStatus {

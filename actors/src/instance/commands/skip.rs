@@ -18,6 +18,7 @@ owner_request!(
     }
 
     // A repetition finds the rows settled.
+    #[number(300)]
     #[retry(Always)]
     async fn execute(self, instances: &Instances) -> Result<(), EngineError> {
         // A deleted instance sends nothing any more.

@@ -14,6 +14,7 @@ use crate::runtime::shard_router::owner_request;
 owner_request!(
     pub struct SkipWait(pub Arc<Instance>);
 
+    #[number(263)]
     #[retry(Always)]
     #[redirect(Err(EngineError::Store(StoreError::NotOpen(_))))]
     async fn execute(self, instances: &Instances) -> Result<(), EngineError> {

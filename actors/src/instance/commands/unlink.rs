@@ -20,6 +20,7 @@ owner_request!(
     pub struct UnlinkDevice(pub Arc<Instance>);
 
     /// Returns whether the phone no longer lists the device.
+    #[number(19)]
     #[retry(Always)]
     async fn execute(self, instances: &Instances) -> Result<bool, EngineError> {
         let was_paired = instances

@@ -18,6 +18,7 @@ use crate::runtime::shard_router::{READ_TIMEOUT, owner_request};
 owner_request!(
     pub struct GetInstanceView(pub Arc<Instance>);
 
+    #[number(6)]
     #[retry(Always)]
     #[timeout(READ_TIMEOUT)]
     async fn execute(self, instances: &Instances) -> InstanceView {

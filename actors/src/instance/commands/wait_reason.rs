@@ -12,6 +12,7 @@ use crate::runtime::shard_router::{READ_TIMEOUT, owner_request};
 owner_request!(
     pub struct GetWaitReason(pub MessageRecord);
 
+    #[number(11)]
     #[retry(Always)]
     #[timeout(READ_TIMEOUT)]
     #[traffic(Bulk)]

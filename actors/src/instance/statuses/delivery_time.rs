@@ -3,7 +3,6 @@
 use zajil_model::id::MessageId;
 use zajil_model::time::Timestamp;
 
-use crate::batch::part_state;
 use crate::instance::context::InstanceContext;
 
 impl InstanceContext {
@@ -18,7 +17,7 @@ impl InstanceContext {
         {
             return;
         }
-        let node = self.node.clone();
+        let (node, batches) = (self.node.clone(), self.context.batches.clone());
         self.node.tasks.spawn(async move {
             let store = node.store.as_ref();
             let Ok(Some(record)) = store.message(id).await else {
@@ -27,7 +26,7 @@ impl InstanceContext {
             let (queue, created_at) = (record.chunk.queue, record.chunk.created_at);
             let mut due = record.message().due_at(created_at);
             if let Some(batch) = queue.batch()
-                && let Ok(Some(part)) = part_state(store, batch, record.chunk.instance).await
+                && let Ok(Some(part)) = batches.part_state(batch, record.chunk.instance).await
             {
                 due = due.max(part.started_at.unwrap_or(due));
             }

@@ -73,6 +73,7 @@ owner_request!(
     /// Asks a node to issue an id from any of its shards.
     pub struct IssueId {}
 
+    #[number(247)]
     #[retry(Always)]
     async fn execute(self, node: &NodeContext) -> Result<(Tick, Shard), StoreError> {
         node.clocks.allocate_for_row().await

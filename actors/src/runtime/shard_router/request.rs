@@ -1,7 +1,7 @@
 //! How a request between nodes is declared.
 //!
-//! [`owner_request!`] declares a request beside the code that has its data. The table in
-//! `engine/dispatch.rs` gives each request its number, so that all numbers are in one place.
+//! [`owner_request!`](crate::owner_request) declares a request beside the code that has its data.
+//! The table in `actors/src/engine/dispatch.rs` lists all requests, in the order of their numbers.
 
 use std::time::Duration;
 
@@ -17,25 +17,28 @@ const MAX_SHORT_BYTES: usize = 256 << 10;
 
 /// Declares a request: a struct with its fields, and the function that executes it on the called
 /// node. The function's parameter is the part of the engine that it needs, and its result is the
-/// response. `instance/commands/purge.rs` is a short example.
+/// response. `actors/instance/src/commands/purge.rs` is a short example.
 ///
-/// The attributes of the function say how the request is sent. Only the first one is required, and
+/// The attributes of the function say how the request is sent. Only the first two are required, and
 /// they must be in this order:
 ///
 /// | attribute | meaning |
 /// |---|---|
+/// | `#[number(9)]` | The [number](OwnerRequest::METHOD) that identifies the request. |
 /// | `#[retry(Always)]` | The [`RetryPolicy`] after a lost response. |
 /// | `#[timeout(READ_TIMEOUT)]` | Time limit for all attempts, instead of [`CALL_TIMEOUT`]. |
 /// | `#[traffic(Bulk)]` | The [`Traffic`] of a request or response that may be large. |
 /// | `#[redirect(Err(BatchError::Moved))]` | A pattern for [`OwnerRequest::REDIRECT`]. |
 ///
 /// Call the macro with parentheses, because rustfmt skips the code in a macro with braces.
+#[macro_export]
 macro_rules! owner_request {
     (
         $(#[$about:meta])*
         pub struct $name:ident $({ $($named:tt)* })? $(( $($unnamed:tt)* );)?
 
         $(#[doc = $returns:literal])*
+        #[number($number:literal)]
         #[retry($retry:ident)]
         $(#[timeout($timeout:expr)])?
         $(#[traffic($traffic:ident)])?
@@ -48,6 +51,8 @@ macro_rules! owner_request {
         pub struct $name $({ $($named)* })? $(( $($unnamed)* );)?
 
         impl $crate::runtime::shard_router::OwnerRequest for $name {
+            const METHOD: $crate::runtime::shard_router::Method =
+                $crate::runtime::shard_router::Method($number);
             const RETRY: $crate::runtime::shard_router::RetryPolicy =
                 $crate::runtime::shard_router::RetryPolicy::$retry;
             $(const TIMEOUT: ::std::time::Duration = $timeout;)?
@@ -64,10 +69,11 @@ macro_rules! owner_request {
         }
     };
 }
-pub(crate) use owner_request;
 
 /// A request to the owner of a shard, or to a given node. The macro `owner_request!` implements it.
-pub trait OwnerRequest: Numbered + Clone + Serialize + DeserializeOwned + Send + Sync {
+pub trait OwnerRequest: Clone + Serialize + DeserializeOwned + Send + Sync {
+    /// Number that identifies the request between nodes.
+    const METHOD: Method;
     const RETRY: RetryPolicy;
     /// Time limit for all attempts together.
     const TIMEOUT: Duration = CALL_TIMEOUT;
@@ -85,16 +91,6 @@ pub trait OwnerRequest: Numbered + Clone + Serialize + DeserializeOwned + Send +
     fn is_redirect(response: &Self::Response) -> bool {
         Self::REDIRECT.is_some_and(|is_redirect| is_redirect(response))
     }
-}
-
-/// A request that other nodes can execute, because the table in `engine/dispatch.rs` lists it.
-#[diagnostic::on_unimplemented(
-    message = "the request `{Self}` has no number",
-    note = "add it to the table in actors/src/engine/dispatch.rs"
-)]
-pub trait Numbered {
-    /// Number that identifies the request between nodes.
-    const METHOD: Method;
 }
 
 /// Whether a request may be repeated after its response was lost.

@@ -9,19 +9,19 @@ use zajil_storage::{Append, Cursor, Entry, FeedItem, StatusChange};
 use zajil_transport::Secrets;
 
 use super::*;
-use crate::engine::Engine;
+use crate::webhooks::Webhooks;
 use crate::feed::FeedCursor;
 use crate::feed::events::{self, AccountEvent, EventCursor};
 use crate::webhooks::NewEndpoint;
 use crate::webhooks::progress::EndpointProgress;
-use crate::webhooks::test_engine::engine;
+use crate::webhooks::testing::{create_account, start_webhooks};
 
 /// Interval between two events.
 const INTERVAL: Duration = Duration::from_millis(1);
 
 /// Writes this number of events for received messages.
-async fn receive(engine: &Engine, account: AccountId, count: u64) {
-    let node = &engine.webhooks().0.context.node;
+async fn receive(webhooks: &Webhooks, account: AccountId, count: u64) {
+    let node = &webhooks.0.context.node;
     for id in 1..=count {
         let message = MessageId::new(id).unwrap();
         let received = AccountEvent::Received { message };
@@ -33,11 +33,11 @@ async fn receive(engine: &Engine, account: AccountId, count: u64) {
 
 /// Creates an endpoint. Its receiver accepts connections, but never answers.
 async fn endpoint(
-    engine: &Engine,
+    webhooks: &Webhooks,
     selection: Selection,
     enabled: bool,
 ) -> (EndpointRecord, TcpListener) {
-    let account = engine.directory().create_account("Acme").await.unwrap().id;
+    let account = create_account(webhooks).await;
     let receiver = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}/", receiver.local_addr().unwrap());
     let new = NewEndpoint {
@@ -50,19 +50,19 @@ async fn endpoint(
         headers: Secrets::default(),
         enabled,
     };
-    let (record, _) = engine.webhooks().create(account, new).await.unwrap();
+    let (record, _) = webhooks.create(account, new).await.unwrap();
     (record, receiver)
 }
 
 /// Returns the backlog of a disabled endpoint after this number of events, and the time of the
 /// first one.
 async fn backlog_after(count: u64, selection: Selection) -> (Backlog, Timestamp) {
-    let engine = engine().await;
-    let (endpoint, _) = endpoint(&engine, selection, false).await;
+    let webhooks = start_webhooks();
+    let (endpoint, _) = endpoint(&webhooks, selection, false).await;
     let EndpointRecord { id, account, .. } = endpoint;
-    let first = engine.webhooks().0.context.now();
-    receive(&engine, account, count).await;
-    let view = engine.webhooks().get(account, id).await.unwrap();
+    let first = webhooks.0.context.now();
+    receive(&webhooks, account, count).await;
+    let view = webhooks.get(account, id).await.unwrap();
     assert_eq!(view.retries, 0);
     (view.backlog, first)
 }
@@ -102,15 +102,15 @@ async fn large_backlog_is_counted_up_to_a_limit() {
 
 #[tokio::test(start_paused = true)]
 async fn events_in_flight_are_counted() {
-    let engine = engine().await;
-    let (endpoint, _receiver) = endpoint(&engine, Selection::default(), true).await;
+    let webhooks = start_webhooks();
+    let (endpoint, _receiver) = endpoint(&webhooks, Selection::default(), true).await;
     let EndpointRecord { id, account, .. } = endpoint;
 
-    receive(&engine, account, 3).await;
+    receive(&webhooks, account, 3).await;
     // Wait until the endpoint has read the events. The first posts have not reached their time
     // limit by then.
     sleep(Duration::from_secs(5)).await;
-    let view = engine.webhooks().get(account, id).await.unwrap();
+    let view = webhooks.get(account, id).await.unwrap();
 
     assert_eq!((view.backlog.count, view.failing_since), (3, None));
 }
@@ -119,10 +119,10 @@ async fn events_in_flight_are_counted() {
 /// while the part for other events is recent.
 #[tokio::test(start_paused = true)]
 async fn statuses_for_a_slow_receiver_are_counted() {
-    let engine = engine().await;
-    let (mut record, _) = endpoint(&engine, Selection::default(), false).await;
+    let webhooks = start_webhooks();
+    let (mut record, _) = endpoint(&webhooks, Selection::default(), false).await;
     record.disabled_reason = None;
-    let context = &engine.webhooks().0.context;
+    let context = &webhooks.0.context;
     let (store, now) = (&context.node.store, context.now());
     let change = StatusChange {
         id: MessageId::new(1).unwrap(),

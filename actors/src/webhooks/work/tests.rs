@@ -12,18 +12,18 @@ use zajil_model::webhook::{FeedPart, QueuedEvent, Selection, WebhookFormat};
 use zajil_transport::Secrets;
 
 use super::*;
-use crate::engine::Engine;
+use crate::webhooks::Webhooks;
 use crate::feed::FeedEvent;
 use crate::feed::events::{AccountEvent, EventCursor, InstanceEvent};
 use crate::webhooks::NewEndpoint;
-use crate::webhooks::test_engine::{empty_queue, engine};
+use crate::webhooks::testing::{create_account, empty_queue, start_webhooks};
 
 /// Time until the shared slots are free.
 const BUSY: Duration = Duration::from_secs(5);
 
 /// Creates an endpoint with this receiver.
-async fn endpoint(engine: &Engine, receiver: SocketAddr) -> EndpointWork {
-    let account = engine.directory().create_account("Acme").await.unwrap().id;
+async fn endpoint(webhooks: &Webhooks, receiver: SocketAddr) -> EndpointWork {
+    let account = create_account(webhooks).await;
     let new = NewEndpoint {
         url: format!("http://{receiver}/").parse().unwrap(),
         selection: Selection::default(),
@@ -34,8 +34,8 @@ async fn endpoint(engine: &Engine, receiver: SocketAddr) -> EndpointWork {
         headers: Secrets::default(),
         enabled: true,
     };
-    let (record, _) = engine.webhooks().create(account, new).await.unwrap();
-    let endpoints = &engine.webhooks().0;
+    let (record, _) = webhooks.create(account, new).await.unwrap();
+    let endpoints = &webhooks.0;
     let actor = endpoints
         .actors
         .read(record.id, |running| running.actor.clone());
@@ -74,9 +74,9 @@ fn first_attempt(now: Timestamp) -> Delivery<EndpointEvent> {
 async fn recorded_delay(in_flight: usize) -> Duration {
     let recorder = DebuggingRecorder::new();
     let _recording = metrics::set_default_local_recorder(&recorder);
-    let engine = engine().await;
+    let webhooks = start_webhooks();
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let work = endpoint(&engine, silent.local_addr().unwrap()).await;
+    let work = endpoint(&webhooks, silent.local_addr().unwrap()).await;
     let slots = &work.context.slots;
     let mut posts = vec![slots.take_all()];
     for _ in 0..in_flight {
@@ -124,9 +124,9 @@ async fn fail() -> EndpointMsg {
 
 #[tokio::test(start_paused = true)]
 async fn actor_hears_of_a_task_that_panicked() {
-    let engine = engine().await;
+    let webhooks = start_webhooks();
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let work = endpoint(&engine, silent.local_addr().unwrap()).await;
+    let work = endpoint(&webhooks, silent.local_addr().unwrap()).await;
     let (called, is_called) = oneshot::channel();
 
     let failed = || {

@@ -6,7 +6,7 @@ use zajil_model::time::Timestamp;
 use zajil_storage::ZoneBacklog;
 
 use super::{Inbox, InboxQueue, NEVER};
-use crate::batch::{PartPhase, PartState};
+use crate::batch::port::{PartPhase, PartState};
 use crate::instance::actor::part_status::{Gate, PartChange, PartStatus};
 use crate::instance::actor::queue_reader::LAST;
 

@@ -8,6 +8,7 @@ use zajil_model::instance::Instance;
 use zajil_transport::{EventSink, OpenError, StopMode, Transport, TransportSpec};
 
 use super::SessionManager;
+use crate::channel_management::ChannelIds;
 use crate::devices::DeviceOwner;
 use crate::instance::actor::handle::InstanceHandle;
 use crate::instance::actor::{ActorContext, InstanceMsg};
@@ -32,7 +33,7 @@ impl SessionManager {
                 settings: instance.settings.clone(),
                 phone: instance.phone,
                 media: Arc::new(context.media.clone()),
-                message_ids: Some(context.node.clone()),
+                message_ids: Some(Arc::new(ChannelIds(context.node.clone()))),
                 device: None,
             };
             if let Some(opening) = opening {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use zajil_cluster::link::Method;
 use zajil_model::id::MessageId;
 use zajil_model::message::Chunk;
 use zajil_storage::{ListRequest, MessageQueries, MessageRecord, StoreError, Totals, TotalsFilter};
@@ -13,6 +14,7 @@ pub type ReadOwnedTotals = ReadOwned<TotalsFilter>;
 pub type ReadOwnedMessages = ReadOwned<Vec<MessageId>>;
 
 impl SplitQuery for ListRequest {
+    const METHOD: Method = Method(158);
     type Part = Vec<MessageId>;
 
     fn shards(&self) -> Shards {
@@ -33,6 +35,7 @@ impl SplitQuery for ListRequest {
 }
 
 impl SplitQuery for TotalsFilter {
+    const METHOD: Method = Method(156);
     type Part = Totals;
 
     fn shards(&self) -> Shards {
@@ -51,6 +54,7 @@ impl SplitQuery for TotalsFilter {
 }
 
 impl SplitQuery for Vec<MessageId> {
+    const METHOD: Method = Method(157);
     type Part = Vec<Option<MessageRecord>>;
 
     fn shards(&self) -> Shards {

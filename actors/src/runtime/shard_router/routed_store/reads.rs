@@ -11,6 +11,7 @@ owner_request!(
     /// Asks the owner of a message for its current state.
     pub struct ReadMessage(pub MessageId);
 
+    #[number(40)]
     #[retry(Always)]
     #[timeout(READ_TIMEOUT)]
     #[traffic(Bulk)]
@@ -29,6 +30,7 @@ owner_request!(
         pub limit: usize,
     }
 
+    #[number(41)]
     #[retry(Always)]
     #[traffic(Bulk)]
     #[redirect(Err(StoreError::NotOpen(_)))]

@@ -5,11 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use zajil_cluster::link::{Method, LinkError, RequestOutcome};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 use zajil_cluster::ShardLocation;
-use zajil_cluster::link::{LinkError, RequestOutcome};
 use zajil_model::id::Shard;
 use zajil_model::lease::NodeId;
 use zajil_storage::{MessageQueries, StoreError};
@@ -18,7 +18,7 @@ use zajil_tasks::try_join_all;
 use super::RoutedStore;
 use crate::runtime::context::NodeContext;
 use crate::runtime::shard_router::{
-    CALL_RETRY_DELAY, CALL_TIMEOUT, Numbered, OwnerRequest, READ_TIMEOUT, RetryPolicy, Traffic,
+    CALL_RETRY_DELAY, CALL_TIMEOUT, OwnerRequest, READ_TIMEOUT, RetryPolicy, Traffic,
 };
 
 /// Maximum number of shards that are read from the database before their owners are sought again.
@@ -30,6 +30,8 @@ pub(super) type Shards = BTreeSet<Shard>;
 
 /// A query of which each owner answers the part that concerns its shards.
 pub trait SplitQuery: Clone + Serialize + DeserializeOwned + Send + Sync {
+    /// See [`OwnerRequest::METHOD`].
+    const METHOD: Method;
     type Part: Serialize + DeserializeOwned + Default + Send;
 
     fn shards(&self) -> Shards;
@@ -57,10 +59,8 @@ enum ReadError {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ReadOwned<Q>(Q);
 
-impl<Q: SplitQuery> OwnerRequest for ReadOwned<Q>
-where
-    Self: Numbered,
-{
+impl<Q: SplitQuery> OwnerRequest for ReadOwned<Q> {
+    const METHOD: Method = Q::METHOD;
     const RETRY: RetryPolicy = RetryPolicy::Always;
     const TRAFFIC: Traffic = Traffic::Bulk;
     type Response = Result<(Q::Part, Shards), StoreError>;
@@ -80,7 +80,6 @@ impl RoutedStore {
     /// Returns parts that cover each shard once. Waits while absent shards are getting owners.
     pub(super) async fn split<Q: SplitQuery>(&self, query: &Q) -> Result<Vec<Q::Part>, StoreError>
     where
-        ReadOwned<Q>: Numbered,
     {
         let (mut parts, mut unread, mut since) = (Vec::new(), query.shards(), Instant::now());
         loop {
@@ -143,7 +142,6 @@ impl RoutedStore {
         shards: Shards,
     ) -> Result<(Q::Part, Shards), StoreError>
     where
-        ReadOwned<Q>: Numbered,
     {
         let request = ReadOwned(query.only(&shards));
         let Some(node) = node else {

@@ -1,0 +1,31 @@
+//! Reads stored batches for the instances that send their rows.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use zajil_model::id::{BatchId, InstanceId, MessageId};
+use zajil_storage::StoreError;
+
+use super::attempts::earlier;
+use super::store;
+use crate::batch::port::{PartState, StoredBatches};
+use crate::runtime::context::NodeContext;
+
+/// Needs no actor, so it exists before the instances and the batches do.
+#[derive(Debug)]
+pub struct BatchReader(pub Arc<NodeContext>);
+
+#[async_trait]
+impl StoredBatches for BatchReader {
+    async fn part_state(
+        &self,
+        batch: BatchId,
+        instance: InstanceId,
+    ) -> Result<Option<PartState>, StoreError> {
+        store::part_state(&*self.0.store, batch, instance).await
+    }
+
+    async fn find_original(&self, copy: MessageId) -> Result<Option<MessageId>, StoreError> {
+        earlier::find_original(&self.0, copy).await
+    }
+}

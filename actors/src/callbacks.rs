@@ -18,7 +18,7 @@ use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::TransportKind;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Mono;
-use zajil_tasks::join_all;
+use zajil_tasks::{boxed, join_all};
 use zajil_transport::{Callback, TransportEvent, TransportFactory};
 
 use crate::accept::Acceptor;
@@ -169,6 +169,7 @@ impl Callbacks {
     ///
     /// # Errors
     /// The channel has no callbacks, or the instances cannot be read.
+    #[boxed]
     pub async fn answer_challenge(
         &self,
         kind: TransportKind,

@@ -13,6 +13,7 @@ use zajil_model::channel_template::{ChannelTemplate, ReadCause};
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
 use zajil_model::time::{Mono, Timestamp};
+use zajil_tasks::boxed;
 
 use crate::channel_management::{ChannelError, ChannelManagement};
 use crate::directory::Directory;
@@ -80,6 +81,7 @@ impl ChannelTemplates {
     ///
     /// # Errors
     /// No such template is stored and the read failed, or the store cannot be read.
+    #[boxed]
     pub async fn find(
         &self,
         instance: &Arc<Instance>,
@@ -107,6 +109,7 @@ impl ChannelTemplates {
     ///
     /// # Errors
     /// None is stored and the read failed, or the store cannot be read.
+    #[boxed]
     pub async fn all(
         &self,
         instance: &Arc<Instance>,
@@ -130,6 +133,7 @@ impl ChannelTemplates {
     ///
     /// # Errors
     /// The channel has no templates or cannot be reached, or the result cannot be stored.
+    #[boxed]
     pub async fn sync(
         &self,
         instance: &Arc<Instance>,

@@ -14,6 +14,7 @@ pub use zajil_storage::{
     StatusCounts, StoreError, Totals, TotalsFilter,
 };
 use zajil_storage::{MessageQueries, RowStore, Store};
+use zajil_tasks::boxed;
 use zajil_transport::TransportFactory;
 use zajil_transport::secrets::SecretKeys;
 
@@ -81,6 +82,7 @@ impl Engine {
     ///
     /// # Errors
     /// The store cannot be read or holds an unfinished import.
+    #[boxed]
     pub async fn start(ports: EnginePorts) -> Result<Self, StartError> {
         Self::start_on(ports, Handle::current()).await
     }
@@ -89,6 +91,7 @@ impl Engine {
     ///
     /// # Errors
     /// See [`start`](Self::start).
+    #[boxed]
     pub async fn start_on(ports: EnginePorts, sending: Handle) -> Result<Self, StartError> {
         if restore_hold::is_unfinished(ports.store.as_ref()).await? {
             return Err(StartError::Unfinished);
@@ -128,11 +131,13 @@ impl Engine {
     }
 
     /// Writes a consistent copy of the store to a new file.
+    #[boxed]
     pub async fn backup(&self, file: &Path) -> Result<(), StoreError> {
         self.0.node.store.backup(file).await
     }
 
     /// Flushes and closes the store. Call this last, after the drain.
+    #[boxed]
     pub async fn close_store(&self) -> Result<(), StoreError> {
         self.0.node.store.close().await
     }
@@ -197,6 +202,7 @@ impl Engine {
     }
 
     /// Updates the gauges. Call this before each scrape.
+    #[boxed]
     pub async fn observe_gauges(&self) {
         self.duties().observe_gauges();
         self.webhooks().observe_gauges();
@@ -224,6 +230,7 @@ impl Engine {
     }
 
     /// Refuses new work, finishes what is in flight and stops all actors.
+    #[boxed]
     pub async fn drain(&self, deadline: Duration) -> DrainReport {
         let inner = &self.0;
         inner.acceptor.close();

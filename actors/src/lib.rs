@@ -14,34 +14,35 @@
 //! demand. Handlers of actors never wait for a store or a transport: the results arrive as
 //! messages.
 //!
-//! Each feature has one folder with one entry type, which [`engine::Engine`] creates and hands out.
-//! Folders import each other in one direction only.
+//! Each feature has one entry type, which [`engine::Engine`] creates and hands out. This crate has
+//! the engine and the features that join several others. The rest are in the crates below its
+//! folder, and are exported from here:
+//!
+//! | crate | content |
+//! |---|---|
+//! | `instance`, `batch`, `key_quota`, `webhooks` | one kind of actor each |
+//! | `limits` | the limits on sending that all numbers of an account share |
+//! | `records` | what is stored apart from messages, such as accounts and files |
+//! | `runtime` | rows, timers, supervision, and requests between nodes |
 
 pub mod accept;
-pub mod audit;
-pub mod batch;
 pub mod callbacks;
-pub mod channel;
-pub mod channel_management;
 pub mod channel_templates;
-pub mod daily_limit;
-mod devices;
-pub mod directory;
-pub mod drafts;
 pub mod engine;
-pub mod feed;
-pub mod idempotency;
-pub mod identity;
-pub mod inbound;
-pub mod instance;
-pub mod key_quota;
-pub mod marketing_cap;
-pub mod media;
-pub mod metrics;
-pub mod opt_outs;
 pub mod people;
 pub mod replies;
 pub mod restore;
-mod rows;
-pub mod runtime;
-pub mod webhooks;
+
+pub use zajil_actors_batch as batch;
+pub use zajil_actors_instance as instance;
+use zajil_actors_instance::devices;
+pub use zajil_actors_key_quota as key_quota;
+pub use zajil_actors_limits::{daily_limit, holders, marketing_cap, opt_outs};
+pub use zajil_actors_records::{
+    audit, channel, channel_management, directory, drafts, feed, idempotency, identity, inbound,
+    media,
+};
+pub use zajil_actors_runtime as runtime;
+pub use zajil_actors_runtime::metrics;
+use zajil_actors_runtime::rows;
+pub use zajil_actors_webhooks as webhooks;

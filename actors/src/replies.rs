@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, BatchId, MessageId};
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
 use crate::directory::{Directory, DirectoryError};
 use crate::inbound::{self, InboundRecord};
@@ -100,6 +101,7 @@ impl Replies {
     }
 
     /// Hardly waits for the store: a slow read shows in a later call.
+    #[boxed]
     pub async fn waiting(&self, account: AccountId) -> Result<WaitingReplies, DirectoryError> {
         let opt_outs = self.opt_outs.list().suppressions(account).await?;
         let recent = self.recent(account, None, Urgency::ASIDE).await?;
@@ -107,6 +109,7 @@ impl Replies {
     }
 
     /// Returns conversations, the most urgent first.
+    #[boxed]
     pub async fn page(
         &self,
         account: AccountId,
@@ -143,6 +146,7 @@ impl Replies {
     }
 
     /// Notes that a person needs no answer, until they write again.
+    #[boxed]
     pub async fn dismiss(
         &self,
         account: AccountId,

@@ -65,7 +65,7 @@ async fn list_replies(call: &Call<ListReplies>) -> Answer<RecentReplies> {
             record => record?,
         };
         if call.query.as_campaigns == Some(true) {
-            record = Box::pin(call.batches().first_attempt(record)).await?;
+            record = call.batches().first_attempt(record).await?;
             for row in data.iter_mut().filter(|row| row.batch_id == Some(id.get())) {
                 row.batch_id = Some(record.id.get());
             }

@@ -17,7 +17,7 @@ use zajil_graph_simulator::{
     read_ledger,
 };
 use zajil_model::instance::TransportSettings;
-use zajil_node::clock::SystemClock;
+use zajil_node_host::clock::SystemClock;
 use zajil_transport::Secrets;
 
 use crate::bare::Client;

@@ -14,7 +14,7 @@ use std::process::{Command, ExitCode};
 use anyhow::{Context, Result, bail};
 use clap::Parser;
 use zajil_node::cli::Cli;
-use zajil_node::signals::Signals;
+use zajil_node_host::signals::Signals;
 
 mod bare;
 mod cloud_node;

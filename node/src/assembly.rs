@@ -14,17 +14,17 @@ use zajil_console::Console;
 use zajil_model::time::Clock;
 use zajil_storage::Store;
 #[cfg(feature = "cluster")]
-use zajil_storage::cql::Credentials;
-use zajil_storage::embedded::{EmbeddedConfig, EmbeddedStore};
+use zajil_storage_engines::cql::Credentials;
+use zajil_storage_engines::embedded::{EmbeddedConfig, EmbeddedStore};
 #[cfg(feature = "cluster")]
-use zajil_storage::{CqlConfig, CqlStore};
+use zajil_storage_engines::{CqlConfig, CqlStore};
 use zajil_tasks::{SpawnBoxed as _, Task, Tasks};
 
 #[cfg(feature = "cluster")]
 use crate::config::ClusterStoreConfig;
 use crate::config::Config;
-use crate::data_dir;
 use crate::node::ProcessHooks;
+use zajil_node_host::data_dir;
 
 /// Opens the shared store if one is configured, else the embedded store in the data folder.
 ///

@@ -1,36 +1,17 @@
 //! Command line of `zajil`: its commands and global options.
 
-use std::ffi::OsString;
-use std::path::PathBuf;
-
-use clap::{Args, Parser, Subcommand};
+use clap::{Parser, Subcommand};
+use zajil_node_cli::command::{
+    OperatorArgs, SharedArgs, account, audit, backup, batch, contact, examples, instance, key,
+    log_level, media, message, person, ready, status, suppression, template, user, webhook,
+};
+use zajil_node_cli::exit;
+use zajil_node_cli::settings::Settings;
+use zajil_node_host::VERSION;
 
 use crate::command::{
-    OperatorArgs, SharedArgs, account, audit, backup, batch, check, cluster, completions, contact,
-    examples, export, import, instance, key, log_level, manual, media, message, person, ready,
-    restore, serve, simulator, status, suppression, template, user, version, webhook,
+    check, cluster, completions, export, import, manual, restore, serve, simulator, version,
 };
-use crate::config::{Config, ConfigErrors, DEFAULT_FILE, Layers, PACKAGE_FILE, ValueSource};
-use crate::{exit, input};
-
-/// Output of `zajil --version`. `-V` prints only the number.
-const VERSION: &str = concat!(
-    env!("CARGO_PKG_VERSION"),
-    " (commit ",
-    // Set by `build.rs`.
-    env!("ZAJIL_COMMIT"),
-    ")"
-);
-
-/// Path that opens standard input as a file.
-const STDIN_FILE: &str = "/dev/stdin";
-
-/// Returns the environment variables of this process. Replaces bytes that are not UTF-8: variables
-/// of other programs may have them.
-pub fn environment() -> impl Iterator<Item = (String, String)> {
-    let text = |value: OsString| value.to_string_lossy().into_owned();
-    std::env::vars_os().map(move |(name, value)| (text(name), text(value)))
-}
 
 /// Accepts WhatsApp messages over HTTP, stores them durably, sends them within the rate limit of
 /// each number, and reports their delivery status.
@@ -159,89 +140,4 @@ pub enum Command {
     Manual(manual::ManualArgs),
     /// Print the version and the commit of this program.
     Version(version::VersionArgs),
-}
-
-/// Options that set or override settings.
-#[derive(Args, Clone, Debug, Default)]
-pub struct Settings {
-    /// Configuration file, or `-` for standard input [default: ./zajil.toml, if it exists].
-    #[arg(long, global = true, value_name = "FILE", help_heading = "Settings")]
-    pub config: Option<PathBuf>,
-    /// Data folder [default: ./zajil-data].
-    #[arg(long, global = true, value_name = "FOLDER", help_heading = "Settings")]
-    pub data_dir: Option<String>,
-    /// Log level: error, warn, info, debug or trace. To set the level for one part of Zajil, add
-    /// PART=LEVEL after a comma. For example, `info,access=info` also logs every HTTP request.
-    #[arg(long, global = true, value_name = "LEVEL", help_heading = "Settings")]
-    pub log_level: Option<String>,
-    /// Override any setting, such as `log.level=debug`. Can be repeated.
-    #[arg(
-        long,
-        global = true,
-        value_name = "KEY=VALUE",
-        help_heading = "Settings"
-    )]
-    pub set: Vec<String>,
-    /// What the command has changed so far. Every command that calls a node gets the settings.
-    #[arg(skip)]
-    pub changes: crate::client::Changes,
-}
-
-impl Settings {
-    /// Reads the settings. Later layers override earlier ones: defaults, file, environment, flags.
-    pub fn layers(&self, environment: impl IntoIterator<Item = (String, String)>) -> Layers {
-        let mut layers = Layers::defaults();
-        match &self.config {
-            Some(file) if input::is_stdin(file) => layers.file(STDIN_FILE.as_ref()),
-            Some(file) => layers.file(file),
-            None if PathBuf::from(DEFAULT_FILE).exists() => layers.file(DEFAULT_FILE.as_ref()),
-            None => {}
-        }
-        layers.environment(environment);
-        for pair in &self.set {
-            layers.set_pair(pair, ValueSource::Flag("--set"));
-        }
-        if let Some(folder) = &self.data_dir {
-            layers.set(
-                "node.data_dir",
-                folder.clone(),
-                ValueSource::Flag("--data-dir"),
-            );
-        }
-        if let Some(level) = &self.log_level {
-            layers.set("log.level", level.clone(), ValueSource::Flag("--log-level"));
-        }
-        layers
-    }
-
-    /// Like [`Self::read`], for a command that calls a node. If nothing points to another one, that
-    /// is the node of the package.
-    pub fn read_for_client(&self) -> Result<Config, ConfigErrors> {
-        let config = self.read()?;
-        let has_own = self.config.is_some()
-            || PathBuf::from(DEFAULT_FILE).exists()
-            || config.data_dir.exists()
-            || config.data_dir != *Layers::defaults().text("node.data_dir");
-        let names_node = config.client.url.is_some() || config.client.operations_url.is_some();
-        if has_own || names_node {
-            return Ok(config);
-        }
-        let packaged = Self {
-            config: Some(PACKAGE_FILE.into()),
-            ..self.clone()
-        };
-        // Only its folder: a token in the file must not go to a node that --url names.
-        Ok(match packaged.read() {
-            Ok(Config { data_dir, .. }) => Config { data_dir, ..config },
-            Err(_) => config,
-        })
-    }
-
-    /// Reads and checks the settings, with the environment variables of this process.
-    ///
-    /// # Errors
-    /// Lists all invalid settings at once.
-    pub fn read(&self) -> Result<Config, ConfigErrors> {
-        Config::from_layers(&mut self.layers(environment()))
-    }
 }

@@ -25,11 +25,11 @@ use zajil_cluster::{
 };
 use zajil_model::lease::{Incarnation, NodeId};
 use zajil_model::time::Clock;
+use zajil_node_host::data_dir;
 use zajil_storage::Store;
 use zajil_tasks::Tasks;
 
 use crate::config::ClusterStoreConfig;
-use crate::data_dir;
 use crate::gossip_service::{GossipService, NodeIdentity};
 use crate::node::ProcessHooks;
 

@@ -7,22 +7,14 @@ use std::time::Duration;
 use zajil_api::{ApiConfig, ServerLimits};
 use zajil_cloud::CloudConfig;
 use zajil_model::address_range::AddressRange;
+use zajil_node_cli::settings::{Settings, environment};
+use zajil_node_host::settings::{ConfigErrors, Layers, ValueSource, schema, units};
 
 use crate::left_out;
 
-pub mod layers;
-pub mod schema;
 pub mod shared;
-pub mod units;
 
-pub use layers::{ConfigError, Layers, ValueSource};
 pub use shared::ClusterStoreConfig;
-
-/// Configuration file that is read if it exists and no other is named.
-pub const DEFAULT_FILE: &str = "zajil.toml";
-
-/// Configuration file of the packages.
-pub const PACKAGE_FILE: &str = "/etc/zajil/zajil.toml";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LogFormat {
@@ -39,16 +31,6 @@ pub struct LogConfig {
     pub level: String,
     pub format: LogFormat,
     pub access: bool,
-}
-
-/// Node that commands call instead of the node that runs with the data folder.
-#[derive(Clone, Debug, Default)]
-pub struct ClientConfig {
-    pub url: Option<String>,
-    pub operations_url: Option<String>,
-    pub ca_file: Option<PathBuf>,
-    /// API key, for commands that accept one.
-    pub key: Option<String>,
 }
 
 #[derive(Clone, Debug)]
@@ -89,19 +71,18 @@ pub struct Config {
     pub webhook_concurrency: usize,
     /// Maximum size of the files of an account together, in bytes.
     pub media_quota: u64,
-    pub client: ClientConfig,
     pub log: LogConfig,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the configuration has {} error(s):{}", .0.len(), listed(.0))]
-pub struct ConfigErrors(pub Vec<ConfigError>);
-
-fn listed(errors: &[ConfigError]) -> String {
-    errors.iter().map(|error| format!("\n  {error}")).collect()
-}
-
 impl Config {
+    /// Reads the settings from their flags, their file and the environment of this process.
+    ///
+    /// # Errors
+    /// Lists all invalid settings at once.
+    pub fn read(settings: &Settings) -> Result<Self, ConfigErrors> {
+        Self::from_layers(&mut settings.layers(environment()))
+    }
+
     /// Reads and checks the settings.
     ///
     /// # Errors
@@ -148,12 +129,6 @@ impl Config {
             webhook_networks: networks(layers, "webhooks.allow_networks"),
             webhook_concurrency: count(layers, "webhooks.max_concurrency"),
             media_quota: size(layers, "media.account_quota"),
-            client: ClientConfig {
-                url: layers.optional("client.url"),
-                operations_url: layers.optional("client.operations_url"),
-                ca_file: layers.optional("client.ca_file").map(PathBuf::from),
-                key: layers.optional("client.key"),
-            },
             log: LogConfig {
                 access: text("log.access") == "on",
                 level: text("log.level").to_owned(),

@@ -7,8 +7,7 @@ use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 use zajil_actors::directory::{Bootstrap, Directory};
-
-use crate::data_dir;
+use zajil_node_host::data_dir;
 
 /// Recipient of the example message. The simulated WhatsApp accepts any number.
 const EXAMPLE_RECIPIENT: &str = "+966501234567";

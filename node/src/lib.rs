@@ -1,4 +1,4 @@
-//! The program `zajil`: configuration, command line, assembly of a node, and telemetry.
+//! The program `zajil`: configuration, assembly of a node, telemetry, and the list of commands.
 //!
 //! Several [`node::Node`]s can run in one process, which has only one log, one metrics recorder and
 //! one set of signal handlers. So the commands set these up, and not the nodes. Start reading at
@@ -6,28 +6,19 @@
 
 pub mod assembly;
 pub mod cli;
-pub mod client;
-pub mod clock;
 #[cfg(feature = "cluster")]
 pub mod cluster_node;
 pub mod command;
 pub mod config;
-pub mod data_dir;
 mod egress;
-pub mod exit;
 pub mod first_run;
 #[cfg(feature = "cluster")]
 pub mod gossip_service;
-mod input;
 mod left_out;
 pub mod maintenance;
 pub mod node;
-pub mod output;
-mod progress;
 pub mod runtime;
-pub mod secret;
 pub mod secret_keys;
-pub mod signals;
 pub mod telemetry;
 mod webhooks;
 

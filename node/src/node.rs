@@ -15,20 +15,21 @@ use zajil_api::{LogFilter, MetricsRecorder, OperatorToken};
 use zajil_cloud::CloudFactory;
 use zajil_egress::Egress;
 use zajil_model::time::{Clock, Mono};
+use zajil_node_host::clock::SystemClock;
 use zajil_simulator::SimulatorFactory;
 use zajil_storage::Store;
-use zajil_storage::embedded::EmbeddedConfig;
+use zajil_storage_engines::embedded::EmbeddedConfig;
 use zajil_tasks::Tasks;
 use zajil_transport::polling::PollingThreads;
 
 use crate::assembly::{self, BoundListeners, ListenAddresses, RunningListeners};
-use crate::clock::SystemClock;
 #[cfg(feature = "cluster")]
 use crate::cluster_node::{ClusterNode, ClusterSetup};
 use crate::config::Config;
-use crate::data_dir::{self, NodeEndpoints};
 use crate::first_run::{FirstRunReport, log_missing_account};
-use crate::{egress, left_out, maintenance, secret, secret_keys, webhooks};
+use crate::{egress, left_out, maintenance, secret_keys, webhooks};
+use zajil_node_host::data_dir::{self, NodeEndpoints};
+use zajil_node_host::secret;
 
 /// A build without the feature `cluster` has no such value.
 #[cfg(not(feature = "cluster"))]

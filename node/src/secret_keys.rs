@@ -6,10 +6,10 @@ use std::path::Path;
 use anyhow::{Context, Result};
 use rand::TryRngCore;
 use rand::rngs::OsRng;
+use zajil_node_host::data_dir;
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 
 use crate::config::Config;
-use crate::data_dir;
 
 /// Name of the key file, in the data folder of a single node or in the key folder of a cluster
 /// node.

@@ -15,14 +15,12 @@ use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Registry, reload};
 use zajil_api::{ACCESS_LOG, LogFilter, MetricsRecorder};
 use zajil_model::time::Timestamp;
+use zajil_node_host::COMMIT;
+use zajil_node_host::settings::schema::ValueKind;
 
-use crate::config::schema::ValueKind;
 use crate::config::{LogConfig, LogFormat};
 
 mod process;
-
-/// Set by `build.rs`; `unknown` outside git and in debug builds.
-const COMMIT: &str = env!("ZAJIL_COMMIT");
 
 const BUILD: &str = "zajil_build_info";
 const STARTED: &str = "zajil_start_time_seconds";

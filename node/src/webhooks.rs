@@ -8,10 +8,10 @@ use zajil_actors::engine::Engine;
 use zajil_actors::webhooks::EndpointPorts;
 use zajil_api::ApiEventFormat;
 use zajil_egress::Egress;
+use zajil_node_host::data_dir;
 use zajil_transport::polling::PollingThreads;
 
 use crate::config::Config;
-use crate::data_dir;
 
 /// Starts to deliver events for the shards that this node owns. `api` is the address of the API.
 pub(crate) fn start(

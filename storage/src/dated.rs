@@ -15,14 +15,15 @@ pub struct DatedPartition {
 }
 
 /// What tells the keys of dated partitions from the others in their table.
-pub(crate) struct Layout {
-    pub(crate) prefix: &'static [u8],
-    pub(crate) len: usize,
+#[derive(Debug)]
+pub struct Layout {
+    pub prefix: &'static [u8],
+    pub len: usize,
     day_at: usize,
 }
 
 impl DatedPartition {
-    pub(crate) fn of(table: Table, key: &[u8]) -> Option<Self> {
+    pub fn of(table: Table, key: &[u8]) -> Option<Self> {
         let fits = |layout: &Layout| key.len() == layout.len && key.starts_with(layout.prefix);
         let (owner, day) = key.split_at(Layout::of(table).filter(fits)?.day_at);
         Some(Self {
@@ -35,7 +36,7 @@ impl DatedPartition {
 }
 
 impl Layout {
-    pub(crate) fn of(table: Table) -> Option<Self> {
+    pub fn of(table: Table) -> Option<Self> {
         let (prefix, day_at, len): (&[u8], _, _) = match table {
             // An id and a day. Ids have 53 bits, so no name begins like them.
             Table::ChannelIds | Table::Events | Table::Deliveries | Table::MediaParts => {

@@ -15,7 +15,7 @@ pub const RESPONSE_TTL: Duration = Duration::from_secs(7 * 86_400);
 
 /// Time after which a CQL database deletes the rows of [`owner_row_key`]. It is one day longer than
 /// [`RESPONSE_TTL`], in case the clock of the database is ahead.
-pub(crate) const EXPIRY: Duration = Duration::from_secs(8 * 86_400);
+pub const EXPIRY: Duration = Duration::from_secs(8 * 86_400);
 
 /// Number of partitions for the list of keys that were used on one day. There are several, so that
 /// writes are spread over the database.
@@ -35,7 +35,7 @@ pub fn owner_row_key(key: &KeyHash, epoch: Epoch) -> RowKey {
     RowKey::new(Table::Idempotency, *key, epoch.0.to_be_bytes())
 }
 
-pub(crate) fn is_owner_row(key: &RowKey) -> bool {
+pub fn is_owner_row(key: &RowKey) -> bool {
     key.table == Table::Idempotency && !key.sort.is_empty()
 }
 
@@ -43,7 +43,7 @@ pub(crate) fn is_owner_row(key: &RowKey) -> bool {
 /// highest sort key, which begins with the epoch. Epochs start again in the new store, so imported
 /// rows get epoch 0, below all rows of new owners. Among themselves, imported rows keep their
 /// order.
-pub(crate) fn imported_row_key(key: RowKey) -> RowKey {
+pub fn imported_row_key(key: RowKey) -> RowKey {
     // Version 0.1 stored lists in the same table. Their partition keys are shorter.
     if !is_owner_row(&key) || key.partition.len() != size_of::<KeyHash>() {
         return key;

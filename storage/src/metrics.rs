@@ -66,7 +66,7 @@ zajil_model::metric_names! {
 const OPERATIONS: [&str; 3] = ["append", "write", "own"];
 
 /// Operation label of failed reads. Errors of [`row`](crate::RowStore::row) are not counted.
-pub(crate) const READ: &str = "read";
+pub const READ: &str = "read";
 
 /// Describes and registers the metrics of the store, so that they exist before the first event.
 /// `node` calls this once, after it has installed the recorder.
@@ -86,51 +86,51 @@ pub fn describe() {
     describe_metrics();
 }
 
-pub(crate) fn cql_sent(kind: &'static str) {
+pub fn cql_sent(kind: &'static str) {
     gauge!(CQL_IN_FLIGHT, "kind" => kind).increment(1);
 }
 
 /// Records a request that ended with a response, an error or a timeout.
-pub(crate) fn cql_answered(kind: &'static str, outcome: &'static str, took: Duration) {
+pub fn cql_answered(kind: &'static str, outcome: &'static str, took: Duration) {
     gauge!(CQL_IN_FLIGHT, "kind" => kind).decrement(1);
     counter!(CQL_SENT, "kind" => kind, "outcome" => outcome).increment(1);
     histogram!(CQL_SECONDS, "kind" => kind).record(took);
 }
 
 /// Counts a conditional write whose response was lost. Its outcome is read back.
-pub(crate) fn cql_unknown(what: &'static str) {
+pub fn cql_unknown(what: &'static str) {
     counter!(CQL_UNKNOWN, "what" => what).increment(1);
 }
 
-pub(crate) fn cql_shards(count: usize) {
+pub fn cql_shards(count: usize) {
     gauge!(CQL_SHARDS).set(count as f64);
 }
 
-pub(crate) fn cql_replayed(appends: usize) {
+pub fn cql_replayed(appends: usize) {
     counter!(CQL_REPLAYED).increment(appends as u64);
 }
 
-pub(crate) fn cql_shards_stalled(count: usize) {
+pub fn cql_shards_stalled(count: usize) {
     gauge!(CQL_STALLED).set(count as f64);
 }
 
-pub(crate) fn cql_interrupted_writes(are_stalled: bool) {
+pub fn cql_interrupted_writes(are_stalled: bool) {
     gauge!(CQL_INTERRUPTED).set(f64::from(u8::from(are_stalled)));
 }
 
-pub(crate) fn cql_person_backlog(span: Duration) {
+pub fn cql_person_backlog(span: Duration) {
     gauge!(CQL_PERSON_BACKLOG).set(span);
 }
 
-pub(crate) fn cql_flushed(took: Duration) {
+pub fn cql_flushed(took: Duration) {
     histogram!(FLUSH).record(took);
 }
 
-pub(crate) fn cql_retried() {
+pub fn cql_retried() {
     counter!(CQL_RETRIED).increment(1);
 }
 
-pub(crate) fn describe_cql() {
+pub fn describe_cql() {
     counter!(CQL_RETRIED).increment(0);
     counter!(CQL_REPLAYED).increment(0);
     for what in ["rows", "shard"] {
@@ -145,29 +145,30 @@ pub(crate) fn describe_cql() {
 
 /// Duration of appends. Keeps the histogram, because looking it up costs more than recording a
 /// value.
-#[derive(Clone)]
-pub(crate) struct AppendTimer(Histogram);
+#[derive(Clone, Debug)]
+pub struct AppendTimer(Histogram);
 
 impl AppendTimer {
-    pub(crate) fn new() -> Self {
+    pub fn register() -> Self {
         Self(histogram!(APPEND))
     }
 
-    pub(crate) fn answered(&self, took: Duration) {
+    pub fn answered(&self, took: Duration) {
         self.0.record(took);
     }
 }
 
 /// Number, size and write duration of groups, which are appends that are written to the log
 /// together. Keeps the handles of the metrics, like [`AppendTimer`].
-pub(crate) struct GroupMetrics {
+#[derive(Debug)]
+pub struct GroupMetrics {
     groups: Counter,
     bytes: Histogram,
     sync: Histogram,
 }
 
 impl GroupMetrics {
-    pub(crate) fn new() -> Self {
+    pub fn register() -> Self {
         Self {
             groups: counter!(GROUPS),
             bytes: histogram!(GROUP_BYTES),
@@ -175,28 +176,28 @@ impl GroupMetrics {
         }
     }
 
-    pub(crate) fn written(&self, bytes: u64, took: Duration) {
+    pub fn written(&self, bytes: u64, took: Duration) {
         self.groups.increment(1);
         self.bytes.record(bytes as f64);
         self.sync.record(took);
     }
 }
 
-pub(crate) fn failed(operation: &'static str, error: &StoreError) {
+pub fn failed(operation: &'static str, error: &StoreError) {
     counter!(ERRORS, "op" => operation, "reason" => reason(error)).increment(1);
 }
 
-pub(crate) fn flushed(took: Duration, log_bytes: u64, lag: u64) {
+pub fn flushed(took: Duration, log_bytes: u64, lag: u64) {
     histogram!(FLUSH).record(took);
     gauge!(LOG_BYTES).set(log_bytes as f64);
     gauge!(LAG).set(lag as f64);
 }
 
-pub(crate) fn backed_up(at: Timestamp) {
+pub fn backed_up(at: Timestamp) {
     gauge!(BACKUP).set(at.as_seconds() as f64);
 }
 
-pub(crate) fn free_space(bytes: u64) {
+pub fn free_space(bytes: u64) {
     gauge!(FREE).set(bytes as f64);
 }
 

@@ -16,7 +16,7 @@ use zajil_model::zone::Zone;
 
 mod by_sending;
 
-pub(crate) use by_sending::add_counts;
+pub use by_sending::add_counts;
 pub use by_sending::{DayFilter, DayTotals};
 
 /// Number of messages by status, indexed by `Status as usize`.
@@ -181,7 +181,7 @@ pub struct ZoneBacklog {
 }
 
 impl ZoneBacklog {
-    pub(crate) fn add(&mut self, counts: &StatusCounts) {
+    pub fn add(&mut self, counts: &StatusCounts) {
         self.unsettled += counts[..=Status::Processing as usize].iter().sum::<u64>();
         self.processing += counts[Status::Processing as usize];
     }
@@ -214,7 +214,7 @@ impl Totals {
     }
 
     /// Puts the instances into the order of a request.
-    pub(crate) fn order_by(&mut self, instances: &[InstanceId]) {
+    pub fn order_by(&mut self, instances: &[InstanceId]) {
         let places: FxHashMap<_, usize> = instances.iter().copied().zip(0..).collect();
         self.by_instance
             .sort_by_cached_key(|counts| places.get(&counts.0));

@@ -212,7 +212,7 @@ pub enum WriteResult {
     },
 }
 
-pub(crate) fn is_violated(condition: &Condition, current: Option<&[u8]>) -> bool {
+pub fn is_violated(condition: &Condition, current: Option<&[u8]>) -> bool {
     match condition {
         Condition::None => false,
         Condition::Absent => current.is_some(),

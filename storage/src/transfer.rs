@@ -1,45 +1,13 @@
-//! Export and import: copies all data from one store to another of any kind, with the same ids.
+//! The rows that a store keeps about itself, and rows on their way to another store.
 //!
-//! ```text
-//! a stopped store ─► ExportSource ─► export ─► file ─► check, import ─► an empty store
-//! ```
+//! Backups, restores, exports and imports are in `zajil-storage-engines`. The engine reads the marks
+//! that they leave.
 
 use serde::{Deserialize, Serialize};
-use zajil_model::id::{AccountId, Shard};
 use zajil_model::time::Timestamp;
 
-use crate::row::{RowKey, RowWrite, Table};
-use crate::{FeedItem, StoreError};
-
-mod check;
-mod error;
-mod export;
-mod format;
-mod frames;
-mod import;
-mod source;
-
-pub use check::{VerifiedExport, check};
-pub use error::{ExportError, ImportError};
-pub use export::export;
-pub use format::ExportedRow;
-pub use import::{FeedLayout, Import, import, partitions};
-pub use source::ExportSource;
-#[cfg(feature = "cql")]
-pub(crate) use source::{ExportPart, RowSource};
-
-/// Number of items in an export, or in the part that was written or read so far.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TransferCounts {
-    pub rows: u64,
-    pub chunks: u64,
-    pub messages: u64,
-    /// Entries of the change feeds.
-    pub changes: u64,
-}
-
-/// Called repeatedly with the progress.
-pub type Progress<'a> = &'a mut (dyn FnMut(TransferCounts) + Send);
+use crate::row::{Row, RowKey, RowWrite, Table};
+use crate::{Blob, StoreError};
 
 /// Names of the rows that a store keeps about itself in [`Table::Meta`]. Each name is a partition
 /// key, which the tables of the engine must avoid.
@@ -55,7 +23,7 @@ pub const META_ROWS: [&str; 9] = [
     "wa_id_key",
 ];
 
-pub(crate) fn meta(name: &str) -> RowKey {
+pub fn meta(name: &str) -> RowKey {
     assert!(META_ROWS.contains(&name), "add {name} to META_ROWS");
     RowKey::new(Table::Meta, name, Vec::new())
 }
@@ -111,42 +79,78 @@ pub fn unfinished_row_key() -> RowKey {
 }
 
 /// Name of the row with the epoch of an embedded store, big-endian.
-pub(crate) const EPOCH: &str = "epoch";
+pub const EPOCH: &str = "epoch";
 
 /// Name of the row with the highest tick of ids that an embedded store may issue, big-endian.
-pub(crate) const CEILING: &str = "ceiling";
+pub const CEILING: &str = "ceiling";
 
 /// Name of the row with the random number that identifies an embedded store, big-endian.
-pub(crate) const STORE: &str = "store";
+pub const STORE: &str = "store";
 
 /// Prefix of the partitions with the shards of an account's change feed. A single node does not
 /// keep them up to date, so a cluster finds them again after an import.
 pub const FEED_SHARDS: &str = "feed_shards";
 
-/// Returns the shard whose log gets an imported item of the change feed.
-const fn shard_of(account: AccountId, item: &FeedItem) -> Shard {
-    match item {
-        FeedItem::Status(change) => change.id.issuing_shard(),
-        FeedItem::Event(_) => account.shard(),
+/// Maximum number of rows of a partition in one write.
+const ROWS: usize = 64;
+
+/// Approximate maximum size of one row write in bytes. Far below what a database accepts in one
+/// mutation.
+const ROW_BYTES: usize = 64 << 10;
+
+/// A row on its way to another store.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ExportedRow {
+    table: u8,
+    partition: Blob,
+    sort: Blob,
+    value: Blob,
+}
+
+impl ExportedRow {
+    pub fn new(row: Row) -> Self {
+        Self {
+            table: row.key.table as u8,
+            partition: Blob(row.key.partition),
+            sort: Blob(row.key.sort),
+            value: Blob(row.value),
+        }
+    }
+
+    /// Returns `None` if this build does not know the table.
+    pub fn row(self) -> Option<Row> {
+        let table = Table::from_number(self.table)?;
+        Some(Row {
+            key: RowKey::new(table, self.partition.0, self.sort.0),
+            value: self.value.0,
+        })
+    }
+
+    /// Approximate size in bytes.
+    pub fn bytes(&self) -> usize {
+        16 + self.partition.0.len() + self.sort.0.len() + self.value.0.len()
     }
 }
 
-/// Whether an export contains the row. Rows that only concern one store or cluster are left out.
-fn is_exported(key: &RowKey) -> bool {
-    match key.table {
-        Table::Members | Table::Leases | Table::ShardOwners | Table::DeviceRows => false,
-        Table::Meta => {
-            let own = [EPOCH, CEILING, STORE].map(meta);
-            let is_feed_shard = key.partition.starts_with(FEED_SHARDS.as_bytes());
-            let is_marker = [
-                held_row_key(),
-                imported_at_row_key(),
-                last_restore_row_key(),
-                unfinished_row_key(),
-            ]
-            .contains(key);
-            !is_marker && !is_feed_shard && !own.contains(key)
+/// Groups rows that are written together: consecutive rows of one partition, up to the limits.
+pub fn partitions(rows: Vec<RowWrite>) -> Vec<Vec<RowWrite>> {
+    let mut parts: Vec<Vec<RowWrite>> = Vec::new();
+    let mut bytes = 0;
+    for row in rows {
+        let weight = row.key.sort.len() + row.value.as_ref().map_or(0, Vec::len);
+        let fits = |part: &&mut Vec<RowWrite>| {
+            let first = &part[0].key;
+            (first.table, &first.partition) == (row.key.table, &row.key.partition)
+                && part.len() < ROWS
+                && bytes + weight <= ROW_BYTES
+        };
+        if let Some(part) = parts.last_mut().filter(fits) {
+            bytes += weight;
+            part.push(row);
+        } else {
+            bytes = weight;
+            parts.push(vec![row]);
         }
-        _ => true,
     }
+    parts
 }

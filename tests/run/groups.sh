@@ -52,7 +52,7 @@ group_sim() {
 group_cluster() {
   local suite=(--ignored ::shared:: ::faults::)
   provide_tools cluster
-  build_package zajil-storage --package=zajil-tests{,-cql} --lib --test={cluster,storage,server}
+  build_package zajil-storage-engines --package=zajil-tests{,-cql} --lib --test={cluster,storage,server}
   start_database
   if [ "$form" = long ] || [ ${#filter[@]} -gt 0 ]; then
     # Several long scenarios start database servers of their own, and need the whole machine.
@@ -64,18 +64,18 @@ group_cluster() {
   # With a database, the suite for all kinds of stores takes minutes.
   [ "$form" = short ] || suite=(--include-ignored conformance::)
   [ ${#filter[@]} -eq 0 ] || suite=(--include-ignored "${filter[@]}")
-  ZAJIL_TEST_CQL=$database test_step storage/unit --ignored "${filter[0]:-cql::}"
-  ZAJIL_TEST_CQL=$database test_step storage/storage "${suite[@]}"
+  ZAJIL_TEST_CQL=$database test_step storage/engines/unit --ignored "${filter[0]:-cql::}"
+  ZAJIL_TEST_CQL=$database test_step storage/engines/storage "${suite[@]}"
   [ "$form" = short ] || scenario_step tests/cql/server --test-threads=1
 }
 
 group_interop() {
   provide_tools interop
   step "types of the Node.js bot" npm run --silent --prefix tests/bots check
-  build_package zajil-tests --package=zajil-storage --test={interop,storage}
+  build_package zajil-tests --package=zajil-storage-engines --test={interop,storage}
   ZAJIL_TEST_PYWA=$target/pywa/bin/python scenario_step tests/interop
   [ ${#filter[@]} -eq 0 ] || return 0
-  test_step storage/storage --ignored space::real_disk::
+  test_step storage/engines/storage --ignored space::real_disk::
   PROGRAM=$(program_under_test) step "API fuzzing" tests/attack "$form"
 }
 

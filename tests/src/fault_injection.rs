@@ -16,8 +16,8 @@ use tokio::process::Command;
 use zajil_node::ProcessHooks;
 use zajil_node::cli::{Cli, Command as Does};
 use zajil_node::command::serve;
-use zajil_storage::embedded::EmbeddedConfig;
-use zajil_storage::embedded::log::Failpoints;
+use zajil_storage_engines::embedded::EmbeddedConfig;
+use zajil_storage_engines::embedded::log::Failpoints;
 
 use crate::program;
 

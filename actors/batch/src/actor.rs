@@ -12,6 +12,8 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use ractor::{Actor, ActorProcessingErr, ActorRef};
+use zajil_actors_runtime::Barrier;
+use zajil_actors_runtime::rows::Version;
 use zajil_model::batch::auto_pause::PauseCause;
 use zajil_model::batch::{BatchCommand, BatchState, CommandEffect};
 use zajil_model::id::Epoch;
@@ -22,13 +24,10 @@ use zajil_storage::{StoreError, Totals, WriteResult};
 use super::check::RunningCheck;
 use super::job::BatchJob;
 use super::outlook::Outlooks;
-use super::price;
 use super::record::BatchRecord;
 use super::reports::BatchReports;
 use super::watch::BatchWatch;
-use super::{BatchError, BatchPorts, BatchShared, BatchesInner, notify, rate, store};
-use crate::rows::Version;
-use crate::runtime::Barrier;
+use super::{BatchError, BatchPorts, BatchShared, BatchesInner, notify, price, rate, store};
 
 /// Maximum number of waiting commands: people repeat a command a few times, not more.
 const MAX_QUEUED_COMMANDS: usize = 32;

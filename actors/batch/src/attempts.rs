@@ -4,23 +4,24 @@
 //!
 //! 1. When rows are copied, the [`Campaign`] tells which of them another attempt has. Those are left
 //!    out, so that previews and advice are right.
-//! 2. When a copy is about to be sent, [`Holders`](crate::batch::attempts::holders::Holders) decides. Only this step has to be exact.
+//! 2. When a copy is about to be sent, [`Holders`](zajil_actors_limits::holders::Holders) decides. Only this step has to be exact.
 
 use std::collections::BTreeSet;
 
+use zajil_actors_records::directory::DirectoryError;
+use zajil_actors_runtime::rows::{Kept, Personal, TypedTable};
 use zajil_model::batch::attempts::{Attempt, Relatives};
 use zajil_model::batch::audience::{Audience, EarlierRows, Inherited, RowOutcome};
 use zajil_model::batch::retry::RETRY_WITHIN;
 use zajil_model::id::BatchId;
 use zajil_storage::{StoreError, Table};
+use zajil_tasks::boxed;
 
 use super::record::BatchText;
 use super::{BatchError, BatchRecord, Batches, store};
-use crate::directory::DirectoryError;
-use crate::rows::{Kept, Personal, TypedTable};
 
 mod campaign;
-pub(crate) mod earlier;
+pub mod earlier;
 mod results;
 pub(super) mod retried;
 
@@ -28,7 +29,7 @@ pub use campaign::Campaign;
 pub use retried::Retried;
 
 /// Only batches that have attempts, or are one, have a row.
-pub(crate) const RELATIVES: TypedTable<BatchId, (), Relatives> = TypedTable::new(
+pub const RELATIVES: TypedTable<BatchId, (), Relatives> = TypedTable::new(
     Table::Batches,
     "attempts of a batch",
     Kept::With(&store::BATCHES.declaration),
@@ -37,6 +38,7 @@ pub(crate) const RELATIVES: TypedTable<BatchId, (), Relatives> = TypedTable::new
 .prefixed("attempts");
 
 impl Batches {
+    #[boxed]
     pub async fn relatives(&self, record: &BatchRecord) -> Result<Relatives, BatchError> {
         // Only an ended batch has retries.
         if record.life.state.is_ended() && !self.has_converted_attempts().await? {
@@ -191,8 +193,9 @@ fn says_the_same(one: &BatchText, other: &BatchText) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

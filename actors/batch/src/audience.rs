@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::slice;
 
+use zajil_actors_records::directory::{Contact, GroupMembers};
 use zajil_model::batch::attempts::Standing;
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome, SourceKind};
 use zajil_model::id::{AccountId, BatchId};
@@ -14,7 +15,6 @@ use super::{
     BLOCK_BYTES, BLOCK_ROWS, BatchError, BatchRecord, Batches, Campaign, CellReader, KeptRows,
     ListOrder, NewRow, RowSource, UploadRow, store,
 };
-use crate::directory::{Contact, GroupMembers};
 
 /// A person who is in several sources comes several times.
 #[derive(Debug)]

@@ -5,13 +5,14 @@
 
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::rows::{Export, Kept, OnErasure, Personal, TypedTable, decode, encode};
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::message::Message;
 use zajil_storage::{ListFilter, ListRequest, MessageQueries, RowWrite, StoreError, Table};
+use zajil_tasks::boxed;
 
 use super::{BLOCK_ROWS, BatchError, BatchRecord, Batches, store};
-use crate::rows::{Export, Kept, OnErasure, Personal, TypedTable, decode, encode};
 
 /// Texts by the names of their columns, in the order of the list.
 pub type Cells = Vec<(String, String)>;
@@ -28,7 +29,7 @@ const EXPORT_STEP: usize = 200;
 const WHAT: &str = "cells of a list";
 
 /// Pieces as MessagePack and lz4, by their page and their first row.
-pub(crate) const PIECES: TypedTable<(BatchId, u64), u64, Vec<u8>> = TypedTable::plain(
+pub const PIECES: TypedTable<(BatchId, u64), u64, Vec<u8>> = TypedTable::plain(
     Table::RefusedRows,
     WHAT,
     Kept::With(&store::REFUSED.declaration),
@@ -93,6 +94,7 @@ impl CellWriter {
 impl CellReader {
     /// Hands out the cells of a message, once. `None` if they are not stored: it is a row of version
     /// 0.3 or earlier, or the retention of its list has ended.
+    #[boxed]
     pub async fn take(&mut self, message: &Message) -> Result<Option<Cells>, StoreError> {
         let Some(row) = message.list_position.map(|position| u64::from(position.0)) else {
             return Ok(None);
@@ -148,6 +150,7 @@ impl CellReader {
 
 impl Batches {
     /// A retry keeps the numbers of its rows, so it shares the cells of the first batch.
+    #[boxed]
     pub async fn cells(&self, record: &BatchRecord) -> Result<CellReader, StoreError> {
         let (mut batch, mut retry_of) = (record.id, record.retry_of);
         while let Some(retry) = retry_of {
@@ -162,6 +165,7 @@ impl Batches {
     }
 
     /// Returns the cells of a person in all batches.
+    #[boxed]
     pub async fn cells_of(
         &self,
         account: AccountId,
@@ -246,8 +250,9 @@ impl RowId {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, THREE, TWO, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

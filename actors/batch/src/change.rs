@@ -3,17 +3,18 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::batch::{BatchRules, BatchState, CommandEffect};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::message::limits::check_due;
 use zajil_model::problem;
 use zajil_model::time::Timestamp;
+use zajil_tasks::boxed;
 
 use super::command::JOB_TIMEOUT;
 use super::create::{check_end, check_not_past};
 use super::job::BatchJob;
 use super::{BatchError, BatchRecord, BatchUpdate, Batches, retry};
-use crate::runtime::shard_router::owner_request;
 
 /// What can change after the creation of a batch. Texts and people cannot, because each row is
 /// stored with its text: they need a [replacement](super::replace).
@@ -31,6 +32,7 @@ impl Batches {
     ///
     /// # Errors
     /// `Field` if a setting cannot change now, `Outdated` if another command came first.
+    #[boxed]
     pub async fn change(
         &self,
         record: &BatchRecord,

@@ -11,6 +11,7 @@ use std::time::Duration;
 use ractor::ActorRef;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
+use zajil_actors_runtime::retry::{retry, wait_until};
 use zajil_model::backoff::Backoff;
 use zajil_model::batch::BatchState;
 use zajil_model::batch::audience::{Audience, AudienceMode, SourceKind};
@@ -23,7 +24,6 @@ use zajil_tasks::AbortOnDrop;
 use super::actor::{BatchActor, BatchMsg};
 use super::job::BatchJob;
 use super::{BatchError, BatchRecord, BatchShared, BatchView, Batches};
-use crate::runtime::retry::{retry, wait_until};
 
 mod apply;
 mod findings;

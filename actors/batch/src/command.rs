@@ -3,14 +3,15 @@
 use std::time::Duration;
 
 use tokio::sync::oneshot;
+use zajil_actors_runtime::shard_router::{OwnerRequest, owner_request};
 use zajil_model::batch::BatchCommand;
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem;
+use zajil_tasks::boxed;
 
 use super::actor::BatchMsg;
 use super::job::{BatchJob, BatchReply};
 use super::{BatchError, BatchRecord, BatchUpdate, Batches};
-use crate::runtime::shard_router::{OwnerRequest, owner_request};
 
 /// How long a caller waits for earlier commands and for the confirmations of all instances.
 /// Instances have 3 s to confirm.
@@ -67,6 +68,7 @@ impl Batches {
     /// # Errors
     /// `WrongState` if the state of the batch does not allow the command, `Outdated` if another
     /// command changed the batch first. In both cases, this command has changed nothing.
+    #[boxed]
     pub async fn command(
         &self,
         account: AccountId,
@@ -79,6 +81,7 @@ impl Batches {
 
     /// Like [`Self::command`]. For a start, `max_people` takes the place of the batch's own limit.
     /// If the batch has more people, the result is a draft with a `refused_start`.
+    #[boxed]
     pub async fn command_with_limit(
         &self,
         record: &BatchRecord,

@@ -1,6 +1,8 @@
 //! Adds copies of messages to the retry of a batch, through the node that owns the retry.
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_limits::opt_outs::SuppressionSet;
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::message::Message;
 use zajil_model::problem;
@@ -9,8 +11,6 @@ use zajil_model::zone::Zone;
 use super::record::{BatchRecord, Progress};
 use super::row_conversion::ConvertedRows;
 use super::{BatchError, Batches};
-use crate::opt_outs::SuppressionSet;
-use crate::runtime::shard_router::owner_request;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct CopiedRow {

@@ -10,6 +10,7 @@ use zajil_model::message::limits::{MIN_TTL_SECONDS, check_due, check_template, c
 use zajil_model::problem;
 use zajil_model::time::Timestamp;
 use zajil_storage::WriteResult;
+use zajil_tasks::boxed;
 
 use super::record::{BatchRecord, Progress, Sender};
 use super::{BatchError, BatchShared, BatchView, Batches, NewBatch, notify, store};
@@ -124,6 +125,7 @@ impl Batches {
     ///
     /// # Errors
     /// `Field` if a field is invalid.
+    #[boxed]
     pub async fn create(&self, account: AccountId, new: NewBatch) -> Result<BatchView, BatchError> {
         let now = self.0.ports.clock.now();
         check(&new, now)?;

@@ -1,14 +1,14 @@
 //! Finds out whether other messages leave too little of Meta's daily limit for a batch.
 
 use rustc_hash::FxHashSet;
+use zajil_actors_limits::daily_limit::Business;
 use zajil_model::batch::BatchState;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
-use zajil_tasks::try_join_all;
+use zajil_tasks::{boxed, try_join_all};
 
 use super::listing::CONCURRENT_READS;
 use super::{BatchError, BatchRecord, Batches, rate};
-use crate::daily_limit::Business;
 
 impl Batches {
     /// Returns a warning if a draft would have to wait for places that other messages have taken,
@@ -16,6 +16,7 @@ impl Batches {
     ///
     /// A batch that has started gets no warning, because its own places cannot be told from the
     /// others.
+    #[boxed]
     pub async fn used_daily_limit(
         &self,
         record: &BatchRecord,

@@ -6,7 +6,7 @@ use zajil_model::batch::BatchState;
 use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_model::lifecycle::Status;
 use zajil_storage::{StoreError, Totals, TotalsFilter};
-use zajil_tasks::join_all;
+use zajil_tasks::{boxed, join_all};
 
 use super::listing::CONCURRENT_READS;
 use super::{BatchRecord, Batches, store};
@@ -14,6 +14,7 @@ use super::{BatchRecord, Batches, store};
 impl Batches {
     /// Returns how many messages wait for the start of their batch, by instance. Counts only the
     /// instances and days of `filter`.
+    #[boxed]
     pub async fn draft_messages(
         &self,
         account: AccountId,
@@ -34,6 +35,7 @@ impl Batches {
     }
 
     /// Returns whether a batch is a draft, or was cancelled as one. The id may be that of a bulk.
+    #[boxed]
     pub async fn never_started(&self, account: AccountId, id: BatchId) -> Result<bool, StoreError> {
         let record = store::BATCHES.row(account, id).get(self.store()).await?;
         Ok(record.is_some_and(|record| record.life.started_at.is_none()))

@@ -41,12 +41,12 @@ impl From<StoredRefusedRow> for RefusedRow {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::{decode, encode};
+    use zajil_actors_runtime::shard_router::OwnerResponse;
     use zajil_model::problem::{self, ErrorCode, code};
 
     use super::*;
-    use crate::batch::BatchError;
-    use crate::rows::{decode, encode};
-    use crate::runtime::shard_router::OwnerResponse;
+    use crate::BatchError;
 
     #[derive(Debug, PartialEq, Serialize, Deserialize)]
     struct RefusedRowOf04 {

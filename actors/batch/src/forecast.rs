@@ -1,6 +1,8 @@
 //! Forecasts the end of a batch, or of its preview, from what its instances report.
 
 use rustc_hash::FxHashMap;
+use zajil_actors_limits::daily_limit::Business;
+use zajil_actors_records::batch_parts::PartOutlook;
 use zajil_model::batch::{BatchState, Forecast, RemainingPart, forecast};
 use zajil_model::first_contacts::FirstContactUsage;
 use zajil_model::id::InstanceId;
@@ -12,10 +14,8 @@ use zajil_model::wait::WaitStatus;
 use zajil_storage::Totals;
 
 use super::outlook::Outlooks;
-use crate::batch::port::PartOutlook;
 use super::zones::{PartZones, UnsettledZones};
 use super::{BatchError, BatchPorts, BatchRecord, rate};
-use crate::daily_limit::Business;
 
 /// What decides the end of a batch, besides its rows.
 #[derive(Debug, Default)]

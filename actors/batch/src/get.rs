@@ -2,17 +2,18 @@
 
 use std::cmp::Reverse;
 
+use zajil_actors_records::channel::errors;
+use zajil_actors_runtime::rows::read_all;
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::batch::BatchState;
 use zajil_model::failure_counts::FailureCounts;
 use zajil_model::id::{AccountId, BatchId};
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
 use super::forecast::Prospects;
 use super::zones::UnsettledZones;
 use super::{BatchError, BatchFailure, BatchShared, BatchView, Batches, rate};
-use crate::channel::errors;
-use crate::rows::read_all;
-use crate::runtime::shard_router::owner_request;
 
 owner_request!(
     /// Asks the owner of a batch for its current view.
@@ -34,6 +35,7 @@ owner_request!(
 impl Batches {
     /// # Errors
     /// `NotFound` if the account has no such batch.
+    #[boxed]
     pub async fn get(&self, account: AccountId, id: BatchId) -> Result<BatchView, BatchError> {
         let request = GetBatch { account, id };
         let shard_router = &self.0.ports.shard_router;

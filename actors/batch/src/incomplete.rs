@@ -6,21 +6,23 @@
 
 use std::sync::Arc;
 
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::batch::CommandEffect;
 use zajil_model::batch::audience::{Audience, Inherited, MAX_SOURCES_OF_BATCH};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem;
+use zajil_tasks::boxed;
 
 use super::command::JOB_TIMEOUT;
 use super::job::BatchJob;
 use super::{BatchError, BatchRecord, BatchUpdate, BatchView, Batches, Duplicates, notify};
-use crate::runtime::shard_router::owner_request;
 
 impl Batches {
     /// Marks a batch as incomplete before an audience is copied into it.
     ///
     /// # Errors
     /// `NotPossible` if the copy of another audience is incomplete.
+    #[boxed]
     pub async fn begin_copy(
         &self,
         record: &BatchRecord,
@@ -34,6 +36,7 @@ impl Batches {
     }
 
     /// Removes the mark. If the batch is a retry, also seals it.
+    #[boxed]
     pub async fn end_copy(
         &self,
         record: &BatchRecord,
@@ -44,6 +47,7 @@ impl Batches {
 
     /// Removes the mark of a copy that has added no row, and forgets its sources. `record` is the
     /// batch as it was before the copy.
+    #[boxed]
     pub async fn undo_copy(
         &self,
         record: &BatchRecord,

@@ -1,6 +1,7 @@
 //! Jobs of a batch actor. The actor runs one job at a time.
 
 use tokio::sync::oneshot;
+use zajil_actors_runtime::Barrier;
 use zajil_model::batch::BatchCommand;
 use zajil_model::batch::auto_pause::PauseCause;
 use zajil_model::batch::check::Checked;
@@ -10,7 +11,6 @@ use super::change::ChangeBatch;
 use super::incomplete::MarkCopy;
 use super::replace::ReplaceStep;
 use super::restore::RestoreStep;
-use crate::runtime::Barrier;
 
 pub(super) type BatchReply = oneshot::Sender<Result<Barrier, BatchError>>;
 

@@ -5,6 +5,10 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use ractor::{ActorCell, ActorProcessingErr};
+use zajil_actors_runtime::owned_actors::{
+    ActorKind, AfterEnd, OwnedActors, ShardSupervisor, Started, spawn,
+};
+use zajil_actors_runtime::rows::Version;
 use zajil_model::batch::BatchState;
 use zajil_model::id::{AccountId, BatchId, Epoch, Shard};
 use zajil_model::problem;
@@ -14,10 +18,6 @@ use zajil_storage::{RowStore, StoreError};
 use super::actor::{BatchActor, BatchMsg};
 use super::record::{BatchRecord, Progress};
 use super::{BatchError, BatchHandle, BatchPorts, BatchShared, BatchesInner, store};
-use crate::rows::Version;
-use crate::runtime::owned_actors::{
-    ActorKind, AfterEnd, OwnedActors, ShardSupervisor, Started, spawn,
-};
 
 /// Interval of ticks, and so the maximum delay before a batch starts or finishes.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(1);
@@ -181,7 +181,7 @@ impl BatchKind {
     /// Opens every unfinished batch that needs an actor even without a request. If a batch cannot
     /// be read, skips it until the next search.
     pub(super) async fn open_due_batches(actors: &OwnedActors<Self>) {
-        let ports = actors: &OwnedActors<Self>.kind().ports;
+        let ports = &actors.kind().ports;
         let active = store::active(&*ports.rows, None).await;
         let active = active
             .inspect_err(|error| tracing::warn!(%error, "cannot search for batches with work"));
@@ -213,10 +213,12 @@ impl BatchKind {
         account: AccountId,
         id: BatchId,
     ) -> Result<(), BatchError> {
-        let ports = actors: &OwnedActors<Self>.kind().ports;
+        let ports = &actors.kind().ports;
         match LoadedBatch::load(&*ports.rows, epoch, account, id).await {
             // An error means that the shard moves or the node stops.
-            Ok(loaded) if loaded.has_work(ports.clock.now()) => drop(Self::open_batch(actors, loaded)),
+            Ok(loaded) if loaded.has_work(ports.clock.now()) => {
+                drop(Self::open_batch(actors, loaded))
+            }
             Ok(_) | Err(BatchError::NotFound) => {}
             Err(error) => return Err(error),
         }

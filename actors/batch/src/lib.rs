@@ -10,67 +10,68 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use parking_lot::{Mutex, RwLock};
 use ractor::ActorRef;
 use tokio::sync::Semaphore;
+use zajil_actors_limits::opt_outs::WithoutErased;
+use zajil_actors_records::directory::{Page, PageRequest};
+use zajil_actors_runtime::owned_actors::OwnedActors;
 use zajil_model::id::{AccountId, BatchId, Epoch, MessageId, Shard};
 use zajil_model::lifecycle::Status;
+use zajil_model::results::ResultCounts;
 use zajil_model::time::Mono;
 use zajil_storage::query::ListPage;
 use zajil_storage::{ListFilter, ListRequest, MessageQueries, RowStore, StatusCounts};
+use zajil_tasks::boxed;
 
-use crate::directory::{Page, PageRequest};
-use crate::opt_outs::WithoutErased;
-use crate::runtime::owned_actors::OwnedActors;
 use actor::BatchMsg;
 use check::MAX_CONCURRENT_CHECKS;
 use kind::{BatchKind, LoadedBatch};
 use rate::RateMeter;
 use upload::UploadCache;
-use zajil_model::results::ResultCounts;
 
 mod actor;
-pub(crate) mod attempts;
+pub mod attempts;
 mod audience;
-pub(crate) mod cells;
-pub(crate) mod change;
+pub mod cells;
+pub mod change;
 mod check;
 mod chunks;
-pub(crate) mod command;
-pub(crate) mod copy;
+pub mod command;
+pub mod copy;
 mod create;
 mod daily_limit;
 mod drafts;
 mod earlier;
 mod figures;
 mod forecast;
-pub(crate) mod get;
-pub(crate) mod incomplete;
+pub mod get;
+pub mod incomplete;
 mod job;
 mod kind;
 mod list_order;
 mod listing;
 mod notify;
 mod outlook;
-pub(crate) mod part_append;
+pub mod part_append;
 mod people;
 mod preview;
 mod price;
-pub(crate) mod provenance;
+pub mod provenance;
 mod rate;
 mod reader;
 mod recent;
 pub mod record;
 mod refusal_counts;
-pub(crate) mod refused;
-pub(crate) mod remote_upload;
-pub(crate) mod replace;
+pub mod refused;
+pub mod remote_upload;
+pub mod replace;
 mod reports;
-pub(crate) mod restore;
-pub(crate) mod retry;
+pub mod restore;
+pub mod retry;
 mod row_conversion;
 mod row_lookup;
 mod row_notes;
 mod source;
 mod start;
-pub(crate) mod store;
+pub mod store;
 mod types;
 mod upload;
 mod watch;
@@ -84,7 +85,6 @@ pub use change::BatchSettings;
 pub use check::CheckProgress;
 pub use figures::BatchFigures;
 pub use list_order::ListOrder;
-pub use crate::batch::port::{BatchInstances, PartContent, PartOutlook, PartPhase, PartRules, PartState};
 pub use preview::{BatchPreview, SAMPLED_PEOPLE};
 pub use provenance::Provenance;
 pub use reader::BatchReader;
@@ -93,13 +93,16 @@ pub use refusal_counts::RefusalCounts;
 pub use remote_upload::Upload;
 pub use replace::{KeptRows, Replacement, Revision};
 pub use reports::BatchEvents;
-pub(crate) use reports::BatchReporter;
+pub use reports::BatchReporter;
 pub use restore::batches_with_groups;
 pub use retry::{RetryOption, RetryPlan, RetryRequest};
 pub use row_conversion::{NewRow, RowErrors};
 pub use row_notes::RowNotes;
+pub use zajil_actors_records::batch_parts::{
+    BatchInstances, PartContent, PartOutlook, PartPhase, PartRules, PartState,
+};
 
-pub(crate) use recent::RecentBatches;
+pub use recent::RecentBatches;
 pub use source::{RowSource, UploadRow};
 pub use store::part_state;
 pub use types::{BatchError, BatchFailure, BatchPorts, BatchUpdate, BatchView, NewBatch, PartWait};
@@ -115,7 +118,7 @@ const MAX_CONCURRENT_UPLOADS: usize = 16;
 const SHOWN_REFUSALS: usize = 100;
 
 #[derive(Clone, derive_more::Debug)]
-#[debug("Batches(open: {})", _0.open.len())]
+#[debug("Batches(open: {})", _0.open.count())]
 pub struct Batches(Arc<BatchesInner>);
 
 struct BatchesInner {
@@ -195,6 +198,7 @@ impl BatchShared {
 
 impl Batches {
     /// Opens batches that are running or have a start time.
+    #[boxed]
     pub async fn start(ports: BatchPorts) -> Self {
         let tasks = ports.tracker.clone();
         let inner = Arc::new_cyclic(|inner| BatchesInner {
@@ -211,15 +215,17 @@ impl Batches {
     }
 
     /// Opens batches with work after this node has acquired a shard.
-    pub(crate) fn resume_batches(&self) {
+    pub fn resume_batches(&self) {
         BatchKind::search_soon(&self.0.open);
     }
 
     /// Stops the batch actors of a shard that leaves this node.
-    pub(crate) async fn close_shard(&self, shard: Shard) {
+    #[boxed]
+    pub async fn close_shard(&self, shard: Shard) {
         self.0.open.end_shard(shard, None).await;
     }
 
+    #[boxed]
     pub async fn stop(&self) {
         self.0.open.end_all(None).await;
     }
@@ -228,6 +234,7 @@ impl Batches {
     ///
     /// # Errors
     /// `NotFound` if the account has no such batch.
+    #[boxed]
     pub async fn messages(
         &self,
         account: AccountId,
@@ -249,12 +256,14 @@ impl Batches {
 
     /// # Errors
     /// `NotFound` if the account has no such batch.
+    #[boxed]
     pub async fn record(&self, account: AccountId, id: BatchId) -> Result<BatchRecord, BatchError> {
         let stored = store::BATCHES.row(account, id).get(self.store()).await?;
         stored.ok_or(BatchError::NotFound)
     }
 
     /// Returns the batches of an account, newest first, and their exact number.
+    #[boxed]
     pub async fn list(
         &self,
         account: AccountId,

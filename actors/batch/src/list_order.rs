@@ -5,11 +5,12 @@
 
 use std::collections::VecDeque;
 
+use zajil_actors_limits::opt_outs::WithoutErased;
 use zajil_model::id::{BatchId, InstanceId, MessageId};
 use zajil_storage::{MessageQueries, MessageRecord, StoreError};
+use zajil_tasks::boxed;
 
 use super::{BLOCK_ROWS, BatchRecord, Batches};
-use crate::opt_outs::WithoutErased;
 
 /// Fewest messages that are read at a time. With many instances, each has few rows of a block.
 const MIN_STEP: usize = 100;
@@ -57,6 +58,7 @@ impl Batches {
 
 impl ListOrder {
     /// Returns the next `limit` messages, and fewer only at the end.
+    #[boxed]
     pub async fn next_rows(&mut self, limit: usize) -> Result<Vec<MessageRecord>, StoreError> {
         let mut rows = Vec::new();
         while rows.len() < limit
@@ -67,6 +69,7 @@ impl ListOrder {
         Ok(rows)
     }
 
+    #[boxed]
     pub async fn next(&mut self) -> Result<Option<MessageRecord>, StoreError> {
         let step = MIN_STEP.max(BLOCK_ROWS / self.parts.len().max(1));
         for part in &mut self.parts {

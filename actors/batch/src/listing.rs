@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use zajil_model::batch::{BatchState, Prominence};
 use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_storage::{StatusCounts, StoreError};
-use zajil_tasks::join_all;
+use zajil_tasks::{boxed, join_all};
 
 use super::record::Sender;
 use super::{BatchError, BatchRecord, Batches, store};
@@ -23,6 +23,7 @@ pub(super) const CONCURRENT_READS: usize = 32;
 
 impl Batches {
     /// Returns up to `limit` batches below an id, newest first, and the id below which more may follow.
+    #[boxed]
     pub async fn page(
         &self,
         account: AccountId,
@@ -52,6 +53,7 @@ impl Batches {
 
     /// Returns batches that are running, paused or scheduled, or whose start was refused: by
     /// [`Prominence`], then newest first.
+    #[boxed]
     pub async fn under_way(
         &self,
         account: AccountId,
@@ -72,6 +74,7 @@ impl Batches {
     }
 
     /// Returns the batches that name an instance and have not ended.
+    #[boxed]
     pub async fn using(
         &self,
         account: AccountId,
@@ -82,6 +85,7 @@ impl Batches {
         Ok(records)
     }
 
+    #[boxed]
     pub async fn deleted_senders(&self, record: &BatchRecord) -> Result<Vec<Sender>, BatchError> {
         let (found, mut deleted) = (
             record.read_senders(&self.0.ports).await?,
@@ -111,6 +115,7 @@ impl Batches {
         Ok(records)
     }
 
+    #[boxed]
     pub async fn counts(&self, record: &BatchRecord) -> Result<StatusCounts, StoreError> {
         Ok(self
             .0

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use zajil_actors_records::batch_parts::{PartContent, PartOutlook};
 use zajil_model::batch::BatchState;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
@@ -12,7 +13,6 @@ use zajil_model::wait::WaitStatus;
 use zajil_storage::{StatusCounts, Totals};
 use zajil_tasks::join_all;
 
-use crate::batch::port::{PartContent, PartOutlook};
 use super::record::BatchRecord;
 use super::zones::UnsettledZones;
 use super::{BatchError, BatchPorts, PartWait, rate};

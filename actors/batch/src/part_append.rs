@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
 use tokio::sync::{Mutex, oneshot};
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_cluster::ShardLocation;
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, BatchId, Epoch, InstanceId, MessageId, Shard};
@@ -21,7 +22,6 @@ use super::chunks::{chunk, groups};
 use super::record::BatchRecord;
 use super::zones::RowZones;
 use super::{BatchError, BatchPorts, Batches, store};
-use crate::runtime::shard_router::owner_request;
 
 owner_request!(
     /// Appends rows of a batch to the part of an instance.

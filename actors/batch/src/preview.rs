@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
+use zajil_actors_limits::marketing_cap::MarketingCaps;
+use zajil_actors_limits::opt_outs::SuppressionSet;
 use zajil_model::address::Address;
 use zajil_model::batch::Forecast;
 use zajil_model::id::{AccountId, InstanceId};
@@ -13,6 +15,7 @@ use zajil_model::phone::Country;
 use zajil_model::time::Timestamp;
 use zajil_model::zone::Zone;
 use zajil_storage::{StatusCounts, Totals, ZoneBacklog};
+use zajil_tasks::boxed;
 use zajil_transport::TransportFactory;
 
 use super::create::check;
@@ -27,8 +30,6 @@ use super::upload::channels;
 use super::wording::Wording;
 use super::zones::UnsettledZones;
 use super::{BatchError, Batches, NewBatch, SHOWN_REFUSALS, ZoneRows};
-use crate::marketing_cap::MarketingCaps;
-use crate::opt_outs::SuppressionSet;
 
 /// Maximum number of messages in a preview.
 const SAMPLES: usize = 10;
@@ -70,6 +71,7 @@ pub struct BatchPreview {
 impl Batches {
     /// # Errors
     /// `Field` if a field of the batch is invalid.
+    #[boxed]
     pub async fn preview(
         &self,
         account: AccountId,
@@ -122,6 +124,7 @@ impl BatchPreview {
     }
 
     /// Forecasts the end of the rows so far. `None` if an instance cannot send for an unknown time.
+    #[boxed]
     pub async fn forecast(&self, now: Timestamp) -> Result<Option<Forecast>, BatchError> {
         let (record, ports) = (&self.record, &self.batches.0.ports);
         let (prospects, mut totals) = (Prospects::ask(ports, record).await?, Totals::default());
@@ -142,6 +145,7 @@ impl BatchPreview {
         Ok(prospects.forecast(record, &totals, &zones, now))
     }
 
+    #[boxed]
     pub async fn daily_limit(&self) -> Result<Option<u32>, BatchError> {
         let prospects = Prospects::ask(&self.batches.0.ports, &self.record).await?;
         Ok(prospects.daily_limit())
@@ -151,6 +155,7 @@ impl BatchPreview {
     ///
     /// # Errors
     /// `Field` if a placeholder of the text has no column.
+    #[boxed]
     pub async fn add_rows(&mut self, rows: Vec<UploadRow>) -> Result<(), BatchError> {
         let people = self.batches.people_of(self.record.account, &rows).await?;
         let ports = &self.batches.0.ports;

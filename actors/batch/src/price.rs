@@ -9,7 +9,7 @@ use zajil_model::message::Payload;
 use zajil_model::phone::Country;
 use zajil_model::results::{Charge, PriceCategory};
 use zajil_storage::MessageRecord;
-use zajil_tasks::try_join_all;
+use zajil_tasks::{boxed, try_join_all};
 
 use super::record::BatchRecord;
 use super::{BatchError, BatchPorts, Batches};
@@ -33,6 +33,7 @@ impl BatchRecord {
 
 impl Batches {
     /// Returns the charges of a batch that has not begun, if all its rows are delivered.
+    #[boxed]
     pub async fn expected_charges(
         &self,
         record: &BatchRecord,

@@ -2,16 +2,17 @@
 //! facts, so they are kept in a row of their own instead of in the record of the batch.
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_records::directory::DirectoryError;
+use zajil_actors_records::drafts::DraftId;
+use zajil_actors_runtime::rows::{Kept, Personal, TypedTable};
 use zajil_model::id::BatchId;
 use zajil_storage::{StoreError, Table};
+use zajil_tasks::boxed;
 
 use super::{Batches, store};
-use crate::directory::DirectoryError;
-use crate::drafts::DraftId;
-use crate::rows::{Kept, Personal, TypedTable};
 
 /// Retries have no row, nor have the batches of version 0.4 or earlier.
-pub(crate) const PROVENANCE: TypedTable<BatchId, (), Provenance> = TypedTable::new(
+pub const PROVENANCE: TypedTable<BatchId, (), Provenance> = TypedTable::new(
     Table::Batches,
     "provenance of a batch",
     Kept::With(&store::BATCHES.declaration),
@@ -33,12 +34,14 @@ pub struct Provenance {
 }
 
 impl Batches {
+    #[boxed]
     pub async fn provenance(&self, id: BatchId) -> Result<Provenance, StoreError> {
         let stored = PROVENANCE.row(id, ()).get(self.store()).await?;
         Ok(stored.unwrap_or_default())
     }
 
     /// Stores the author of a batch that was just created.
+    #[boxed]
     pub async fn note_author(&self, id: BatchId, author: String) -> Result<(), StoreError> {
         let provenance = Provenance {
             author: Some(author),
@@ -64,8 +67,9 @@ impl Batches {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

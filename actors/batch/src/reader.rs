@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use zajil_actors_records::batch_parts::{PartState, StoredBatches};
+use zajil_actors_runtime::context::NodeContext;
 use zajil_model::id::{BatchId, InstanceId, MessageId};
 use zajil_storage::StoreError;
 
 use super::attempts::earlier;
 use super::store;
-use crate::batch::port::{PartState, StoredBatches};
-use crate::runtime::context::NodeContext;
 
 /// Needs no actor, so it exists before the instances and the batches do.
 #[derive(Debug)]

@@ -3,16 +3,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use zajil_actors_runtime::context::NodeContext;
+use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
 use zajil_model::batch::MAX_BATCH_AGE;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::Instance;
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
 use super::BatchRecord;
 use super::store::BATCHES;
-use crate::runtime::context::NodeContext;
-use crate::runtime::read_cache::{Lifetime, ReadCache};
 
 /// Number of batches that are read to spare a group of replies the search for their rows.
 const RECENT_BATCHES: usize = 16;
@@ -24,10 +25,10 @@ const CACHED_ACCOUNTS: usize = 256;
 const CLOCK_SKEW: Duration = Duration::from_secs(300);
 
 #[derive(Debug)]
-pub(crate) struct RecentBatches(ReadCache<AccountId, Arc<[BatchRecord]>>);
+pub struct RecentBatches(ReadCache<AccountId, Arc<[BatchRecord]>>);
 
 impl RecentBatches {
-    pub(crate) fn new(node: &NodeContext) -> Self {
+    pub fn new(node: &NodeContext) -> Self {
         Self(ReadCache::new(
             CACHED_ACCOUNTS,
             Lifetime::SETTINGS,
@@ -38,7 +39,8 @@ impl RecentBatches {
 
     /// Returns a time before which no row was created that an instance has sent after `since`.
     /// `None` if it has certainly sent none.
-    pub(crate) async fn rows_from(
+    #[boxed]
+    pub async fn rows_from(
         &self,
         node: &NodeContext,
         instance: &Instance,

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_records::channel::Channels;
 use zajil_model::advice::Advice;
 pub use zajil_model::batch::Duplicates;
 use zajil_model::batch::audience::{Audience, Inherited};
@@ -22,7 +23,6 @@ use zajil_model::time::Timestamp;
 use super::earlier::StoredRefusedRow;
 use super::source::RowSource;
 use super::{Replacement, RowErrors};
-use crate::channel::Channels;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BatchText {
@@ -42,7 +42,7 @@ pub struct BatchText {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub purpose: Option<Purpose>,
     /// File that every message contains. It fills the header of a template, or else the text becomes
-    /// its caption and may be empty. Comes from [`use_until`](crate::media::MediaLibrary::use_until),
+    /// its caption and may be empty. Comes from [`use_until`](zajil_actors_records::media::MediaLibrary::use_until),
     /// which keeps the file for the batch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub media: Option<Box<MediaMessage>>,

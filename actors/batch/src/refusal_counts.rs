@@ -71,11 +71,11 @@ impl From<RefusalCounts> for Vec<Group> {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::{decode, encode};
     use zajil_model::problem::Problem;
 
     use super::*;
-    use crate::batch::RowSource;
-    use crate::rows::{decode, encode};
+    use crate::RowSource;
 
     #[test]
     fn rows_with_ever_new_fields_are_all_counted() {

@@ -1,18 +1,19 @@
 //! Reads and deletes the rows that uploads have refused. They have the cells of the list, so they are
 //! personal data, and live as long as messages.
 
+use zajil_actors_records::directory::DirectoryError;
+use zajil_actors_runtime::rows::{Kept, Personal, SCAN_ROWS, Scan, Sweep, Swept, TypedTable};
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, BatchId, InstanceId, SHARD_BITS, Tick};
 use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{StoreError, Table};
+use zajil_tasks::boxed;
 
 use super::store::{BATCHES, Further, PROGRESS, REFUSED, REFUSED_TOGETHER};
 use super::{BatchError, BatchRecord, Batches, RefusedRow};
-use crate::directory::DirectoryError;
-use crate::rows::{Kept, Personal, SCAN_ROWS, Scan, Sweep, Swept, TypedTable};
 
 /// The newest batch of an account whose refused rows and cells are deleted.
-pub(crate) const EXPIRED: TypedTable<AccountId, (), BatchId> = TypedTable::plain(
+pub const EXPIRED: TypedTable<AccountId, (), BatchId> = TypedTable::plain(
     Table::Meta,
     "last batch without refused rows",
     Kept::Forever("each account has one small row"),
@@ -22,6 +23,7 @@ pub(crate) const EXPIRED: TypedTable<AccountId, (), BatchId> = TypedTable::plain
 
 impl Batches {
     /// Returns refused rows in order, starting after the row `after`, and none only at their end.
+    #[boxed]
     pub async fn refused(
         &self,
         account: AccountId,
@@ -35,6 +37,7 @@ impl Batches {
     }
 
     /// Returns the refused rows that name a person. They have no index, so this reads all.
+    #[boxed]
     pub async fn refused_of(
         &self,
         account: AccountId,
@@ -47,7 +50,8 @@ impl Batches {
     }
 
     /// Searches only batches that were created after a time, and returns that of each row, too.
-    pub(crate) async fn refused_since(
+    #[boxed]
+    pub async fn refused_since(
         &self,
         account: AccountId,
         person: &[Address],
@@ -81,7 +85,8 @@ impl Batches {
     }
 
     /// Returns the instances of an account, and the deleted ones whose rows a retry can still copy.
-    pub(crate) async fn instances_with_rows(
+    #[boxed]
+    pub async fn instances_with_rows(
         &self,
         account: AccountId,
     ) -> Result<Vec<InstanceId>, DirectoryError> {

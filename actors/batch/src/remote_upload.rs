@@ -2,15 +2,16 @@
 
 use std::sync::Arc;
 
+use zajil_actors_runtime::shard_router::{READ_TIMEOUT, owner_request};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem::earlier::{self, FieldSentences};
 use zajil_model::problem::{self, Problem, ProblemCode};
+use zajil_tasks::boxed;
 
 use super::row_conversion::NewRow;
 use super::source::{RowSource, UploadRow};
 use super::upload::{LocalUpload, UploadProgress, Uploader};
 use super::{BatchError, Batches, SHOWN_REFUSALS};
-use crate::runtime::shard_router::{READ_TIMEOUT, owner_request};
 
 impl AppendBatchRows {
     fn new((account, id): (AccountId, BatchId), from: u64, rows: Vec<UploadRow>) -> Self {
@@ -89,6 +90,7 @@ impl Batches {
     /// # Errors
     /// `RowGap` if another upload is running or rows before `from_row` are missing, `TakesNoRows`
     /// if the batch is sealed or has ended, `Unavailable` if the node has too many uploads.
+    #[boxed]
     pub async fn upload(
         &self,
         account: AccountId,

@@ -14,16 +14,17 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::batch::audience::{Audience, Inherited};
 use zajil_model::batch::{Batch, BatchCommand, BatchState, CommandEffect};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
+use zajil_tasks::boxed;
 
 use super::command::JOB_TIMEOUT;
 use super::job::BatchJob;
 use super::{BatchError, BatchRecord, BatchText, BatchUpdate, BatchView, Batches, Progress};
-use crate::runtime::shard_router::owner_request;
 
 mod kept_rows;
 
@@ -66,6 +67,7 @@ impl Batches {
     ///
     /// # Errors
     /// `NotPossible` if the batch cannot be replaced.
+    #[boxed]
     pub async fn replaceable(&self, record: &BatchRecord) -> Result<BatchView, BatchError> {
         let view = if let Some(Replacement::By(new)) = record.replacement
             && self.record(record.account, new).await?.replacement
@@ -80,6 +82,7 @@ impl Batches {
     }
 
     /// Creates the replacement of a draft, without rows.
+    #[boxed]
     pub async fn begin_replacement(
         &self,
         old: &BatchRecord,
@@ -106,6 +109,7 @@ impl Batches {
     ///
     /// # Errors
     /// `Outdated` or `NotPossible` if the old batch has begun or changed, and stays.
+    #[boxed]
     pub async fn end_replacement(
         &self,
         old: &BatchView,

@@ -4,16 +4,16 @@ use std::fmt;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use zajil_actors_records::audit::{AuditLine, AuditLog};
+use zajil_actors_records::feed::Feed;
+use zajil_actors_records::feed::events::{AccountEvent, BatchReport};
+use zajil_actors_runtime::metrics::Metrics;
 use zajil_model::batch::auto_pause::PauseCause;
 use zajil_model::batch::{Batch, BatchState};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::{RowWrite, StatusCounts, StoreError, WriteResult};
 
 use super::record::BatchRecord;
-use crate::audit::{AuditLine, AuditLog};
-use crate::feed::Feed;
-use crate::feed::events::{AccountEvent, BatchReport};
-use crate::metrics::Metrics;
 
 /// Minimum interval between two events about the progress of a batch.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
@@ -35,10 +35,10 @@ pub trait BatchEvents: Send + Sync + fmt::Debug {
 
 /// Also records an automatic pause in the log of the node, the metrics and the audit log.
 #[derive(Debug)]
-pub(crate) struct BatchReporter {
-    pub(crate) feed: Feed,
-    pub(crate) audit_log: AuditLog,
-    pub(crate) metrics: Metrics,
+pub struct BatchReporter {
+    pub feed: Feed,
+    pub audit_log: AuditLog,
+    pub metrics: Metrics,
 }
 
 #[async_trait]

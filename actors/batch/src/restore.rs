@@ -1,6 +1,9 @@
 //! Batches of a restored store: they are unconfirmed, until the operator or the old store tells more.
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_records::directory::stored_accounts;
+use zajil_actors_runtime::rows::{Kept, Personal, SCAN_ROWS, TypedTable, Versions, carry, encode};
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::batch::hours::LocalHours;
 use zajil_model::batch::{BatchCommand, CommandEffect, MAX_BATCH_AGE};
 use zajil_model::id::{AccountId, BatchId};
@@ -10,16 +13,14 @@ use zajil_model::restore::{Doubt, RestoreHold};
 use zajil_model::time::Timestamp;
 use zajil_model::zone::Zone;
 use zajil_storage::{RowStore, StoreError, Table};
+use zajil_tasks::boxed;
 
 use super::command::JOB_TIMEOUT;
 use super::job::BatchJob;
 use super::{BatchError, BatchRecord, BatchUpdate, Batches, store};
-use crate::directory::stored_accounts;
-use crate::rows::{Kept, Personal, SCAN_ROWS, TypedTable, Versions, carry, encode};
-use crate::runtime::shard_router::owner_request;
 
 /// The time of the restore for which the first start has prepared the store.
-pub(crate) const MARKED: TypedTable<(), (), Timestamp> = TypedTable::new(
+pub const MARKED: TypedTable<(), (), Timestamp> = TypedTable::new(
     Table::Meta,
     "mark of restored batches",
     Kept::Forever("one row says that a step was done"),
@@ -28,7 +29,7 @@ pub(crate) const MARKED: TypedTable<(), (), Timestamp> = TypedTable::new(
 .prefixed("unconfirmed");
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) enum RestoreStep {
+pub enum RestoreStep {
     Adopt {
         former: Box<FormerBatch>,
         is_retried: bool,
@@ -41,7 +42,7 @@ pub(crate) enum RestoreStep {
 
 /// Merges the versions of a batch in a carry-over. The fields of its state depend on each other, so
 /// they come from one of the two stores.
-pub(crate) fn merge(row: Versions<'_>) -> Option<Vec<u8>> {
+pub fn merge(row: Versions<'_>) -> Option<Vec<u8>> {
     let merged = carry::by_field(row)?;
     let decode = |value: Option<&[u8]>| store::BATCHES.decode(value?).ok();
     match [Some(&merged[..]), row.ours, row.theirs].map(decode) {
@@ -55,6 +56,7 @@ pub(crate) fn merge(row: Versions<'_>) -> Option<Vec<u8>> {
 }
 
 /// Returns the unfinished batches whose checks read groups of contacts.
+#[boxed]
 pub async fn batches_with_groups(rows: &dyn RowStore) -> Result<Vec<BatchId>, StoreError> {
     let reads_groups = |record: &BatchRecord| {
         let sources = [record.checked_audience(), record.checked_exclusions()];
@@ -67,10 +69,8 @@ pub async fn batches_with_groups(rows: &dyn RowStore) -> Result<Vec<BatchId>, St
 }
 
 /// Marks the batches of a backup as unconfirmed. No actor may run yet.
-pub(crate) async fn mark_unconfirmed(
-    rows: &dyn RowStore,
-    hold: RestoreHold,
-) -> Result<(), StoreError> {
+#[boxed]
+pub async fn mark_unconfirmed(rows: &dyn RowStore, hold: RestoreHold) -> Result<(), StoreError> {
     let since = hold.backup_at.unwrap_or(hold.restored_at);
     let may_send = |record: &BatchRecord| {
         record
@@ -91,6 +91,7 @@ pub(crate) async fn mark_unconfirmed(
 
 impl Batches {
     /// Returns a batch of any account.
+    #[boxed]
     pub async fn record_by_id(&self, id: BatchId) -> Result<BatchRecord, BatchError> {
         let account = store::ACCOUNTS.row(id, ()).get(self.store()).await?;
         self.record(account.ok_or(BatchError::NotFound)?, id).await
@@ -98,6 +99,7 @@ impl Batches {
 
     /// Gives a batch the state that the command of version 0.4 has found in the old store. Its
     /// outcomes must be stored already. Returns the number of its rows that the backup lacks.
+    #[boxed]
     pub async fn adopt(
         &self,
         account: AccountId,
@@ -129,18 +131,16 @@ impl Batches {
         Ok(progress.unwrap_or_default().accepted)
     }
 
-    pub(crate) async fn unconfirmed(&self) -> Result<Vec<BatchRecord>, StoreError> {
+    #[boxed]
+    pub async fn unconfirmed(&self) -> Result<Vec<BatchRecord>, StoreError> {
         if MARKED.row((), ()).get(self.store()).await?.is_none() {
             return Ok(Vec::new());
         }
         records_where(self.store(), |record| record.life.doubt.is_some()).await
     }
 
-    pub(crate) async fn restore(
-        &self,
-        record: &BatchRecord,
-        step: RestoreStep,
-    ) -> Result<(), BatchError> {
+    #[boxed]
+    pub async fn restore(&self, record: &BatchRecord, step: RestoreStep) -> Result<(), BatchError> {
         let (account, id) = (record.account, record.id);
         if record.life.doubt.is_some() {
             self.ask_owner(id, RestoreBatch { account, id, step })
@@ -213,7 +213,7 @@ impl BatchRecord {
     }
 
     /// Whether the rows of a zone may have left by themselves since the backup.
-    pub(crate) fn was_due(&self, zone: Option<Zone>) -> bool {
+    pub fn was_due(&self, zone: Option<Zone>) -> bool {
         let start = self.life.started_at.or(self.start_at).unwrap_or_default();
         let hours = self
             .rules

@@ -15,8 +15,9 @@ use zajil_model::message::Message;
 use zajil_model::problem;
 use zajil_model::time::Timestamp;
 use zajil_storage::{MessageQueries, MessageRecord, WriteResult};
+use zajil_tasks::boxed;
 
-use super::attempts::{RELATIVES, earlier};
+use super::attempts::RELATIVES;
 use super::copy::{CopiedRow, CopyRows};
 use super::create::{check_end, check_not_past};
 use super::record::{BatchRecord, Duplicates};
@@ -41,6 +42,7 @@ impl Batches {
     ///
     /// # Errors
     /// `NotPossible` if the plan has no rows, `Field` if `start_at` is too early or too late.
+    #[boxed]
     pub async fn begin_retry(&self, plan: &RetryPlan) -> Result<BatchRecord, BatchError> {
         if let Some(interrupted) = &plan.interrupted {
             return Ok(BatchRecord::clone(interrupted));
@@ -79,6 +81,7 @@ impl Batches {
     }
 
     /// Copies the rows into the retry, and seals it.
+    #[boxed]
     pub async fn fill_retry(
         &self,
         plan: &RetryPlan,

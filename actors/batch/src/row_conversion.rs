@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 use serde::{Deserialize, Serialize};
+use zajil_actors_limits::opt_outs::SuppressionSet;
 use zajil_model::address::Address;
 use zajil_model::batch::pick_instance;
 use zajil_model::channel_template::TemplateSlots;
@@ -23,7 +24,6 @@ use super::source::{RowSource, UploadRow};
 use super::types::BatchError;
 use super::wording::{self, Filler, Wording};
 use super::zones::RowZones;
-use crate::opt_outs::SuppressionSet;
 
 /// Maximum number of columns that an error names.
 const SHOWN_COLUMNS: usize = 30;

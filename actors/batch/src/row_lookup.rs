@@ -2,6 +2,7 @@
 
 use zajil_model::problem;
 use zajil_storage::MessageRecord;
+use zajil_tasks::boxed;
 
 use super::list_order::row_of;
 use super::{BatchError, BatchRecord, Batches};
@@ -11,6 +12,7 @@ impl Batches {
     ///
     /// # Errors
     /// `Field` if there is none.
+    #[boxed]
     pub async fn message_of_row(
         &self,
         record: &BatchRecord,

@@ -5,6 +5,8 @@ use std::hash::BuildHasher as _;
 
 use rustc_hash::{FxBuildHasher, FxHashMap};
 use serde::{Deserialize, Serialize};
+use zajil_actors_records::identity::moves::LeftNumbers;
+use zajil_actors_runtime::rows::read_all;
 use zajil_model::address::Address;
 use zajil_model::channel_template::TemplateComponents;
 use zajil_model::id::AccountId;
@@ -14,8 +16,6 @@ use zajil_storage::StoreError;
 
 use super::row_conversion::ConvertedRows;
 use super::{BatchPorts, UploadRow};
-use crate::identity::moves::LeftNumbers;
-use crate::rows::read_all;
 
 /// Number of people whose message is remembered for a comparison: 18 MB. The duplicates of later
 /// people are skipped without one.

@@ -8,18 +8,19 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_records::batch_parts::{PartPhase, PartState};
+use zajil_actors_records::directory::{Page, PageRequest};
+use zajil_actors_runtime::rows::{
+    Age, Export, Kept, OnErasure, Personal, Sweeper, ToBytes, TypedRow, TypedTable, bucket_of,
+};
 use zajil_model::batch::BatchState;
 use zajil_model::batch::rate::PartRate;
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, Shard, Tick};
 use zajil_storage::{RowStore, RowWrite, StoreError, Table, TotalsFilter};
+use zajil_tasks::boxed;
 
-use crate::batch::port::{PartPhase, PartState};
 use super::record::{BatchRecord, Progress, RefusedRow};
 use super::{BatchPorts, PartRules};
-use crate::directory::{Page, PageRequest};
-use crate::rows::{
-    Age, Export, Kept, OnErasure, Personal, Sweeper, ToBytes, TypedRow, TypedTable, bucket_of,
-};
 
 /// Number of batches that are read at a time.
 const BATCH_PAGE_SIZE: usize = 500;
@@ -29,7 +30,7 @@ const BATCH_PAGE_SIZE: usize = 500;
 const BLOCK_PAGE_SIZE: usize = 4;
 
 /// A batch that forwards the file of a person has their address, as the origin of that file.
-pub(crate) const BATCHES: TypedTable<AccountId, BatchId, BatchRecord> = TypedTable::new(
+pub const BATCHES: TypedTable<AccountId, BatchId, BatchRecord> = TypedTable::new(
     Table::Batches,
     "batch",
     Kept::Forever("batches stay in the list, with their totals"),
@@ -38,14 +39,14 @@ pub(crate) const BATCHES: TypedTable<AccountId, BatchId, BatchRecord> = TypedTab
         OnErasure::Stays("the campaign must know whose file it may no longer send"),
     ),
 );
-pub(crate) const PROGRESS: TypedTable<BatchId, (), Progress> = TypedTable::new(
+pub const PROGRESS: TypedTable<BatchId, (), Progress> = TypedTable::new(
     Table::Batches,
     "progress of a batch",
     Kept::With(&BATCHES.declaration),
     Personal::No,
 )
 .prefixed("progress");
-pub(crate) const ACCOUNTS: TypedTable<BatchId, (), AccountId> = TypedTable::plain(
+pub const ACCOUNTS: TypedTable<BatchId, (), AccountId> = TypedTable::plain(
     Table::BatchOwners,
     "owner of a batch",
     Kept::With(&BATCHES.declaration),
@@ -60,7 +61,7 @@ const ACTIVE_LISTS: u64 = 16;
 pub(super) const REFUSED_TOGETHER: u64 = 50_000;
 
 /// Unfinished batches, by [`active_list`].
-pub(crate) const ACTIVE: TypedTable<Further, BatchId, AccountId> = TypedTable::plain(
+pub const ACTIVE: TypedTable<Further, BatchId, AccountId> = TypedTable::plain(
     Table::Meta,
     "unfinished batch",
     Kept::Until("the batch has ended"),
@@ -69,7 +70,7 @@ pub(crate) const ACTIVE: TypedTable<Further, BatchId, AccountId> = TypedTable::p
 .prefixed("active batches");
 
 /// Progress of a part after each block, by the id of the block's last message.
-pub(crate) const PARTS: TypedTable<(BatchId, InstanceId), u64, PartProgressRow> = TypedTable::new(
+pub const PARTS: TypedTable<(BatchId, InstanceId), u64, PartProgressRow> = TypedTable::new(
     Table::Batches,
     "progress of a batch part",
     Kept::With(&BATCHES.declaration),
@@ -78,7 +79,7 @@ pub(crate) const PARTS: TypedTable<(BatchId, InstanceId), u64, PartProgressRow> 
 .prefixed("filled");
 
 /// Refused rows of an upload, by their number.
-pub(crate) const REFUSED: TypedTable<(BatchId, Further), u64, RefusedRow> = TypedTable::new(
+pub const REFUSED: TypedTable<(BatchId, Further), u64, RefusedRow> = TypedTable::new(
     Table::RefusedRows,
     "refused row",
     Kept::For(
@@ -89,7 +90,9 @@ pub(crate) const REFUSED: TypedTable<(BatchId, Further), u64, RefusedRow> = Type
 );
 
 /// Number of a partition. The first has the key that version 0.3 uses for all rows.
-pub(crate) struct Further(pub(super) u64);
+#[derive(derive_more::Debug)]
+#[debug("Further")]
+pub struct Further(pub(super) u64);
 
 impl ToBytes for Further {
     fn write_to(&self, bytes: &mut Vec<u8>) {
@@ -124,8 +127,9 @@ pub(super) struct PartProgress {
 /// Stored form of [`PartProgress`]. Row numbers and ids are stored as differences from the previous
 /// entry. Differences of row numbers wrap around, because the numbers decrease where a repeated
 /// block added a missing row.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct PartProgressRow {
+#[derive(Serialize, Deserialize, derive_more::Debug)]
+#[debug("PartProgressRow")]
+pub struct PartProgressRow {
     upto: u64,
     /// `complete_from`. Version 0.1 did not store it.
     #[serde(default)]
@@ -262,6 +266,7 @@ const fn active_list(account: AccountId) -> u64 {
 
 /// Returns the state of a batch for the instances that send it, or `None` if the batch does not
 /// exist.
+#[boxed]
 pub async fn part_state(
     store: &dyn RowStore,
     batch: BatchId,
@@ -342,8 +347,9 @@ impl BatchRecord {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, THREE, TWO, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -3,6 +3,14 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_limits::opt_outs::OptOutList;
+use zajil_actors_records::batch_parts::BatchInstances;
+use zajil_actors_records::directory::{Directory, DirectoryError};
+use zajil_actors_records::identity::Identity;
+use zajil_actors_runtime::Barrier;
+use zajil_actors_runtime::ids::{IdGenerator, ShardClocks};
+use zajil_actors_runtime::metrics::AcceptedMetrics;
+use zajil_actors_runtime::shard_router::{CarriesProblem, OwnerError, ShardRouter};
 use zajil_cluster::ShardLocation;
 use zajil_model::batch::audience::Audience;
 use zajil_model::batch::{BatchRules, CommandError, WrongState};
@@ -19,17 +27,9 @@ use zajil_model::wait::WaitStatus;
 use zajil_storage::{MessageLog, MessageQueries, RowStore, StatusCounts, StoreError};
 use zajil_tasks::Tasks;
 
-use crate::batch::port::BatchInstances;
 use super::record::{BatchRecord, BatchText, Duplicates, Progress};
 use super::reports::BatchEvents;
 use super::{CheckProgress, ZoneRows};
-use crate::directory::{Directory, DirectoryError};
-use crate::identity::Identity;
-use crate::metrics::AcceptedMetrics;
-use crate::opt_outs::OptOutList;
-use crate::runtime::Barrier;
-use crate::runtime::ids::{IdGenerator, ShardClocks};
-use crate::runtime::shard_router::{CarriesProblem, OwnerError, ShardRouter};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum BatchError {

@@ -8,12 +8,14 @@
 mod resume;
 mod write;
 
-use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use rustc_hash::{FxHashMap, FxHashSet};
+use serde::{Deserialize, Serialize};
 use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit};
+use zajil_actors_records::directory::Directory;
+use zajil_actors_runtime::rows::Version;
 use zajil_model::address::Address;
 use zajil_model::id::{Epoch, InstanceId};
 use zajil_model::problem;
@@ -29,8 +31,6 @@ use super::row_notes::{RowNotes, RowWatch};
 use super::source::UploadRow;
 use super::wording::Wording;
 use super::{BatchError, BatchHandle, BatchPorts, BatchShared, Batches, store};
-use crate::directory::Directory;
-use crate::rows::Version;
 
 /// Maximum number of rows in a block, which is stored as a whole.
 pub const BLOCK_ROWS: usize = 1_000;

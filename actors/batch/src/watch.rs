@@ -1,6 +1,7 @@
 //! Watches the counts and the instances of a running batch for a reason to pause it.
 
 use rustc_hash::FxHashMap;
+use zajil_actors_records::channel::Channels;
 use zajil_model::batch::BatchState;
 use zajil_model::batch::auto_pause::{AutoPause, OutcomeWatch, PauseCause, Sample};
 use zajil_model::failure_counts::FailureCounts;
@@ -10,7 +11,6 @@ use zajil_storage::{StatusCounts, Totals};
 
 use super::outlook::Outlooks;
 use super::record::BatchRecord;
-use crate::channel::Channels;
 
 /// Counts after an automatic pause that are not judged, even if the batch is resumed at once. They
 /// bring the failures of the rows that were sent before it, which come a second or two late.

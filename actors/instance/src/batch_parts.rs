@@ -3,6 +3,8 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use zajil_actors_records::batch_parts::{BatchInstances, PartContent, PartOutlook, PartState};
+use zajil_actors_records::media::upload_ahead::UploadAhead;
 use zajil_model::first_contacts::FirstContactUsage;
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::instance::Instance;
@@ -12,8 +14,6 @@ use zajil_model::refusal::Reason;
 
 use super::Instances;
 use super::commands::parts::{GetPartOutlook, PartAppended, SetPartState};
-use crate::batch::port::{BatchInstances, PartContent, PartOutlook, PartState};
-use crate::media::upload_ahead::UploadAhead;
 
 #[async_trait]
 impl BatchInstances for Instances {

@@ -1,13 +1,12 @@
 //! Since when the rows of batches have been due, to compute how long they have waited.
 
 use rustc_hash::FxHashMap;
+use zajil_actors_records::batch_parts::{PartPhase, PartState, StoredBatches};
 use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
-use zajil_storage::{QueueBacklog};
+use zajil_storage::QueueBacklog;
 use zajil_tasks::join_all;
-
-use crate::batch::port::{PartPhase, PartState, StoredBatches};
 
 /// Number of batches that are read at the same time.
 const READ_BATCH_SIZE: usize = 32;

@@ -2,16 +2,17 @@
 
 use std::sync::Arc;
 
+use zajil_actors_records::channel_management::ChannelError;
+use zajil_actors_records::directory::NewInstance;
+use zajil_actors_runtime::rows::run_all;
+use zajil_actors_runtime::{Barrier, EngineError};
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::{DesiredSession, Instance};
 use zajil_model::problem::Problem;
+use zajil_tasks::boxed;
 use zajil_transport::Secrets;
 
-use crate::channel_management::ChannelError;
-use crate::directory::NewInstance;
-use crate::instance::Instances;
-use crate::rows::run_all;
-use crate::runtime::{Barrier, EngineError};
+use crate::Instances;
 
 #[derive(Clone, Debug)]
 pub struct ChangedInstance {
@@ -37,6 +38,7 @@ impl Instances {
     ///
     /// # Errors
     /// The instance was not created.
+    #[boxed]
     pub async fn create_instance(
         &self,
         account: AccountId,
@@ -78,6 +80,7 @@ impl Instances {
     }
 
     /// Stops or resumes all instances of an account, independently of their own pauses.
+    #[boxed]
     pub async fn hold_account(&self, account: AccountId, held: bool) -> Result<Barrier, Problem> {
         let instances = self.clone();
         let store_and_apply = async move {
@@ -135,6 +138,7 @@ impl Instances {
     ///
     /// # Errors
     /// The channel refused the registration, or has none.
+    #[boxed]
     pub async fn register(&self, instance: &Instance, pin: &str) -> Result<Barrier, Problem> {
         self.management.register(instance, pin).await?;
         // Secrets that are saved again end the holds of the instance, and open its session anew.
@@ -152,6 +156,7 @@ impl Instances {
     ///
     /// # Errors
     /// The account has no such instance.
+    #[boxed]
     pub async fn change_session(
         &self,
         account: AccountId,
@@ -186,6 +191,7 @@ impl Instances {
     ///
     /// # Errors
     /// The account has no such instance, or the cancel could not be stored.
+    #[boxed]
     pub async fn delete_instance(
         &self,
         account: AccountId,

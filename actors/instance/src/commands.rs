@@ -5,30 +5,30 @@ use std::time::Duration;
 
 use tokio::sync::oneshot;
 use tokio::time::timeout;
+use zajil_actors_runtime::retry::retry;
+use zajil_actors_runtime::shard_router::{CONFIRM_TIMEOUT, OwnerError, OwnerRequest};
+use zajil_actors_runtime::{Barrier, EngineError};
 use zajil_model::id::InstanceId;
 use zajil_model::problem;
 
 use super::Instances;
 use super::actor::InstanceMsg;
 use super::actor::handle::InstanceHandle;
-use crate::runtime::retry::retry;
-use crate::runtime::shard_router::{CONFIRM_TIMEOUT, OwnerError, OwnerRequest};
-use crate::runtime::{Barrier, EngineError};
 
-pub(crate) mod apply;
-pub(crate) mod cancel;
-pub(crate) mod device_call;
-pub(crate) mod erase_in_device;
-pub(crate) mod pairing;
-pub(crate) mod parts;
-pub(crate) mod purge;
-pub(crate) mod remove;
-pub(crate) mod session;
-pub(crate) mod skip;
-pub(crate) mod skip_wait;
-pub(crate) mod unlink;
-pub(crate) mod view;
-pub(crate) mod wait_reason;
+pub mod apply;
+pub mod cancel;
+pub mod device_call;
+pub mod erase_in_device;
+pub mod pairing;
+pub mod parts;
+pub mod purge;
+pub mod remove;
+pub mod session;
+pub mod skip;
+pub mod skip_wait;
+pub mod unlink;
+pub mod view;
+pub mod wait_reason;
 
 const NO_ANSWER: EngineError = EngineError::Unavailable(problem::instance_silent());
 

@@ -5,6 +5,18 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, mpsc};
+use zajil_actors_limits::daily_limit::DailyLimits;
+use zajil_actors_limits::holders::Holders;
+use zajil_actors_limits::marketing_cap::MarketingCaps;
+use zajil_actors_limits::opt_outs::OptOutList;
+use zajil_actors_records::batch_parts::StoredBatches;
+use zajil_actors_records::channel::Channels;
+use zajil_actors_records::directory::Directory;
+use zajil_actors_records::identity::Identity;
+use zajil_actors_records::identity::recent::RecentLinks;
+use zajil_actors_records::media::MediaLibrary;
+use zajil_actors_runtime::context::NodeContext;
+use zajil_actors_runtime::timer::Timer;
 use zajil_model::counted_reports::CountedReports;
 use zajil_model::instance::Instance;
 use zajil_model::pace::CallbackBrake;
@@ -17,19 +29,7 @@ use super::statuses::StatusGroups;
 use super::timeline::Timelines;
 use super::totals::TotalsByInstance;
 use super::uptime::KnownUptime;
-use crate::batch::port::StoredBatches;
-use crate::batch::attempts::holders::Holders;
-use crate::channel::Channels;
-use crate::daily_limit::DailyLimits;
 use crate::devices::Devices;
-use crate::directory::Directory;
-use crate::identity::Identity;
-use crate::identity::recent::RecentLinks;
-use crate::marketing_cap::MarketingCaps;
-use crate::media::MediaLibrary;
-use crate::opt_outs::OptOutList;
-use crate::runtime::context::NodeContext;
-use crate::runtime::timer::Timer;
 
 /// Maximum total size of the messages in the send windows of this node. A send window is the part
 /// of the queues that an instance keeps in memory (`docs/ARCHITECTURE.md#limits`).
@@ -53,14 +53,14 @@ pub struct InstanceContext {
     pub append_timer: Timer,
     pub channels: Channels,
     pub directory: Directory,
-    pub(crate) devices: Arc<Devices>,
+    pub devices: Arc<Devices>,
     pub media: MediaLibrary,
     pub opt_outs: OptOutList,
-    pub(crate) marketing_caps: MarketingCaps,
-    pub(crate) daily_limits: DailyLimits,
-    pub(crate) holders: Holders,
-    pub(crate) batches: Arc<dyn StoredBatches>,
-    pub(crate) identity: Identity,
+    pub marketing_caps: MarketingCaps,
+    pub daily_limits: DailyLimits,
+    pub holders: Holders,
+    pub batches: Arc<dyn StoredBatches>,
+    pub identity: Identity,
     pub(crate) recent_links: RecentLinks,
     /// State that former owners of shards handed over.
     pub handovers: ReceivedHandovers,
@@ -94,8 +94,16 @@ pub struct InstancePorts {
 }
 
 impl InstanceContext {
-    pub(crate) fn new(node: Arc<NodeContext>, ports: InstancePorts) -> Self {
-        let InstancePorts { directory, media, opt_outs, reports, devices, marketing_caps, batches } = ports;
+    pub fn new(node: Arc<NodeContext>, ports: InstancePorts) -> Self {
+        let InstancePorts {
+            directory,
+            media,
+            opt_outs,
+            reports,
+            devices,
+            marketing_caps,
+            batches,
+        } = ports;
         let start_timer = || {
             let _sending = node.runtimes.sending.enter();
             Timer::start(node.clock.clone(), &node.tasks, node.stop.clone())
@@ -131,7 +139,7 @@ impl InstanceContext {
     }
 
     /// Has an event stored like those of a callback.
-    pub(crate) fn report(&self, instance: &Arc<Instance>, event: TransportEvent) {
+    pub fn report(&self, instance: &Arc<Instance>, event: TransportEvent) {
         if self
             .reports
             .try_send((Arc::clone(instance), event))

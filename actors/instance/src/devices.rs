@@ -10,24 +10,25 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
+use zajil_actors_limits::opt_outs::OptOutList;
+use zajil_actors_records::directory::Directory;
+use zajil_actors_records::media::MediaLibrary;
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::context::NodeContext;
 use zajil_model::id::{InstanceId, Shard};
 use zajil_model::instance::Instance;
+use zajil_tasks::boxed;
 use zajil_transport::device::DeviceError;
 use zajil_transport::{Transport, TransportEvent};
 
-use crate::directory::Directory;
-use crate::media::MediaLibrary;
-use crate::opt_outs::OptOutList;
-use crate::runtime::EngineError;
-use crate::runtime::context::NodeContext;
 use writer::RowWriter;
 
 mod cipher;
 mod erase;
 mod history;
 mod open_device;
-pub(crate) mod record;
-pub(crate) mod rows;
+pub mod record;
+pub mod rows;
 mod writer;
 
 pub(crate) use record::Opening;
@@ -46,20 +47,20 @@ const MAX_PAIRINGS: usize = 16;
 const LAST_WRITE_TIMEOUT: Duration = Duration::from_secs(6);
 
 /// What a device has received, and the caller that waits until it is durable.
-pub(crate) type Received = (
+pub type Received = (
     Arc<Instance>,
     Vec<TransportEvent>,
     oneshot::Sender<Result<(), EngineError>>,
 );
 
 /// The actor of the instance that has opened a device.
-pub(crate) trait DeviceOwner: std::fmt::Debug + Send + Sync {
+pub trait DeviceOwner: std::fmt::Debug + Send + Sync {
     /// Replies when it obeys the settings. Drops `reply` if it does not run.
     fn apply(&self, instance: Arc<Instance>, reply: oneshot::Sender<()>);
 }
 
 #[derive(Debug)]
-pub(crate) struct Devices {
+pub struct Devices {
     node: Arc<NodeContext>,
     directory: Directory,
     media: MediaLibrary,
@@ -83,7 +84,7 @@ struct Slot {
 }
 
 impl Devices {
-    pub(crate) fn new(
+    pub fn new(
         node: Arc<NodeContext>,
         directory: Directory,
         media: MediaLibrary,
@@ -117,7 +118,8 @@ impl Devices {
     }
 
     /// Refuses further writes of the open device, and waits for those that it has made.
-    pub(crate) async fn close(&self, id: InstanceId) {
+    #[boxed]
+    pub async fn close(&self, id: InstanceId) {
         self.slot(id, |slot| slot.transport = None);
         if let Some(writer) = self.slot(id, |slot| slot.writer.take()) {
             writer.close().await;
@@ -148,7 +150,7 @@ impl Devices {
     }
 
     /// Forgets the devices of a shard that has left. A running turn stays, in case it comes back.
-    pub(crate) fn forget_shard(&self, shard: Shard) {
+    pub fn forget_shard(&self, shard: Shard) {
         let is_busy = |slot: &Slot| {
             slot.last_turn
                 .as_ref()

@@ -75,14 +75,16 @@ impl FaultWatches {
 
 /// A callback that the owner is storing. It counts as refused if it is dropped before
 /// [`Self::end`], because its request has then run out of time.
-pub(crate) struct StoringCallback<'a> {
+#[derive(derive_more::Debug)]
+#[debug("StoringCallback")]
+pub struct StoringCallback<'a> {
     context: &'a InstanceContext,
     instance: InstanceId,
     is_stored: bool,
 }
 
 impl StoringCallback<'_> {
-    pub(crate) fn end(mut self, is_stored: bool) {
+    pub fn end(mut self, is_stored: bool) {
         self.is_stored = is_stored;
     }
 }
@@ -113,7 +115,7 @@ impl InstanceContext {
 impl Instances {
     /// Begins to note whether a callback is stored. If several in a row are not, marketing waits for
     /// their repeats.
-    pub(crate) fn watch_callback(&self, instance: InstanceId) -> StoringCallback<'_> {
+    pub fn watch_callback(&self, instance: InstanceId) -> StoringCallback<'_> {
         StoringCallback {
             context: &self.context,
             instance,
@@ -122,7 +124,7 @@ impl Instances {
     }
 
     /// Notes that callbacks arrive. Replies do not pass through the actor of their instance.
-    pub(crate) fn on_reply(&self, instance: InstanceId) {
+    pub fn on_reply(&self, instance: InstanceId) {
         if let Some(watch) = self.context.faults.get(instance) {
             watch.lock().silence.on_callback(self.node.clock.now());
         }

@@ -6,13 +6,13 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use zajil_model::id::InstanceId;
 use zajil_model::time::Timestamp;
 use zajil_storage::QueueBacklog;
-use zajil_tasks::join_all;
+use zajil_tasks::{boxed, join_all};
 
-use crate::instance::actor::InstanceMsg;
-use crate::instance::actor::handle::InstanceHandle;
-use crate::instance::gauges::has_due_messages;
-use crate::instance::totals::InstanceTotals;
-use crate::instance::{InstanceFigures, Instances, call_actor};
+use crate::actor::InstanceMsg;
+use crate::actor::handle::InstanceHandle;
+use crate::gauges::has_due_messages;
+use crate::totals::InstanceTotals;
+use crate::{InstanceFigures, Instances, call_actor};
 
 /// Maximum number of queues whose oldest message is read for one scrape, because each needs a read
 /// of the store. The queues that may have waited longest come first.
@@ -22,6 +22,7 @@ impl Instances {
     /// Returns the figures of up to `limit` instances that this node owns and that have run since
     /// the node started. `only` selects one instance, and `state` selects by
     /// [state](InstanceFigures::state). Instances with an actor come first.
+    #[boxed]
     pub async fn figures(
         &self,
         only: Option<InstanceId>,

@@ -3,6 +3,9 @@
 use std::time::Duration;
 
 use rustc_hash::FxHashSet;
+use zajil_actors_runtime::duties::{DutyError, Round};
+use zajil_actors_runtime::metrics::{Backlog, LocalGauges};
+use zajil_actors_runtime::retry::retry;
 use zajil_model::fault::FaultCause;
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::id::InstanceId;
@@ -12,12 +15,10 @@ use zajil_model::message::MessageRef;
 use zajil_model::refusal::Reason;
 use zajil_model::time::Timestamp;
 use zajil_storage::{QueueBacklog, QueuedChunk};
+use zajil_tasks::boxed;
 
 use super::batch_starts::BatchStarts;
-use crate::instance::Instances;
-use crate::metrics::{Backlog, LocalGauges};
-use crate::runtime::duties::{DutyError, Round};
-use crate::runtime::retry::retry;
+use crate::Instances;
 
 /// Maximum number of queues whose oldest message is read for one scrape, because each needs a read
 /// of the store. The queues that may have waited longest come first, so the first read nearly
@@ -37,7 +38,8 @@ const LATE_AFTER: Duration = Duration::from_secs(30);
 
 impl Instances {
     /// Updates the gauges. Call this before each scrape.
-    pub(crate) async fn observe_gauges(&self) {
+    #[boxed]
+    pub async fn observe_gauges(&self) {
         let context = &self.context;
         let (mut sessions, mut damaged) = ([0; 3], 0);
         let (mut restricted, now) = ([0; HoldScope::ALL.len()], context.node.clock.now());

@@ -6,13 +6,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use zajil_actors_runtime::context::NodeContext;
+use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
 use zajil_model::hold::{HeldContent, Hold};
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
 
 use super::Instances;
-use crate::runtime::context::NodeContext;
-use crate::runtime::read_cache::{Lifetime, ReadCache};
 
 /// More instances than a cluster has in use at a time.
 const CAPACITY: usize = 8_192;

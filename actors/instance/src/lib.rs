@@ -7,27 +7,29 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use zajil_actors_records::channel_management::ChannelManagement;
+use zajil_actors_records::directory::to_engine_error;
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::context::NodeContext;
+use zajil_actors_runtime::retry::wait_until;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
 use zajil_model::problem;
+use zajil_tasks::boxed;
 
-use crate::channel_management::ChannelManagement;
-use crate::directory::to_engine_error;
-use crate::runtime::EngineError;
-use crate::runtime::context::NodeContext;
-use crate::runtime::retry::wait_until;
 use actor::InstanceMsg;
 use actor::handle::{InstanceGuard, InstanceHandle};
 use context::InstanceContext;
-use registry::{InstanceKind, InstanceRegistry};
+use registry::InstanceRegistry;
 
 pub mod actor;
 mod batch_parts;
 mod batch_starts;
 mod changes;
-pub(crate) mod commands;
+pub mod commands;
 pub mod context;
 pub mod crash_tracker;
+pub mod devices;
 mod fault_watches;
 mod figures;
 mod gauges;
@@ -37,14 +39,14 @@ mod particulars;
 mod phone;
 mod registry;
 mod reports;
-pub(crate) mod restore_hold;
-pub(crate) mod settle;
+pub mod restore_hold;
+pub mod settle;
 mod shard_moves;
 mod statuses;
 mod templates;
 pub mod timeline;
 pub mod totals;
-pub(crate) mod uptime;
+pub mod uptime;
 mod views;
 mod wake;
 
@@ -55,7 +57,7 @@ pub use commands::cancel::CancelError;
 pub use commands::device_call::DeviceCallError;
 pub use commands::pairing::{PairingAction, PairingRefusal, PairingView};
 pub use particulars::Particulars;
-pub(crate) use statuses::PendingStatuses;
+pub use statuses::PendingStatuses;
 pub use views::{DeviceView, InstanceFigures, InstanceView};
 
 /// Interval at which a drain checks whether all instance actors have stopped.
@@ -64,7 +66,7 @@ const DRAIN_POLL_INTERVAL: Duration = Duration::from_millis(20);
 #[derive(Clone, Debug)]
 pub struct Instances {
     node: Arc<NodeContext>,
-    pub(crate) context: Arc<InstanceContext>,
+    pub context: Arc<InstanceContext>,
     /// Running actors of this node.
     registry: InstanceRegistry,
     management: ChannelManagement,
@@ -72,10 +74,10 @@ pub struct Instances {
 }
 
 impl Instances {
-    pub(crate) fn new(context: InstanceContext, management: ChannelManagement) -> Self {
+    pub fn new(context: InstanceContext, management: ChannelManagement) -> Self {
         let (node, context) = (context.node.clone(), Arc::new(context));
         Self {
-            registry: InstanceRegistry::start(InstanceKind(context.clone()), node.tasks.clone()),
+            registry: InstanceRegistry::start(&context),
             remote_holds: Arc::new(lasting_holds::remote_holds(&node)),
             node,
             context,
@@ -84,7 +86,7 @@ impl Instances {
     }
 
     /// Starts the work in the background, and the actors of all instances that have messages.
-    pub(crate) fn start(&self) {
+    pub fn start(&self) {
         actor::status_reports::start(&self.context);
         self.wake_backlogs();
         self.count_instances();
@@ -92,7 +94,7 @@ impl Instances {
 
     /// Number of instances with a running actor.
     pub fn running(&self) -> usize {
-        self.registry.len()
+        self.registry.count()
     }
 
     /// Bytes of messages in the send windows of all instances.
@@ -107,7 +109,7 @@ impl Instances {
 
     /// Returns a guard that keeps the actor of an instance running, and its shard on this node.
     /// Starts the actor if needed.
-    pub(crate) fn guard(&self, instance: &Arc<Instance>) -> InstanceGuard {
+    pub fn guard(&self, instance: &Arc<Instance>) -> InstanceGuard {
         self.registry.acquire(instance)
     }
 
@@ -120,7 +122,8 @@ impl Instances {
     }
 
     /// Lets all actors finish what is in flight, for up to `timeout`. Returns how many have not.
-    pub(crate) async fn drain(&self, timeout: Duration) -> usize {
+    #[boxed]
+    pub async fn drain(&self, timeout: Duration) -> usize {
         let began = self.node.clock.mono();
         let mut running = 0;
         let is_over = || {
@@ -135,14 +138,13 @@ impl Instances {
     }
 
     /// Ends all actors at once.
-    pub(crate) async fn stop(&self) {
+    #[boxed]
+    pub async fn stop(&self) {
         self.registry.stop().await;
     }
 
-    pub(crate) async fn instance(
-        &self,
-        id: InstanceId,
-    ) -> Result<Option<Arc<Instance>>, EngineError> {
+    #[boxed]
+    pub async fn instance(&self, id: InstanceId) -> Result<Option<Arc<Instance>>, EngineError> {
         let instance = self.context.directory.instance_by_id(id).await;
         instance.map_err(|error| to_engine_error(error, problem::instance_unreadable()))
     }

@@ -1,11 +1,11 @@
 //! Confirms a changed opt-out with the running instances of an account.
 
 use async_trait::async_trait;
+use zajil_actors_limits::opt_outs::Senders;
 use zajil_model::id::AccountId;
 
 use super::actor::InstanceMsg;
 use super::{Instances, call_actor};
-use crate::opt_outs::Senders;
 
 #[async_trait]
 impl Senders for Instances {

@@ -1,11 +1,12 @@
 //! What the channel has said about a message, beside its status.
 
+use zajil_actors_records::channel::{errors, ids};
 use zajil_model::instance::Instance;
 use zajil_model::refusal::ChannelError;
 use zajil_storage::{MessageRecord, StoreError};
+use zajil_tasks::boxed;
 
 use super::Instances;
-use crate::channel::{errors, ids};
 
 #[derive(Clone, Debug, Default)]
 pub struct Particulars {
@@ -15,6 +16,7 @@ pub struct Particulars {
 }
 
 impl Instances {
+    #[boxed]
     pub async fn particulars(
         &self,
         instance: &Instance,

@@ -9,19 +9,19 @@ use std::time::Duration;
 
 use ractor::{ActorCell, ActorProcessingErr};
 use tokio::runtime::Handle;
+use zajil_actors_records::directory::DirectoryError;
+use zajil_actors_runtime::owned_actors::{
+    ActorKind, AfterEnd, OwnedActors, ShardSupervisor, Started, spawn,
+};
 use zajil_model::id::{BatchId, InstanceId, Shard};
 use zajil_model::instance::{CloseReason, Instance, SessionState};
 use zajil_model::retry::{RestartDecision, restart_wait};
 use zajil_storage::StoreError;
 
-use crate::directory::DirectoryError;
-use crate::instance::actor::handle::{InstanceGuard, InstanceHandle};
-use crate::instance::actor::{InstanceActor, InstanceArgs, InstanceMsg};
-use crate::instance::context::InstanceContext;
-use crate::instance::crash_tracker::SharedCrashTracker;
-use crate::runtime::owned_actors::{
-    ActorKind, AfterEnd, OwnedActors, ShardSupervisor, Started, spawn,
-};
+use crate::actor::handle::{InstanceGuard, InstanceHandle};
+use crate::actor::{InstanceActor, InstanceArgs, InstanceMsg};
+use crate::context::InstanceContext;
+use crate::crash_tracker::SharedCrashTracker;
 
 /// Time limit for killed actors to end. They end at their next await.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -30,11 +30,21 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// failures: about a second.
 const STORE_RETRY_FAILURES: u32 = 5;
 
-pub(crate) type InstanceRegistry = OwnedActors<InstanceKind>;
+#[derive(Clone, Debug)]
+pub(crate) struct InstanceRegistry(OwnedActors<InstanceKind>);
 
-pub(crate) struct InstanceKind(pub(crate) Arc<InstanceContext>);
+struct InstanceKind(Arc<InstanceContext>);
 
 impl InstanceRegistry {
+    pub(crate) fn start(context: &Arc<InstanceContext>) -> Self {
+        let tasks = context.node.tasks.clone();
+        Self(OwnedActors::start(InstanceKind(Arc::clone(context)), tasks))
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.0.count()
+    }
+
     /// Returns a guard that keeps the actor of an instance from stopping. Starts the actor if
     /// necessary.
     pub(crate) fn acquire(&self, instance: &Arc<Instance>) -> InstanceGuard {
@@ -45,20 +55,26 @@ impl InstanceRegistry {
                 return guard;
             }
             // The actor is stopping. Remove its handle, so that the next round creates a new one.
-            self.forget(instance.id, |old| Arc::ptr_eq(&old.handle, &handle));
+            self.0
+                .forget(instance.id, |old| Arc::ptr_eq(&old.handle, &handle));
         }
     }
 
     pub(crate) fn running(&self, instance: InstanceId) -> Option<Arc<InstanceHandle>> {
-        self.read(instance, |running| Arc::clone(&running.handle))
+        self.0.read(instance, |running| Arc::clone(&running.handle))
     }
 
     pub(crate) fn all(&self) -> Vec<Arc<InstanceHandle>> {
-        self.collect(|running| Some(Arc::clone(&running.handle)))
+        self.0.collect(|running| Some(Arc::clone(&running.handle)))
+    }
+
+    /// Returns what `select` finds in the arguments of the running actors.
+    pub(crate) fn collect<T>(&self, select: impl Fn(&Arc<InstanceArgs>) -> Option<T>) -> Vec<T> {
+        self.0.collect(select)
     }
 
     pub(crate) fn of_shard(&self, shard: Shard) -> Vec<Arc<InstanceHandle>> {
-        self.collect(|running| {
+        self.0.collect(|running| {
             let handle = &running.handle;
             (handle.shard() == shard).then(|| Arc::clone(handle))
         })
@@ -71,7 +87,7 @@ impl InstanceRegistry {
         instance: &Arc<Instance>,
         parts: Vec<BatchId>,
     ) -> (Arc<InstanceHandle>, bool) {
-        let now = self.kind().0.node.clock.now();
+        let now = self.0.kind().0.node.clock.now();
         let handle = Arc::new(InstanceHandle::new(instance.id, instance.account, now));
         let start = InstanceArgs {
             handle: Arc::clone(&handle),
@@ -79,7 +95,7 @@ impl InstanceRegistry {
             parts: Some(parts),
             crashes: SharedCrashTracker::default(),
         };
-        match self.open(instance.id, start) {
+        match self.0.open(instance.id, start) {
             Some((running, started)) => (Arc::clone(&running.handle), started),
             // The node is stopping. Messages that are accepted now stay in the log until the
             // instance starts again.
@@ -89,20 +105,20 @@ impl InstanceRegistry {
 
     /// Restarts a quarantined instance at the request of an operator.
     pub(crate) fn retry_quarantined(&self, instance: InstanceId) {
-        if let Some(running) = self.read(instance, Arc::clone) {
+        if let Some(running) = self.0.read(instance, Arc::clone) {
             running.crashes.lock().restarts.clear();
             let start = for_restart(&running);
-            self.restart(instance, running, Duration::ZERO, start);
+            self.0.restart(instance, running, Duration::ZERO, start);
         }
     }
 
     /// Stops all instances of a shard, and waits until they have ended.
     pub(crate) async fn close_shard(&self, shard: Shard) {
-        self.end_shard(shard, Some(CLOSE_TIMEOUT)).await;
+        self.0.end_shard(shard, Some(CLOSE_TIMEOUT)).await;
     }
 
     pub(crate) async fn stop(&self) {
-        self.end_all(Some(CLOSE_TIMEOUT)).await;
+        self.0.end_all(Some(CLOSE_TIMEOUT)).await;
     }
 }
 

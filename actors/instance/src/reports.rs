@@ -5,33 +5,35 @@ use std::sync::Arc;
 
 use tokio::sync::oneshot;
 use tokio::time::timeout;
+use zajil_actors_records::identity::recent::RecentLinks;
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::shard_router::CONFIRM_TIMEOUT;
 use zajil_model::instance::Instance;
 use zajil_model::problem;
 use zajil_model::time::Mono;
+use zajil_tasks::boxed;
 use zajil_transport::TransportEvent;
 
 use super::Instances;
 use super::actor::pending_reports::Report;
 use super::statuses::plain_statuses;
-use crate::identity::recent::RecentLinks;
-use crate::runtime::EngineError;
-use crate::runtime::shard_router::CONFIRM_TIMEOUT;
 
 impl Instances {
     /// Counts opt-outs for the batches that pause at a share of them.
-    pub(crate) fn count_opt_outs(&self, instance: &Instance, people: usize) {
+    pub fn count_opt_outs(&self, instance: &Instance, people: usize) {
         if people > 0 {
             let totals = self.context.totals.of(instance.id);
             totals.add_opt_outs(people as u64);
         }
     }
 
-    pub(crate) fn recent_links(&self) -> &RecentLinks {
+    pub fn recent_links(&self) -> &RecentLinks {
         &self.context.recent_links
     }
 
     /// Returns when the outcomes that events report are durable.
-    pub(crate) async fn report(
+    #[boxed]
+    pub async fn report(
         &self,
         instance: &Arc<Instance>,
         events: Vec<TransportEvent>,

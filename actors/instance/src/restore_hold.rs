@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::rows::{Kept, Personal, RowGroup, TypedTable, encode};
 use zajil_model::id::Shard;
 use zajil_model::lifecycle::Outcome;
 use zajil_model::restore::{OUTCOMES_SOURCE, RestoreHold};
@@ -11,11 +13,10 @@ use zajil_storage::transfer::{
     backup_time_row_key, held_row_key, imported_at_row_key, time_of_mark, unfinished_row_key,
 };
 use zajil_storage::{RowKey, RowStore, RowWrite, StoreError, Table};
+use zajil_tasks::boxed;
 
-use crate::instance::Instances;
-use crate::instance::actor::InstanceMsg;
-use crate::rows::{Kept, Personal, RowGroup, TypedTable, encode};
-use crate::runtime::EngineError;
+use crate::Instances;
+use crate::actor::InstanceMsg;
 
 async fn read_time(store: &dyn RowStore, mark: RowKey) -> Result<Option<Timestamp>, StoreError> {
     let row = store.row(&mark).await?;
@@ -23,12 +24,14 @@ async fn read_time(store: &dyn RowStore, mark: RowKey) -> Result<Option<Timestam
 }
 
 /// Whether an import into the store was interrupted.
-pub(crate) async fn is_unfinished(store: &dyn RowStore) -> Result<bool, StoreError> {
+#[boxed]
+pub async fn is_unfinished(store: &dyn RowStore) -> Result<bool, StoreError> {
     Ok(store.row(&unfinished_row_key()).await?.is_some())
 }
 
 /// Returns the hold of a store, as it is before any carry-over.
-pub(crate) async fn read(store: &dyn RowStore) -> Result<Option<RestoreHold>, StoreError> {
+#[boxed]
+pub async fn read(store: &dyn RowStore) -> Result<Option<RestoreHold>, StoreError> {
     let Some(restored_at) = read_time(store, held_row_key()).await? else {
         return Ok(None);
     };
@@ -44,7 +47,7 @@ pub(crate) async fn read(store: &dyn RowStore) -> Result<Option<RestoreHold>, St
 type Sources = BTreeMap<String, bool>;
 
 /// Has the start of the hold, because a backup may contain the row of an earlier restore.
-pub(crate) const CARRIED_OVER: TypedTable<(), (), (Option<Timestamp>, Sources)> = TypedTable::new(
+pub const CARRIED_OVER: TypedTable<(), (), (Option<Timestamp>, Sources)> = TypedTable::new(
     Table::Meta,
     "sources of a carry-over",
     Kept::Forever("one row says that a step was done"),
@@ -54,7 +57,7 @@ pub(crate) const CARRIED_OVER: TypedTable<(), (), (Option<Timestamp>, Sources)> 
 
 /// The outcomes since the restore. A channel repeats the receipts of the outage as soon as the node
 /// runs, and the log ignores those whose messages only the carry-over brings.
-pub(crate) const REPORTS: TypedTable<(), (Shard, Vec<u8>), Outcome> = TypedTable::new(
+pub const REPORTS: TypedTable<(), (Shard, Vec<u8>), Outcome> = TypedTable::new(
     Table::Checkpoints,
     "outcome during a restore",
     Kept::Until("the restore is released"),
@@ -74,6 +77,7 @@ pub(super) fn report_row(outcome: &Outcome) -> RowGroup {
 
 impl Instances {
     /// Returns the sources of a carry-over that were read during this hold.
+    #[boxed]
     pub async fn carried_over(&self) -> Result<Sources, StoreError> {
         let store = self.node.store.as_ref();
         let held = read_time(store, held_row_key()).await?;
@@ -82,6 +86,7 @@ impl Instances {
     }
 
     /// Notes that the reading of a source has begun or ended.
+    #[boxed]
     pub async fn note_carry_over(&self, source: &str, is_complete: bool) -> Result<(), StoreError> {
         let (store, mut sources) = (self.node.store.as_ref(), self.carried_over().await?);
         sources.insert(source.to_owned(), is_complete);
@@ -89,6 +94,7 @@ impl Instances {
         CARRIED_OVER.row((), ()).set(store, &(held, sources)).await
     }
 
+    #[boxed]
     pub async fn restore_hold(&self) -> Result<Option<RestoreHold>, StoreError> {
         if !self.node.is_sending_held() {
             return Ok(None);
@@ -101,13 +107,14 @@ impl Instances {
         }))
     }
 
-    pub(crate) async fn end_hold(&self) -> Result<(), EngineError> {
+    #[boxed]
+    pub async fn end_hold(&self) -> Result<(), EngineError> {
         let marks = [backup_time_row_key(), held_row_key()].map(RowWrite::delete);
         self.node.store.write(marks.into()).await?;
         self.resume_sending().await
     }
 
-    pub(crate) fn owns_every_shard(&self) -> bool {
+    pub fn owns_every_shard(&self) -> bool {
         Shard::all().all(|shard| self.node.ownership.owns(shard))
     }
 
@@ -120,7 +127,8 @@ impl Instances {
     }
 
     /// Resumes sending if another node ended the hold.
-    pub(crate) async fn check_hold(&self) {
+    #[boxed]
+    pub async fn check_hold(&self) {
         if !self.node.is_sending_held() {
             return;
         }

@@ -2,36 +2,32 @@
 
 use std::collections::BTreeSet;
 
+use zajil_actors_runtime::EngineError;
 use zajil_model::id::{BatchId, InstanceId, MessageId};
 use zajil_model::lifecycle::{MessageEvent, Outcome, Status};
 use zajil_storage::{Entry, ListFilter, ListRequest, MessageQueries, MessageRecord, StoreError};
+use zajil_tasks::boxed;
 
-use crate::instance::Instances;
-use crate::instance::actor::purge::PURGED;
-use crate::runtime::EngineError;
+use crate::Instances;
+use crate::actor::purge::PURGED;
 
 /// Messages that are read at once, and that one append settles.
 const PAGE: usize = 1_000;
 
 /// The lists of unsettled messages that are still to be read. The last comes first.
 #[derive(Debug)]
-pub(crate) struct Unsettled(Vec<ListRequest>);
+pub struct Unsettled(Vec<ListRequest>);
 
 impl Unsettled {
     /// Messages move on from `scheduled` to `processing`, so none escapes in this order.
-    pub(crate) const STATUSES: [Status; 3] =
-        [Status::Processing, Status::Pending, Status::Scheduled];
+    pub const STATUSES: [Status; 3] = [Status::Processing, Status::Pending, Status::Scheduled];
 
-    pub(crate) fn of(instance: InstanceId, batch: Option<BatchId>) -> Self {
+    pub fn of(instance: InstanceId, batch: Option<BatchId>) -> Self {
         let list = |status| Self::list(instance, batch, status);
         Self(Self::STATUSES.map(list).into())
     }
 
-    pub(crate) fn list(
-        instance: InstanceId,
-        batch: Option<BatchId>,
-        status: Status,
-    ) -> ListRequest {
+    pub fn list(instance: InstanceId, batch: Option<BatchId>, status: Status) -> ListRequest {
         let filter = ListFilter {
             instances: vec![instance],
             status: Some(status),
@@ -41,7 +37,8 @@ impl Unsettled {
         ListRequest::new(filter, None, PAGE)
     }
 
-    pub(crate) async fn next(
+    #[boxed]
+    pub async fn next(
         &mut self,
         queries: &dyn MessageQueries,
     ) -> Result<Option<Vec<MessageRecord>>, StoreError> {
@@ -75,7 +72,8 @@ impl Instances {
 
     /// Settles the messages that must not wait after a carry-over: those of an instance that either
     /// store has purged or deleted, and those below the oldest id that the old store has kept.
-    pub(crate) async fn settle_carried(
+    #[boxed]
+    pub async fn settle_carried(
         &self,
         instance: InstanceId,
         kept_from: Option<MessageId>,
@@ -126,7 +124,7 @@ impl Instances {
     }
 
     /// Stores the final events that `end` chooses for messages of one instance, and counts them.
-    pub(crate) async fn settle(
+    pub async fn settle(
         &self,
         instance: InstanceId,
         records: &[MessageRecord],
@@ -147,11 +145,8 @@ impl Instances {
         Ok(settled)
     }
 
-    pub(crate) async fn append(
-        &self,
-        instance: InstanceId,
-        entry: Entry,
-    ) -> Result<(), EngineError> {
+    #[boxed]
+    pub async fn append(&self, instance: InstanceId, entry: Entry) -> Result<(), EngineError> {
         let epoch = self.node.open_epoch(instance.shard()).await?;
         self.node.append(instance.shard(), epoch, vec![entry]).await
     }

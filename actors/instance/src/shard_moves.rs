@@ -4,15 +4,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::oneshot;
+use zajil_actors_runtime::retry::wait_until;
 use zajil_cluster::Handover;
 use zajil_model::id::{Epoch, Shard};
-use zajil_tasks::join_all;
+use zajil_tasks::{boxed, join_all};
 
 use super::Instances;
 use super::actor::InstanceMsg;
 use super::actor::handle::InstanceHandle;
 use super::actor::handover::InstanceHandover;
-use crate::runtime::retry::wait_until;
 
 /// Time limit for messages that are being accepted when their shard leaves this node. The outcome
 /// of slower requests is reported as unknown.
@@ -28,12 +28,14 @@ const CLOSE_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 impl Instances {
     /// Waits until the instances of a shard have no message in flight.
-    pub(crate) async fn stop_sending(&self, shard: Shard) {
+    #[boxed]
+    pub async fn stop_sending(&self, shard: Shard) {
         join_all(self.call_instances(shard, InstanceMsg::StopSending)).await;
     }
 
     /// Lets the instances of a shard finish their work. Returns their state for the next owner.
-    pub(crate) async fn hand_over(&self, shard: Shard) -> Vec<InstanceHandover> {
+    #[boxed]
+    pub async fn hand_over(&self, shard: Shard) -> Vec<InstanceHandover> {
         self.wait_guards_released(shard).await;
         let handed = self.collect_handovers(shard).await;
         self.drain_shard(shard).await;
@@ -45,13 +47,14 @@ impl Instances {
     }
 
     /// Ends the actors of a shard at once.
-    pub(crate) async fn close_shard(&self, shard: Shard) {
+    #[boxed]
+    pub async fn close_shard(&self, shard: Shard) {
         self.registry.close_shard(shard).await;
         self.context.faults.forget_shard(shard);
     }
 
     /// Drops the state that the former owner of a shard handed over, and that of its devices.
-    pub(crate) fn forget_handover(&self, shard: Shard) {
+    pub fn forget_handover(&self, shard: Shard) {
         self.context.handovers.forget(shard);
         self.context.devices.forget_shard(shard);
     }
@@ -119,7 +122,7 @@ impl Instances {
 
     /// Stores the handover state of the former owner for the actors of this epoch. Reads their
     /// instances in the background, while the store opens the shard.
-    pub(crate) fn receive_handover(&self, epoch: Epoch, handover: &Handover) {
+    pub fn receive_handover(&self, epoch: Epoch, handover: &Handover) {
         if handover.released.next() != epoch || handover.state.is_empty() {
             return;
         }

@@ -15,6 +15,7 @@ use zajil_model::id::{InstanceId, MessageId, Shard};
 use zajil_model::lifecycle::{MessageEvent, Outcome};
 use zajil_model::results::MessageResult;
 use zajil_model::time::{Mono, Timestamp};
+use zajil_tasks::boxed;
 use zajil_transport::{PlainStatus, StatusKind, TransportEvent};
 
 use super::Instances;
@@ -30,7 +31,7 @@ pub(super) use groups::StatusGroups;
 
 /// Statuses that are on their way to the log. A handover of their shard waits for them.
 #[derive(Debug)]
-pub(crate) struct PendingStatuses {
+pub struct PendingStatuses {
     guard: InstanceGuard,
     /// `None` if the statuses only repeat what is durable. That is true for `sent`, which Meta has
     /// already said in its response to the message.
@@ -39,7 +40,7 @@ pub(crate) struct PendingStatuses {
 }
 
 impl PendingStatuses {
-    pub(crate) fn instance(&self) -> InstanceId {
+    pub fn instance(&self) -> InstanceId {
         self.guard.instance()
     }
 }
@@ -47,7 +48,7 @@ impl PendingStatuses {
 impl Instances {
     /// Adds statuses of an instance to the open group of its log. Returns `None`, and changes
     /// nothing, if the actor has to process any of them, or if another node owns the instance.
-    pub(crate) fn add_statuses(
+    pub fn add_statuses(
         &self,
         instance: InstanceId,
         statuses: &[PlainStatus],
@@ -96,7 +97,8 @@ impl Instances {
     }
 
     /// Returns whether the statuses are durable, so that every later owner finds them.
-    pub(crate) async fn await_statuses(&self, pending: PendingStatuses) -> bool {
+    #[boxed]
+    pub async fn await_statuses(&self, pending: PendingStatuses) -> bool {
         let Some(group) = &pending.group else {
             return true;
         };

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use zajil_actors_runtime::EngineError;
 use zajil_model::channel_template::{
     ChannelTemplate, MovedToMarketing, TemplateChanges, TemplateStatus,
 };
@@ -11,13 +12,12 @@ use zajil_transport::{SessionEvent, TransportEvent};
 
 use super::Instances;
 use super::actor::InstanceMsg;
-use crate::runtime::EngineError;
 
 impl Instances {
     /// Holds the templates that the channel has stopped, and ends the holds of approved ones. `moved`
     /// must be stored before, because an actor that starts later reads it. Does nothing if another
     /// node owns the instance.
-    pub(crate) async fn on_templates(
+    pub async fn on_templates(
         &self,
         instance: &Arc<Instance>,
         current: &[ChannelTemplate],

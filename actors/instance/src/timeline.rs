@@ -8,14 +8,14 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::barrier::Confirmations;
 use zajil_model::id::AccountId;
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::time::Timestamp;
-use zajil_tasks::join_all;
+use zajil_tasks::{boxed, join_all};
 
 use super::Instances;
-use crate::runtime::shard_router::owner_request;
 
 /// An hour shows a campaign. Longer periods belong to the metrics.
 const MINUTES: i64 = 60;
@@ -54,6 +54,7 @@ owner_request!(
 
 impl Instances {
     /// Adds up the counts of all live nodes.
+    #[boxed]
     pub async fn timeline(&self, account: AccountId) -> Timeline {
         let (request, mut parts) = (
             GetTimeline(account),

@@ -13,7 +13,7 @@ use zajil_model::instance::{Instance, SessionState};
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::pace::CapUsage;
 
-use crate::instance::InstanceFigures;
+use crate::InstanceFigures;
 
 /// Totals of every instance that ran on this node: about 250 bytes for each.
 #[derive(Debug, Default)]
@@ -32,12 +32,12 @@ pub struct InstanceTotals {
 
 impl TotalsByInstance {
     /// Returns the totals of an instance. They begin at 0.
-    pub(crate) fn of(&self, instance: InstanceId) -> Arc<InstanceTotals> {
+    pub fn of(&self, instance: InstanceId) -> Arc<InstanceTotals> {
         Arc::clone(self.0.lock().entry(instance).or_default())
     }
 
     /// Returns the totals of all instances, in the order of their ids.
-    pub(crate) fn all(&self) -> Vec<(InstanceId, Arc<InstanceTotals>)> {
+    pub fn all(&self) -> Vec<(InstanceId, Arc<InstanceTotals>)> {
         let mut all: Vec<_> = {
             let totals = self.0.lock();
             let each = totals.iter();
@@ -55,7 +55,7 @@ impl TotalsByInstance {
     }
 
     /// Applies changed settings to the last figures of an instance that has no actor.
-    pub(crate) fn on_changed(&self, instance: &Instance, session: SessionState) {
+    pub fn on_changed(&self, instance: &Instance, session: SessionState) {
         let Some(totals) = self.0.lock().get(&instance.id).cloned() else {
             return;
         };
@@ -70,13 +70,13 @@ impl TotalsByInstance {
     }
 
     /// Removes a deleted instance.
-    pub(crate) fn forget(&self, instance: InstanceId) {
+    pub fn forget(&self, instance: InstanceId) {
         drop(self.0.lock().remove(&instance));
     }
 }
 
 impl InstanceTotals {
-    pub(crate) fn count(&self, event: &MessageEvent) {
+    pub fn count(&self, event: &MessageEvent) {
         let total = match event {
             MessageEvent::Acked | MessageEvent::HeldBack => &self.sent,
             MessageEvent::Failed(failure) if failure.reason.is_skip() => return,
@@ -109,7 +109,7 @@ impl InstanceTotals {
         self.opt_outs.fetch_add(people, Ordering::Relaxed);
     }
 
-    pub(crate) fn opt_outs(&self) -> u64 {
+    pub fn opt_outs(&self) -> u64 {
         self.opt_outs.load(Ordering::Relaxed)
     }
 
@@ -122,7 +122,7 @@ impl InstanceTotals {
     }
 
     /// Returns the figures of the last actor when it stopped.
-    pub(crate) fn last(&self) -> Option<InstanceFigures> {
+    pub fn last(&self) -> Option<InstanceFigures> {
         self.last.lock().clone()
     }
 }

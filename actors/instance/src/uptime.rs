@@ -7,16 +7,17 @@
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use zajil_actors_runtime::duties::{DutyError, Round};
+use zajil_actors_runtime::rows::{Kept, Personal, TypedTable, Version};
 use zajil_model::fault::{CallbackNeed, Gap, UPTIME_INTERVAL, Uptime};
 use zajil_model::time::Timestamp;
 use zajil_storage::{StoreError, Table, WriteResult};
+use zajil_tasks::boxed;
 
 use super::Instances;
 use super::context::InstanceContext;
-use crate::rows::{Kept, Personal, TypedTable, Version};
-use crate::runtime::duties::{DutyError, Round};
 
-pub(crate) const UPTIME: TypedTable<(), (), Uptime> = TypedTable::new(
+pub const UPTIME: TypedTable<(), (), Uptime> = TypedTable::new(
     Table::Meta,
     "time at which callbacks were last taken",
     Kept::Forever("a store has one small row"),
@@ -42,12 +43,13 @@ impl KnownUptime {
 
 impl Instances {
     /// Reads the record of the last run. Call this before any instance starts.
-    pub(crate) async fn read_uptime(&self) -> Result<(), StoreError> {
+    #[boxed]
+    pub async fn read_uptime(&self) -> Result<(), StoreError> {
         read(&self.context).await.map(drop)
     }
 
     /// Renews the record until the node stops. Call this when the node is about to take callbacks.
-    pub(crate) fn record_uptime(&self) {
+    pub fn record_uptime(&self) {
         let duties = &self.node.duties;
         duties.every("uptime", UPTIME_INTERVAL, &self.context, renew);
     }
@@ -83,8 +85,9 @@ async fn renew(context: Arc<InstanceContext>) -> Result<Round, DutyError> {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::assert_key;
+
     use super::*;
-    use crate::rows::testing::assert_key;
 
     #[test]
     fn stored_keys_stay_the_same() {

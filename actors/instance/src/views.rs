@@ -1,9 +1,9 @@
 //! What an instance reports about itself: its state, its figures, and why a message waits.
 
-use crate::runtime::shard_router::CarriesProblem;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::shard_router::CarriesProblem;
 use zajil_model::fault::Fault;
 use zajil_model::first_contacts::FirstContactUsage;
 use zajil_model::hold::Hold;

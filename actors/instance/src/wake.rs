@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use rustc_hash::FxHashMap;
+use zajil_actors_runtime::EngineError;
 use zajil_model::id::{BatchId, InstanceId, Shard};
+use zajil_tasks::boxed;
 
 use super::Instances;
-use crate::runtime::EngineError;
 
 /// Delay before another attempt to start the actors of instances that have work.
 const WAKE_AGAIN: Duration = Duration::from_secs(1);
@@ -31,7 +32,8 @@ impl Instances {
     }
 
     /// Starts the instances of one shard, or of all shards, and retries until all have started.
-    pub(crate) async fn wake_patiently(&self, only: Option<Shard>) {
+    #[boxed]
+    pub async fn wake_patiently(&self, only: Option<Shard>) {
         let wake = || async {
             // A shard that is being handed over must not get new actors.
             only.map_or(Ok(()), |shard| self.node.ensure_owned(shard))?;

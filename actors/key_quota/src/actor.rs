@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
+use zajil_actors_runtime::rows::{Kept, Personal, TypedRow, TypedTable, Version};
 use zajil_model::id::KeyId;
 use zajil_model::quota::{QuotaDecision, QuotaReservation, QuotaWindow};
 use zajil_model::time::{Clock, Timestamp};
@@ -18,9 +19,8 @@ use zajil_storage::{RowStore, StoreError, Table, WriteResult};
 use zajil_tasks::Tasks;
 
 use super::{Quota, QuotaError, QuotaOperation, QuotaRequest};
-use crate::rows::{Kept, Personal, TypedRow, TypedTable, Version};
 
-pub(crate) const RESERVATIONS: TypedTable<KeyId, (), QuotaReservation> = TypedTable::new(
+pub const RESERVATIONS: TypedTable<KeyId, (), QuotaReservation> = TypedTable::new(
     Table::Buckets,
     "bucket",
     Kept::Forever("each key has one small row"),
@@ -328,8 +328,9 @@ impl QuotaActorState {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

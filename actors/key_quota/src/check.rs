@@ -4,13 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::oneshot;
+use zajil_actors_records::directory::ApiKey;
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_cluster::ShardLocation;
 use zajil_model::id::KeyId;
+use zajil_tasks::boxed;
 
 use super::actor::QuotaMsg;
 use super::{KeyQuotas, Quota, QuotaError, QuotaOperation, QuotaRequest};
-use crate::directory::ApiKey;
-use crate::runtime::shard_router::owner_request;
 
 /// Maximum wait for the actor. A healthy store needs far less time.
 const TAKE_DEADLINE: Duration = Duration::from_secs(2);
@@ -79,6 +80,7 @@ impl KeyQuotas {
     ///
     /// # Errors
     /// It is unknown whether the quota allows the request.
+    #[boxed]
     pub async fn take(&self, key: &ApiKey) -> Result<Quota, QuotaError> {
         self.check(key, true).await
     }
@@ -87,6 +89,7 @@ impl KeyQuotas {
     ///
     /// # Errors
     /// The state of the quota is unknown.
+    #[boxed]
     pub async fn peek(&self, key: &ApiKey) -> Result<Quota, QuotaError> {
         self.check(key, false).await
     }

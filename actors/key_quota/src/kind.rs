@@ -9,15 +9,15 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use ractor::{ActorCell, ActorProcessingErr};
 use rustc_hash::FxHashMap;
+use zajil_actors_runtime::owned_actors::{
+    ActorKind, AfterEnd, OwnedActors, ShardSupervisor, Started, spawn,
+};
 use zajil_model::id::{KeyId, Shard};
 use zajil_model::retry::restart_wait;
 use zajil_model::time::Mono;
 
 use super::QuotaHandle;
 use super::actor::{QuotaActor, QuotaMsg, QuotaPorts};
-use crate::runtime::owned_actors::{
-    ActorKind, AfterEnd, OwnedActors, ShardSupervisor, Started, spawn,
-};
 
 /// Time without requests after which an actor is stopped.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(120);

@@ -12,20 +12,21 @@ use parking_lot::Mutex;
 use ractor::ActorRef;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
+use zajil_actors_runtime::cache::Cache;
+use zajil_actors_runtime::owned_actors::OwnedActors;
+use zajil_actors_runtime::shard_router::{CarriesProblem, ShardRouter};
 use zajil_model::id::{KeyId, Shard};
 pub use zajil_model::quota::Quota;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_storage::{RowStore, StoreError};
 use zajil_tasks::Tasks;
+use zajil_tasks::boxed;
 
-use crate::runtime::cache::Cache;
-use crate::runtime::owned_actors::OwnedActors;
-use crate::runtime::shard_router::{CarriesProblem, ShardRouter};
 use actor::{QuotaCounter, QuotaMsg};
 use kind::QuotaKind;
 
-pub(crate) mod actor;
-pub(crate) mod check;
+pub mod actor;
+pub mod check;
 mod kind;
 
 /// Maximum number of requests of one key that wait for its actor. Requests wait only while the
@@ -61,7 +62,7 @@ pub enum QuotaError {
 }
 
 #[derive(Clone, derive_more::Debug)]
-#[debug("KeyQuotas(quotas: {})", _0.quotas.len())]
+#[debug("KeyQuotas(quotas: {})", _0.quotas.count())]
 pub struct KeyQuotas(Arc<KeyQuotasInner>);
 
 struct KeyQuotasInner {
@@ -119,13 +120,15 @@ impl KeyQuotas {
     }
 
     /// Stops all actors after they have stored their exact counts.
+    #[boxed]
     pub async fn stop(&self) {
         self.0.quotas.end_all(Some(STOP_TIMEOUT)).await;
     }
 
     /// Stops the actors of a shard that leaves this node, after they have stored their exact
     /// counts.
-    pub(crate) async fn close_shard(&self, shard: Shard) {
+    #[boxed]
+    pub async fn close_shard(&self, shard: Shard) {
         self.0.quotas.end_shard(shard, Some(CLOSE_TIMEOUT)).await;
     }
 

@@ -9,32 +9,32 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+pub use change::Counted;
+use change::{CountPeople, LoadedCount};
+use holdings::Holdings;
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use zajil_actors_records::directory::Directory;
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::context::NodeContext;
+use zajil_actors_runtime::group_queues::{GroupQueues, Request};
+use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
+use zajil_actors_runtime::shard_router::READ_TIMEOUT;
 use zajil_model::first_contacts::{FirstContactUsage, UNLIMITED};
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::Instance;
 use zajil_storage::StoreError;
-
-use crate::directory::Directory;
-use crate::runtime::EngineError;
-use crate::runtime::context::NodeContext;
-use crate::runtime::group_queues::{GroupQueues, Request};
-use crate::runtime::read_cache::{Lifetime, ReadCache};
-use crate::runtime::shard_router::READ_TIMEOUT;
-pub use change::Counted;
-use change::{CountPeople, LoadedCount};
-use holdings::Holdings;
+use zajil_tasks::boxed;
 
 mod blocks;
-pub(crate) mod change;
-pub(crate) mod counted_people;
-pub(crate) mod earlier;
-pub(crate) mod holdings;
-pub(crate) mod journal;
-pub(crate) mod stored;
+pub mod change;
+pub mod counted_people;
+pub mod earlier;
+pub mod holdings;
+pub mod journal;
+pub mod stored;
 
 /// Accounts whose numbers are cached, in up to 120 kB each. Only a new count needs them.
 const CACHED_ACCOUNTS: usize = 64;
@@ -55,14 +55,14 @@ pub struct DailyLimits {
 /// The numbers of an account that have the same business account at their channel. Those of other
 /// accounts do not belong to it, because anybody can enter the id of a business account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct Business {
+pub struct Business {
     account: AccountId,
     key: u64,
 }
 
 impl Business {
     /// A number that names no business account is one by itself.
-    pub(crate) fn of(directory: &Directory, instance: &Instance) -> Self {
+    pub fn of(directory: &Directory, instance: &Instance) -> Self {
         let id = directory.channels().business_of(instance);
         let key = id.map_or(instance.id.get(), |id| {
             let digest = Sha256::digest(id.as_bytes());
@@ -76,7 +76,7 @@ impl Business {
 }
 
 impl DailyLimits {
-    pub(crate) fn new(node: Arc<NodeContext>, directory: Directory) -> Self {
+    pub fn new(node: Arc<NodeContext>, directory: Directory) -> Self {
         Self {
             numbers: Arc::new(ReadCache::new(
                 CACHED_ACCOUNTS,
@@ -94,6 +94,7 @@ impl DailyLimits {
 
     /// Returns the count of an instance's business. `None` if it has no known limit, or its owner
     /// does not say in time.
+    #[boxed]
     pub async fn usage(&self, instance: &Instance) -> Option<FirstContactUsage> {
         let counted = self.send(CountPeople::of(Business::of(&self.directory, instance)));
         // The caller itself has to respond within `READ_TIMEOUT`.
@@ -122,7 +123,8 @@ impl DailyLimits {
         Ok(businesses.into_values().collect())
     }
 
-    pub(crate) async fn send(&self, request: CountPeople) -> Result<Counted, EngineError> {
+    #[boxed]
+    pub async fn send(&self, request: CountPeople) -> Result<Counted, EngineError> {
         let shard = request.business.account.shard();
         self.node.shard_router.execute(shard, request, self).await?
     }

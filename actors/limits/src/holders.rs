@@ -12,22 +12,22 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rustc_hash::FxHashMap;
+use zajil_actors_records::batch_parts::StoredBatches;
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::context::NodeContext;
+use zajil_actors_runtime::group_queues::{GroupQueues, Request};
+use zajil_actors_runtime::rows::{
+    Age, ExpiringTable, FromBytes, KnownPeriods, Personal, RowGroup, ToBytes, read_all,
+};
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::batch::attempts::{Standing, hold_row};
 use zajil_model::id::{MessageId, Shard};
 use zajil_model::time::Day;
 use zajil_storage::{Entry, StoreError, Table};
-
-use crate::batch::port::StoredBatches;
-use crate::rows::{
-    Age, ExpiringTable, FromBytes, KnownPeriods, Personal, RowGroup, ToBytes, read_all,
-};
-use crate::runtime::EngineError;
-use crate::runtime::context::NodeContext;
-use crate::runtime::group_queues::{GroupQueues, Request};
-use crate::runtime::shard_router::owner_request;
+use zajil_tasks::boxed;
 
 /// The copies that were allowed to be sent, by their original. The rows have only ids of messages.
-pub(crate) const HOLDERS: ExpiringTable<MessageId, CopyIds> =
+pub const HOLDERS: ExpiringTable<MessageId, CopyIds> =
     ExpiringTable::new(Table::People, "holders", 30, Age::Retention, Personal::No);
 
 /// Time by which a row outlives the retention of its original. The original can be copied for up to
@@ -50,7 +50,7 @@ pub struct Holders {
 
 /// The message ids of the copies of one original row, oldest first.
 #[derive(Debug, Default)]
-pub(crate) struct CopyIds(Vec<MessageId>);
+pub struct CopyIds(Vec<MessageId>);
 
 owner_request!(
     /// Asks the owner of a shard whether copies of its messages may be sent.
@@ -75,7 +75,7 @@ owner_request!(
 );
 
 impl Holders {
-    pub(crate) fn new(node: Arc<NodeContext>, batches: Arc<dyn StoredBatches>) -> Self {
+    pub fn new(node: Arc<NodeContext>, batches: Arc<dyn StoredBatches>) -> Self {
         Self {
             node,
             batches,
@@ -85,7 +85,8 @@ impl Holders {
     }
 
     /// Returns for each copy whether it may be sent. A copy comes with the original that it names.
-    pub(crate) async fn take(
+    #[boxed]
+    pub async fn take(
         &self,
         copies: &[(MessageId, Option<MessageId>)],
     ) -> Result<Vec<bool>, EngineError> {
@@ -195,8 +196,9 @@ impl FromBytes for CopyIds {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, THREE, TWO, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -6,25 +6,26 @@
 
 use std::sync::Arc;
 
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::cache::Cache;
+use zajil_actors_runtime::context::NodeContext;
+use zajil_actors_runtime::group_queues::{GroupQueues, Request};
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::marketing_cap::{Candidate, MarketingCap};
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
-use crate::runtime::EngineError;
-use crate::runtime::cache::Cache;
-use crate::runtime::context::NodeContext;
-use crate::runtime::group_queues::{GroupQueues, Request};
 use earlier::{Change, EarlierPlaces};
 use people::{People, Person};
 use setting::KnownCaps;
 use take::TakePlaces;
 
-pub(crate) mod earlier;
+pub mod earlier;
 mod people;
-pub(crate) mod places;
-pub(crate) mod setting;
+pub mod places;
+pub mod setting;
 mod take;
 
 #[derive(Clone, Debug)]
@@ -54,7 +55,7 @@ pub struct Ticket {
 type Claim = (Person, Candidate);
 
 impl MarketingCaps {
-    pub(crate) fn new(node: Arc<NodeContext>) -> Self {
+    pub fn new(node: Arc<NodeContext>) -> Self {
         Self {
             people: Arc::new(People::new(&node)),
             earlier: Arc::new(EarlierPlaces::new(&node)),
@@ -78,6 +79,7 @@ impl MarketingCaps {
     }
 
     /// Returns for each message whether it has a place. A message that asks again keeps its own.
+    #[boxed]
     pub async fn take(
         &self,
         account: AccountId,
@@ -94,7 +96,8 @@ impl MarketingCaps {
     }
 
     /// Frees the places of messages, unless they have since been taken for a later time.
-    pub(crate) async fn give_back(
+    #[boxed]
+    pub async fn give_back(
         &self,
         account: AccountId,
         tickets: &[Ticket],
@@ -111,6 +114,7 @@ impl MarketingCaps {
     }
 
     /// Returns for each recipient whether the places that are taken now fill their cap at a time.
+    #[boxed]
     pub async fn are_reached(
         &self,
         account: AccountId,

@@ -11,22 +11,23 @@ use std::fmt;
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use zajil_actors_records::feed::Feed;
+use zajil_actors_records::identity::Identity;
+use zajil_actors_runtime::context::NodeContext;
+use zajil_actors_runtime::duties::Driver;
+use zajil_actors_runtime::{Barrier, EngineError};
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::suppression::{OptOutRequest, OptOutScope, Wish};
+use zajil_tasks::boxed;
 
-use crate::feed::Feed;
-use crate::identity::Identity;
-use crate::runtime::context::NodeContext;
-use crate::runtime::duties::Driver;
-use crate::runtime::{Barrier, EngineError};
 use announcer::{Announcement, Announcer};
 
 mod announcer;
-pub(crate) mod apply;
+pub mod apply;
 mod by_recipient;
 mod declared_later;
-pub(crate) mod earlier;
+pub mod earlier;
 mod early;
 mod follow;
 mod list;
@@ -35,7 +36,7 @@ mod missing_texts;
 mod pending;
 mod possible;
 mod record;
-pub(crate) mod requests;
+pub mod requests;
 mod set;
 mod unconfirmed;
 mod without_erased;
@@ -44,11 +45,11 @@ pub use list::{OptOutList, OptOutPage};
 pub use possible::PossibleOptOut;
 pub use record::Suppression;
 pub use set::SuppressionSet;
-pub(crate) use without_erased::WithoutErased;
+pub use without_erased::WithoutErased;
 
 /// The running instances of this node.
 #[async_trait]
-pub(crate) trait Senders: Send + Sync + fmt::Debug {
+pub trait Senders: Send + Sync + fmt::Debug {
     /// Waits until each instance of an account has submitted or dropped the messages that it had
     /// checked before. Returns the names of those that have not confirmed this in time.
     async fn confirm(&self, account: AccountId) -> Vec<String>;
@@ -71,7 +72,7 @@ pub enum Lifted {
 pub struct OptOuts {
     node: Arc<NodeContext>,
     list: OptOutList,
-    pub(crate) identity: Identity,
+    pub identity: Identity,
     senders: Arc<dyn Senders>,
     announcer: Arc<Announcer>,
     driver: Arc<Driver>,
@@ -79,7 +80,7 @@ pub struct OptOuts {
 }
 
 impl OptOuts {
-    pub(crate) fn new(
+    pub fn new(
         node: Arc<NodeContext>,
         list: OptOutList,
         senders: Arc<dyn Senders>,
@@ -105,6 +106,7 @@ impl OptOuts {
     ///
     /// # Errors
     /// The opt-out could not be stored.
+    #[boxed]
     pub async fn suppress(
         &self,
         account: AccountId,
@@ -129,6 +131,7 @@ impl OptOuts {
     ///
     /// # Errors
     /// The opt-outs could not be stored.
+    #[boxed]
     pub async fn suppress_many(
         &self,
         account: AccountId,
@@ -150,6 +153,7 @@ impl OptOuts {
     }
 
     /// Returns the recipients whom [`Self::suppress_many`] would enter, each in one notation.
+    #[boxed]
     pub async fn not_entered(
         &self,
         account: AccountId,
@@ -168,6 +172,7 @@ impl OptOuts {
     ///
     /// # Errors
     /// The change could not be stored.
+    #[boxed]
     pub async fn unsuppress(
         &self,
         account: AccountId,
@@ -201,7 +206,8 @@ impl OptOuts {
 
     /// Stores requests and what follows from them for linked addresses, and waits until all nodes
     /// have applied them. Continues if the caller disconnects.
-    pub(crate) async fn enter(
+    #[boxed]
+    pub async fn enter(
         &self,
         account: AccountId,
         mut new: Vec<OptOutRequest>,

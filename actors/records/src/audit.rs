@@ -12,16 +12,17 @@ use std::time::Duration;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::context::NodeContext;
+use zajil_actors_runtime::rows::{
+    Age, Export, Kept, OnErasure, Personal, Scan, Sweep, Sweeper, Swept, TypedTable,
+};
 use zajil_model::id::AccountId;
 use zajil_model::problem;
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowWrite, StoreError, Table};
+use zajil_tasks::boxed;
 
 use crate::directory::DirectoryError;
-use crate::rows::{
-    Age, Export, Kept, OnErasure, Personal, Scan, Sweep, Sweeper, Swept, TypedTable,
-};
-use crate::runtime::context::NodeContext;
 
 mod filter;
 mod unconfirmed;
@@ -47,7 +48,7 @@ const HOUR_MICROS: u64 = 3_600_000_000;
 type Position = (u64, u64);
 
 /// By the number of their hour, counted from 1970.
-pub(crate) const LINES: TypedTable<(AccountId, u64), Position, AuditLine> = TypedTable::new(
+pub const LINES: TypedTable<(AccountId, u64), Position, AuditLine> = TypedTable::new(
     Table::Audit,
     "audit line",
     Kept::For(Age::Fixed(KEPT), Sweeper::EachAccount(delete_old_hours)),
@@ -58,7 +59,7 @@ pub(crate) const LINES: TypedTable<(AccountId, u64), Position, AuditLine> = Type
 )
 .prefixed("lines");
 
-pub(crate) const HOURS: TypedTable<AccountId, u64, ()> = TypedTable::plain(
+pub const HOURS: TypedTable<AccountId, u64, ()> = TypedTable::plain(
     Table::Audit,
     "hour of audit lines",
     Kept::With(&LINES.declaration),
@@ -67,7 +68,7 @@ pub(crate) const HOURS: TypedTable<AccountId, u64, ()> = TypedTable::plain(
 .prefixed("hours");
 
 /// Lines that versions 0.1 and 0.2 wrote.
-pub(crate) const EARLIER_LINES: TypedTable<AccountId, Position, AuditLine> = TypedTable::new(
+pub const EARLIER_LINES: TypedTable<AccountId, Position, AuditLine> = TypedTable::new(
     Table::Audit,
     "audit line",
     Kept::Forever("the partition no longer grows"),
@@ -108,7 +109,7 @@ pub struct AuditLog {
 }
 
 impl AuditLog {
-    pub(crate) fn new(node: Arc<NodeContext>) -> Self {
+    pub fn new(node: Arc<NodeContext>) -> Self {
         Self {
             node,
             written: Arc::default(),
@@ -120,6 +121,7 @@ impl AuditLog {
     ///
     /// # Errors
     /// The store failed. The line may be stored all the same.
+    #[boxed]
     pub async fn append(&self, account: AccountId, line: &AuditLine) -> Result<(), StoreError> {
         self.conclude(account, None, std::slice::from_ref(line))
             .await
@@ -140,6 +142,7 @@ impl AuditLog {
     ///
     /// # Errors
     /// `Field` if the cursor is invalid.
+    #[boxed]
     pub async fn page(
         &self,
         account: AccountId,
@@ -287,8 +290,9 @@ fn read_cursor(text: &str) -> Result<Position, DirectoryError> {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, THREE, TWO, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -4,7 +4,6 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use zajil_storage::StoreError;
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 use zajil_model::batch::hours::{LocalHours, SendingHours};
@@ -21,6 +20,7 @@ use zajil_model::refusal::{ChannelError, Failure, Reason};
 use zajil_model::time::Timestamp;
 use zajil_model::wait::WaitStatus;
 use zajil_model::zone::Zone;
+use zajil_storage::StoreError;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -71,7 +71,7 @@ pub struct PartRules {
 
 impl PartState {
     /// Returns the sending hours of a zone, once the batch has started.
-    pub(crate) fn hours_in(&self, zone: Option<Zone>) -> Option<LocalHours> {
+    pub fn hours_in(&self, zone: Option<Zone>) -> Option<LocalHours> {
         Some(LocalHours::new(
             self.rules.hours.as_ref()?,
             zone,
@@ -100,7 +100,7 @@ pub struct PartContent {
 }
 
 impl PartContent {
-    pub(crate) fn held(&self) -> HeldContent<'_> {
+    pub fn held(&self) -> HeldContent<'_> {
         let template = self.template.as_ref();
         HeldContent {
             template: template.map(|(name, language)| (&**name, &**language)),
@@ -140,7 +140,7 @@ pub struct PartOutlook {
 
 impl PartOutlook {
     /// Returns what the settings alone tell.
-    pub(crate) fn of_settings(instance: &Instance) -> Self {
+    pub fn of_settings(instance: &Instance) -> Self {
         Self {
             rate: instance.pace.rate_per_second(),
             ..Self::default()

@@ -15,9 +15,9 @@ use zajil_model::refusal::Failure;
 use zajil_transport::secrets::{KeyId, SecretKeys};
 use zajil_transport::{CallbackRoute, Secrets, SecretsError, TransportFactory};
 
-pub(crate) mod earlier;
-pub(crate) mod errors;
-pub(crate) mod ids;
+pub mod earlier;
+pub mod errors;
+pub mod ids;
 
 #[derive(Clone, derive_more::Debug, Default)]
 #[debug("Channels({:?})", _0.factories.keys())]
@@ -44,7 +44,7 @@ impl Channels {
     }
 
     /// Whether missing callbacks have this meaning on any channel.
-    pub(crate) fn have_need(&self, need: CallbackNeed) -> bool {
+    pub fn have_need(&self, need: CallbackNeed) -> bool {
         let mut channels = self.0.factories.values();
         channels.any(|channel| channel.callback_need() == need)
     }
@@ -77,7 +77,7 @@ impl Channels {
     ///
     /// # Errors
     /// The node does not have the key, or the stored secrets are damaged.
-    pub(crate) fn open(&self, owner: u64, sealed: &SealedSecrets) -> Result<Secrets, SecretsError> {
+    pub fn open(&self, owner: u64, sealed: &SealedSecrets) -> Result<Secrets, SecretsError> {
         self.0.keys.open(owner, sealed)
     }
 
@@ -94,11 +94,7 @@ impl Channels {
     }
 
     /// Encrypts one text for an instance. The result is text, too.
-    pub(crate) fn seal_text(
-        &self,
-        owner: InstanceId,
-        text: &str,
-    ) -> Result<Box<str>, SecretsError> {
+    pub fn seal_text(&self, owner: InstanceId, text: &str) -> Result<Box<str>, SecretsError> {
         let mut secrets = Secrets::default();
         secrets.set("", text);
         Ok(STANDARD
@@ -106,11 +102,7 @@ impl Channels {
             .into())
     }
 
-    pub(crate) fn open_text(
-        &self,
-        owner: InstanceId,
-        sealed: &str,
-    ) -> Result<String, SecretsError> {
+    pub fn open_text(&self, owner: InstanceId, sealed: &str) -> Result<String, SecretsError> {
         let sealed = STANDARD.decode(sealed).map_err(|_| SecretsError::Damaged)?;
         let secrets = self.open(owner.get(), &SealedSecrets::new(sealed))?;
         secrets
@@ -133,13 +125,13 @@ impl Channels {
         self.get(instance.transport)?.number(&instance.settings)
     }
 
-    pub(crate) fn business_of(&self, instance: &Instance) -> Option<Box<str>> {
+    pub fn business_of(&self, instance: &Instance) -> Option<Box<str>> {
         self.get(instance.transport)?.business(&instance.settings)
     }
 
     /// Returns the ids by which callback events are assigned to the instance. `None` if the channel
     /// has no callbacks.
-    pub(crate) fn route_of(&self, instance: &Instance) -> Option<CallbackRoute> {
+    pub fn route_of(&self, instance: &Instance) -> Option<CallbackRoute> {
         let factory = self.get(instance.transport)?;
         factory.callback_route(&instance.settings)
     }

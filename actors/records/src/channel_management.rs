@@ -6,6 +6,8 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::context::NodeContext;
 use zajil_model::channel_template::{ChannelTemplate, HeaderFile, TemplateCommand};
 use zajil_model::id::InstanceId;
 use zajil_model::instance::{Instance, TransportKind};
@@ -13,6 +15,7 @@ use zajil_model::message::MediaFile;
 use zajil_model::problem::{self, Problem};
 use zajil_model::wa_id::WaId;
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 use zajil_transport::{
     ChangeSubject, Check, Management, ManagementError, MediaBytes, MessageIds, Secrets,
     SecretsError, TransportFactory,
@@ -20,11 +23,9 @@ use zajil_transport::{
 
 use crate::channel::{self, Channels};
 use crate::directory::{Directory, DirectoryError};
-use crate::runtime::EngineError;
-use crate::runtime::context::NodeContext;
 
-pub(crate) mod proof;
-pub(crate) mod support;
+pub mod proof;
+pub mod support;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ChannelError {
@@ -77,7 +78,7 @@ pub struct ChannelManagement {
 }
 
 impl ChannelManagement {
-    pub(crate) fn new(node: Arc<NodeContext>, directory: Directory) -> Self {
+    pub fn new(node: Arc<NodeContext>, directory: Directory) -> Self {
         Self {
             node,
             channels: directory.channels().clone(),
@@ -89,6 +90,7 @@ impl ChannelManagement {
     ///
     /// # Errors
     /// The channel has no checks, or the secrets of the instance cannot be decrypted.
+    #[boxed]
     pub async fn check_instance(&self, instance: &Instance) -> Result<Vec<Check>, ChannelError> {
         let (management, secrets) = self.management(instance)?;
         let last_callback = self.directory.last_callback(instance.id).await?;
@@ -97,7 +99,8 @@ impl ChannelManagement {
     }
 
     /// Registers the number of an instance for its channel.
-    pub(crate) async fn register(&self, instance: &Instance, pin: &str) -> Result<(), Problem> {
+    #[boxed]
+    pub async fn register(&self, instance: &Instance, pin: &str) -> Result<(), Problem> {
         let (management, secrets) = self.management(instance)?;
         management.register(&instance.settings, &secrets, pin).await
     }
@@ -106,6 +109,7 @@ impl ChannelManagement {
     ///
     /// # Errors
     /// The channel has no callbacks, refused the request or cannot be reached.
+    #[boxed]
     pub async fn subscribe(&self, instance: &Instance) -> Result<(), ChannelError> {
         let (management, secrets) = self.management(instance)?;
         Ok(management.subscribe(&instance.settings, &secrets).await?)
@@ -115,6 +119,7 @@ impl ChannelManagement {
     ///
     /// # Errors
     /// The channel has no read marks, refused the request or cannot be reached.
+    #[boxed]
     pub async fn mark_read(
         &self,
         instance: &Instance,
@@ -127,7 +132,8 @@ impl ChannelManagement {
             .await?)
     }
 
-    pub(crate) async fn confirm_access(
+    #[boxed]
+    pub async fn confirm_access(
         &self,
         instance: &Instance,
         subject: ChangeSubject,
@@ -138,7 +144,8 @@ impl ChannelManagement {
     }
 
     /// Reads templates from the channel: all, or those with this name.
-    pub(crate) async fn templates(
+    #[boxed]
+    pub async fn templates(
         &self,
         instance: &Instance,
         name: Option<&str>,
@@ -150,7 +157,8 @@ impl ChannelManagement {
     }
 
     /// Uploads the files of a draft, and then submits the change.
-    pub(crate) async fn change_template(
+    #[boxed]
+    pub async fn change_template(
         &self,
         instance: &Instance,
         command: &mut TemplateCommand,
@@ -177,12 +185,12 @@ impl ChannelManagement {
     }
 
     /// Returns the templates that a simulated channel begins with. `None` for a real one.
-    pub(crate) fn sample_templates(&self, instance: &Instance) -> Option<&[ChannelTemplate]> {
+    pub fn sample_templates(&self, instance: &Instance) -> Option<&[ChannelTemplate]> {
         self.channels.get(instance.transport)?.sample_templates()
     }
 
     /// Fails if the channel has no such operations, or the secrets cannot be decrypted.
-    pub(crate) fn ensure_supported(&self, instance: &Instance) -> Result<(), ChannelError> {
+    pub fn ensure_supported(&self, instance: &Instance) -> Result<(), ChannelError> {
         self.management(instance).map(drop)
     }
 
@@ -193,6 +201,7 @@ impl ChannelManagement {
     ///
     /// # Errors
     /// The store cannot be read.
+    #[boxed]
     pub async fn channel_id(
         &self,
         instance: &Instance,
@@ -239,7 +248,7 @@ impl ChannelManagement {
 
 /// Tells a transport which ids its channel has given to the messages of this node.
 #[derive(Debug)]
-pub(crate) struct ChannelIds(pub(crate) Arc<NodeContext>);
+pub struct ChannelIds(pub Arc<NodeContext>);
 
 #[async_trait]
 impl MessageIds for ChannelIds {

@@ -4,6 +4,10 @@
 
 use std::sync::Arc;
 
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::ids::IdGenerator;
+use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
+use zajil_actors_runtime::rows::{TypedRow, UpdateError};
 use zajil_model::id::{AccountId, InstanceId, Shard, TemplateId};
 use zajil_model::opt_out::keyword::OfferedKeywords;
 use zajil_model::problem::{self, Problem};
@@ -12,39 +16,35 @@ use zajil_storage::{RowStore, StoreError};
 use zajil_tasks::Tasks;
 
 use crate::channel::Channels;
-use crate::rows::{TypedRow, UpdateError};
-use crate::runtime::EngineError;
-use crate::runtime::ids::IdGenerator;
-use crate::runtime::read_cache::{Lifetime, ReadCache};
 use apps::AppCache;
 use contacts::ContactLocks;
 use instances::InstanceCache;
 use keys::KeyCache;
 use logins::LoginLimiter;
 
-pub(crate) mod accounts;
-pub(crate) mod apps;
-pub(crate) mod bootstrap;
-pub(crate) mod callback_times;
-pub(crate) mod campaign_settings;
-pub(crate) mod channel_templates;
-pub(crate) mod channel_warnings;
-pub(crate) mod contacts;
+pub mod accounts;
+pub mod apps;
+pub mod bootstrap;
+pub mod callback_times;
+pub mod campaign_settings;
+pub mod channel_templates;
+pub mod channel_warnings;
+pub mod contacts;
 mod instance_count;
-pub(crate) mod instances;
-pub(crate) mod keys;
+pub mod instances;
+pub mod keys;
 mod logins;
 pub mod records;
 pub mod requests;
 pub mod routes;
 mod secret;
-pub(crate) mod sessions;
-pub(crate) mod stop_buttons;
+pub mod sessions;
+pub mod stop_buttons;
 mod suspension;
-pub(crate) mod templates;
-pub(crate) mod users;
+pub mod templates;
+pub mod users;
 
-pub(crate) use accounts::sends_while_undecided;
+pub use accounts::sends_while_undecided;
 
 pub use accounts::stored_accounts;
 pub use campaign_settings::CampaignSettings;
@@ -191,7 +191,7 @@ impl Directory {
         }
     }
 
-    pub(crate) fn channels(&self) -> &Channels {
+    pub fn channels(&self) -> &Channels {
         &self.inner.channels
     }
 
@@ -234,7 +234,7 @@ impl Directory {
 
 /// Converts an error of the directory. `unavailable` is the reason for errors that the store did not
 /// cause.
-pub(crate) fn to_engine_error(error: DirectoryError, unavailable: Problem) -> EngineError {
+pub fn to_engine_error(error: DirectoryError, unavailable: Problem) -> EngineError {
     match error {
         DirectoryError::Store(error) => EngineError::Store(error),
         _ => EngineError::Unavailable(unavailable),

@@ -7,18 +7,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::context::NodeContext;
+use zajil_actors_runtime::rows::{
+    Age, Change, Export, Kept, OnErasure, Personal, SCAN_ROWS, Sweep, Sweeper, Swept, TypedTable,
+};
 use zajil_model::id::{AccountId, BatchId, MediaId};
 use zajil_model::message::MediaFile;
 use zajil_model::problem;
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, StoreError, Table};
+use zajil_tasks::boxed;
 
 use crate::directory::{DirectoryError, stored_accounts};
 use crate::media::{MediaError, MediaLibrary, UPLOAD_LIFETIME};
-use crate::rows::{
-    Age, Change, Export, Kept, OnErasure, Personal, SCAN_ROWS, Sweep, Sweeper, Swept, TypedTable,
-};
-use crate::runtime::context::NodeContext;
 
 /// All drafts of an account are read together, and shown on one page.
 const MAX_DRAFTS: usize = 50;
@@ -29,7 +30,7 @@ const MAX_FORM_BYTES: usize = 128 << 10;
 /// For so long, an open page or a repeated start still finds the batch of its draft.
 const CLOSED_LIFETIME: Duration = Duration::from_secs(86_400);
 
-pub(crate) const DRAFTS: TypedTable<AccountId, DraftId, DraftRecord> = TypedTable::new(
+pub const DRAFTS: TypedTable<AccountId, DraftId, DraftRecord> = TypedTable::new(
     Table::Meta,
     "draft",
     Kept::For(Age::StatedInRow, Sweeper::EachAccount(delete_expired)),
@@ -45,8 +46,8 @@ pub type DraftId = BatchId;
 
 #[derive(Clone, Debug)]
 pub struct Drafts {
-    pub(crate) node: Arc<NodeContext>,
-    pub(crate) media: MediaLibrary,
+    pub node: Arc<NodeContext>,
+    pub media: MediaLibrary,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -94,12 +95,14 @@ impl KeptList {
 
 impl Drafts {
     /// Returns those that are not closed, newest first.
+    #[boxed]
     pub async fn open(&self, account: AccountId) -> Result<Vec<DraftRecord>, DirectoryError> {
         let mut drafts = self.all(account).await?;
         drafts.retain(|draft| draft.batch.is_none());
         Ok(drafts)
     }
 
+    #[boxed]
     pub async fn get(
         &self,
         account: AccountId,
@@ -109,6 +112,7 @@ impl Drafts {
         draft.ok_or(DirectoryError::NotFound("draft"))
     }
 
+    #[boxed]
     pub async fn create(
         &self,
         account: AccountId,
@@ -138,6 +142,7 @@ impl Drafts {
     ///
     /// # Errors
     /// A `revision` is given, and the draft has another.
+    #[boxed]
     pub async fn save(
         &self,
         account: AccountId,
@@ -164,6 +169,7 @@ impl Drafts {
     }
 
     /// Gives a draft its list, and deletes the file that is left over: the earlier one, or this one.
+    #[boxed]
     pub async fn keep_list(
         &self,
         account: AccountId,
@@ -183,6 +189,7 @@ impl Drafts {
         Ok(changed?.1)
     }
 
+    #[boxed]
     pub async fn delete(
         &self,
         account: AccountId,
@@ -271,7 +278,8 @@ impl Drafts {
 }
 
 /// Marks the drafts of a backup. Skips a damaged one, which cannot start either.
-pub(crate) async fn mark_restored(rows: &dyn RowStore) -> Result<(), StoreError> {
+#[boxed]
+pub async fn mark_restored(rows: &dyn RowStore) -> Result<(), StoreError> {
     for account in stored_accounts(rows).await? {
         let mut scan = DRAFTS.scan(account.id);
         while let Some(page) = scan.next(rows, SCAN_ROWS).await? {
@@ -304,8 +312,9 @@ fn check_size(forms: &BTreeMap<String, String>) -> Result<(), DirectoryError> {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, TWO, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

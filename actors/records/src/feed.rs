@@ -7,23 +7,23 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::context::NodeContext;
 use zajil_model::id::AccountId;
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::EventKind;
 use zajil_storage::{Cursor, StatusChange};
 
-use crate::runtime::context::NodeContext;
 use events::{AccountEvent, EventCursor};
 
 mod cursor;
-pub(crate) mod earlier;
+pub mod earlier;
 pub mod events;
-pub(crate) mod new_shard;
+pub mod new_shard;
 mod owned_shards;
-pub(crate) mod owners;
-pub(crate) mod quiet;
+pub mod owners;
+pub mod quiet;
 mod read;
-pub(crate) mod shards;
+pub mod shards;
 mod unsent;
 
 pub use cursor::FeedCursor;
@@ -40,7 +40,7 @@ struct FeedInner {
 }
 
 impl Feed {
-    pub(crate) fn new(node: Arc<NodeContext>) -> Self {
+    pub fn new(node: Arc<NodeContext>) -> Self {
         Self(Arc::new(FeedInner {
             shards: shards::AccountShards::new(&node),
             unsent: unsent::UnsentEvents::new(&node.duties),

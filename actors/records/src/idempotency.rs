@@ -14,14 +14,13 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
+use zajil_actors_runtime::ids::ShardClocks;
+use zajil_actors_runtime::rows::decode;
+use zajil_actors_runtime::shard_router::{OwnerError, ShardRouter};
 use zajil_model::id::AccountId;
 use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::idempotency::{KeyHash, RESPONSE_TTL};
 use zajil_storage::{Store, StoreError};
-
-use crate::rows::decode;
-use crate::runtime::ids::ShardClocks;
-use crate::runtime::shard_router::{OwnerError, ShardRouter};
 
 /// How long a duplicate waits for the first request.
 const DUPLICATE_WAIT: Duration = Duration::from_secs(2);
@@ -35,10 +34,10 @@ const MAX_RUNNING_REQUESTS: usize = 16_384;
 const MAX_WAITING_DUPLICATES: usize = 4_096;
 
 mod owner;
-pub(crate) mod read;
-pub(crate) mod replace;
-pub(crate) mod reservation;
-pub(crate) mod sweep;
+pub mod read;
+pub mod replace;
+pub mod reservation;
+pub mod sweep;
 mod ticket;
 
 use owner::KeyOwner;

@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 
+use zajil_actors_runtime::rows::read_all;
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::identity::AddressLink;
@@ -13,15 +14,15 @@ use zajil_model::inbound::Sender;
 use zajil_model::suppression::OptOutRequest;
 use zajil_model::time::Clock;
 use zajil_storage::{RowStore, StoreError};
+use zajil_tasks::boxed;
 
-use crate::rows::read_all;
 use lasting::JoinedRanges;
 
 mod earlier;
-pub(crate) mod lasting;
-pub(crate) mod moves;
-pub(crate) mod passing;
-pub(crate) mod recent;
+pub mod lasting;
+pub mod moves;
+pub mod passing;
+pub mod recent;
 
 /// Maximum number of links of an address that are followed. People have one to three.
 const MAX_LINKS: usize = 64;
@@ -34,12 +35,12 @@ pub struct Identity {
 
 /// What leads from one address.
 #[derive(Debug, Default)]
-pub(crate) struct Links {
-    pub(crate) lasting: Vec<AddressLink>,
+pub struct Links {
+    pub lasting: Vec<AddressLink>,
     /// Without those that are also lasting.
-    pub(crate) passing: Vec<AddressLink>,
+    pub passing: Vec<AddressLink>,
     /// Format 2 stored these with the links.
-    pub(crate) opt_ins: Vec<OptOutRequest>,
+    pub opt_ins: Vec<OptOutRequest>,
 }
 
 impl Identity {
@@ -48,6 +49,7 @@ impl Identity {
     }
 
     /// Returns an address and then the others of its person, each in one notation.
+    #[boxed]
     pub async fn addresses_of(
         &self,
         account: AccountId,
@@ -57,6 +59,7 @@ impl Identity {
     }
 
     /// Returns the addresses of somebody who wrote. Reads only if their number is hidden.
+    #[boxed]
     pub async fn of_sender(
         &self,
         account: AccountId,
@@ -69,6 +72,7 @@ impl Identity {
     }
 
     /// Returns for each address the one that stands for its person among the rows of lists.
+    #[boxed]
     pub async fn people(
         &self,
         account: AccountId,
@@ -86,7 +90,8 @@ impl Identity {
     }
 
     /// Like [`Self::addresses_of`] for many.
-    pub(crate) async fn all_addresses(
+    #[boxed]
+    pub async fn all_addresses(
         &self,
         account: AccountId,
         addresses: &[Address],
@@ -101,7 +106,8 @@ impl Identity {
 
     /// Like [`Self::all_addresses`], but may leave out linked user ids. As a rule, that takes one
     /// read for all phone numbers together.
-    pub(crate) async fn all_numbers(
+    #[boxed]
+    pub async fn all_numbers(
         &self,
         account: AccountId,
         addresses: &[Address],
@@ -111,7 +117,8 @@ impl Identity {
     }
 
     /// Like [`Self::all_numbers`], with ranges that the caller has read.
-    pub(crate) async fn all_numbers_by(
+    #[boxed]
+    pub async fn all_numbers_by(
         &self,
         ranges: &JoinedRanges,
         account: AccountId,
@@ -128,7 +135,8 @@ impl Identity {
     }
 
     /// Returns the links that lead from each address.
-    pub(crate) async fn links(
+    #[boxed]
+    pub async fn links(
         &self,
         account: AccountId,
         addresses: &[Address],
@@ -138,7 +146,7 @@ impl Identity {
 
     /// Like [`Self::links`], with passing links only for some addresses. A database needs one
     /// request for each kind, also for dozens of addresses.
-    pub(crate) async fn links_where(
+    pub async fn links_where(
         &self,
         account: AccountId,
         addresses: &[Address],
@@ -188,7 +196,7 @@ impl Identity {
     }
 
     /// Makes links lasting, in both directions.
-    pub(crate) async fn keep(
+    pub async fn keep(
         &self,
         account: AccountId,
         links: impl IntoIterator<Item = AddressLink>,
@@ -202,11 +210,8 @@ impl Identity {
     }
 
     /// Deletes the links of an address. The requests that they have carried stay.
-    pub(crate) async fn unlink(
-        &self,
-        account: AccountId,
-        address: &Address,
-    ) -> Result<(), StoreError> {
+    #[boxed]
+    pub async fn unlink(&self, account: AccountId, address: &Address) -> Result<(), StoreError> {
         passing::delete(&*self.store, account, address).await?;
         lasting::delete(&*self.store, account, address).await
     }

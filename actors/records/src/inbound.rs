@@ -9,26 +9,27 @@ use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::inbound::InboundMessage;
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, RowWrite, StoreError};
+use zajil_tasks::boxed;
 
-pub(crate) mod by_person;
+pub mod by_person;
 pub mod changes;
-pub(crate) mod earlier;
+pub mod earlier;
 mod list;
 mod recent;
 mod retention;
-pub(crate) mod tables;
-pub(crate) mod votes;
-pub(crate) mod window;
+pub mod tables;
+pub mod votes;
+pub mod window;
 mod write;
 
 pub use by_person::of_person;
-pub(crate) use earlier::{index_earlier, is_indexed};
+pub use earlier::{index_earlier, is_indexed};
 pub use list::{InboundQuery, count, list};
-pub(crate) use recent::since;
-pub(crate) use tables::dismissal_row;
+pub use recent::since;
+pub use tables::dismissal_row;
 pub use votes::votes;
 pub use window::last_written;
-pub(crate) use write::{KnownInbound, NewMessages};
+pub use write::{KnownInbound, NewMessages};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InboundRecord {
@@ -45,6 +46,7 @@ pub struct InboundRecord {
     pub batch: Option<BatchId>,
 }
 
+#[boxed]
 pub async fn find(
     store: &dyn RowStore,
     account: AccountId,
@@ -57,7 +59,8 @@ pub async fn find(
 }
 
 /// Returns the write that replaces a message, in the format that it has. `None` if it is deleted.
-pub(crate) async fn replace(
+#[boxed]
+pub async fn replace(
     store: &dyn RowStore,
     account: AccountId,
     record: &InboundRecord,
@@ -75,7 +78,8 @@ pub(crate) async fn replace(
 
 /// Deletes a message, its entries in the indexes, and the reply window that it has opened. The
 /// counts stay.
-pub(crate) async fn delete(
+#[boxed]
+pub async fn delete(
     store: &dyn RowStore,
     account: AccountId,
     record: &InboundRecord,
@@ -102,6 +106,7 @@ async fn find_all(
     account: AccountId,
     ids: &[MessageId],
 ) -> Result<Vec<InboundRecord>, StoreError> {
-    let found = crate::rows::read_all(ids.iter().map(|id| find(store, account, *id)));
+    let found =
+        zajil_actors_runtime::rows::read_all(ids.iter().map(|id| find(store, account, *id)));
     Ok(found.await?.into_iter().flatten().collect())
 }

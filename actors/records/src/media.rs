@@ -15,6 +15,10 @@ use std::time::Duration;
 
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
+use zajil_actors_runtime::context::NodeContext;
+use zajil_actors_runtime::duties::{Driver, Duties};
+use zajil_actors_runtime::ids::IdGenerator;
+use zajil_actors_runtime::shard_locks::ShardLocks;
 use zajil_cluster::Ownership;
 use zajil_egress::Egress;
 use zajil_model::id::{InstanceId, MediaId};
@@ -27,15 +31,11 @@ use zajil_transport::Unfit;
 
 use crate::directory::Directory;
 use crate::media::metrics::MediaMetrics;
-use crate::runtime::context::NodeContext;
-use crate::runtime::duties::{Driver, Duties};
-use crate::runtime::ids::IdGenerator;
-use crate::runtime::shard_locks::ShardLocks;
 use channel_files::ChannelFiles;
 use draft::MAX_PART_WRITES;
 use transfer_slots::TransferSlots;
 
-pub(crate) mod channel_files;
+pub mod channel_files;
 mod container;
 mod contents;
 mod disposition;
@@ -47,15 +47,15 @@ mod inbound_file;
 mod links;
 mod metrics;
 mod read;
-pub(crate) mod rows;
+pub mod rows;
 mod save;
 #[cfg(test)]
 mod tests;
 mod transfer_slots;
-pub(crate) mod upload_ahead;
+pub mod upload_ahead;
 
 pub use disposition::stated_file_name;
-pub(crate) use downloads::download_row;
+pub use downloads::download_row;
 pub use inbound_file::InboundFile;
 pub use save::FileCheck;
 pub(crate) use save::MediaSource;

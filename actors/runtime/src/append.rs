@@ -3,6 +3,7 @@
 use tokio::sync::oneshot;
 use zajil_model::id::{Epoch, Shard};
 use zajil_storage::{Append, Entry, StoreError};
+use zajil_tasks::boxed;
 
 use super::EngineError;
 use super::context::NodeContext;
@@ -10,7 +11,8 @@ use super::context::NodeContext;
 impl NodeContext {
     /// Returns the epoch for appends to a shard that this node owns. A single node opens the shard
     /// if necessary.
-    pub(crate) async fn open_epoch(&self, shard: Shard) -> Result<Epoch, StoreError> {
+    #[boxed]
+    pub async fn open_epoch(&self, shard: Shard) -> Result<Epoch, StoreError> {
         match self.clocks.epoch(shard) {
             Some(epoch) => Ok(epoch),
             None => self.clocks.ensure_available(shard, 1).await,
@@ -19,7 +21,8 @@ impl NodeContext {
 
     /// Appends entries to the log of a shard that this node owns in `epoch`. Succeeds only if every
     /// later owner finds them.
-    pub(crate) async fn append(
+    #[boxed]
+    pub async fn append(
         &self,
         shard: Shard,
         epoch: Epoch,

@@ -18,7 +18,7 @@ use zajil_model::time::Mono;
 
 /// Values should be cheap to clone, because `get` returns clones.
 #[derive(Debug)]
-pub(crate) struct Cache<K, V> {
+pub struct Cache<K, V> {
     bound: usize,
     state: Mutex<CacheState<K, V>>,
 }
@@ -32,10 +32,10 @@ struct CacheState<K, V> {
 
 /// Version of a cache, to detect changes during a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct CacheVersion(u64);
+pub struct CacheVersion(u64);
 
 impl<K: Hash + Eq + Clone, V: Clone> Cache<K, V> {
-    pub(crate) fn new(bound: usize) -> Self {
+    pub fn new(bound: usize) -> Self {
         let state = CacheState {
             young: FxHashMap::default(),
             old: FxHashMap::default(),
@@ -47,7 +47,7 @@ impl<K: Hash + Eq + Clone, V: Clone> Cache<K, V> {
         }
     }
 
-    pub(crate) fn get<Q>(&self, key: &Q) -> Option<V>
+    pub fn get<Q>(&self, key: &Q) -> Option<V>
     where
         K: std::borrow::Borrow<Q>,
         Q: Hash + Eq + ?Sized,
@@ -62,7 +62,7 @@ impl<K: Hash + Eq + Clone, V: Clone> Cache<K, V> {
     }
 
     /// Returns the value of a key, and adds one if there is none. Concurrent callers get the same.
-    pub(crate) fn get_or_insert(&self, key: K, new: impl FnOnce() -> V) -> V {
+    pub fn get_or_insert(&self, key: K, new: impl FnOnce() -> V) -> V {
         let mut state = self.state.lock();
         let known = state.young.get(&key).cloned();
         let value = known.or_else(|| state.old.remove(&key)).unwrap_or_else(new);
@@ -71,12 +71,12 @@ impl<K: Hash + Eq + Clone, V: Clone> Cache<K, V> {
     }
 
     /// Returns the current version. Call this before reading a value from the store.
-    pub(crate) fn version(&self) -> CacheVersion {
+    pub fn version(&self) -> CacheVersion {
         CacheVersion(self.state.lock().changes)
     }
 
     /// Adds a value that was read from the store, unless the cache has changed since `version`.
-    pub(crate) fn insert_read(&self, version: CacheVersion, key: K, value: V) {
+    pub fn insert_read(&self, version: CacheVersion, key: K, value: V) {
         let mut state = self.state.lock();
         if state.changes == version.0 {
             state.add(self.bound, key, value);
@@ -84,7 +84,7 @@ impl<K: Hash + Eq + Clone, V: Clone> Cache<K, V> {
     }
 
     /// Adds a value that was written to the store.
-    pub(crate) fn insert_written(&self, key: K, value: V) {
+    pub fn insert_written(&self, key: K, value: V) {
         let mut state = self.state.lock();
         state.changes += 1;
         state.old.remove(&key);
@@ -92,7 +92,7 @@ impl<K: Hash + Eq + Clone, V: Clone> Cache<K, V> {
     }
 
     /// Removes all entries, because other nodes may have changed their values.
-    pub(crate) fn clear(&self) {
+    pub fn clear(&self) {
         let mut state = self.state.lock();
         state.changes += 1;
         state.young.clear();
@@ -101,7 +101,7 @@ impl<K: Hash + Eq + Clone, V: Clone> Cache<K, V> {
 
     /// Removes the entries whose values other nodes may have changed: those for which `changed`
     /// returns true.
-    pub(crate) fn forget_where(&self, changed: impl Fn(&K) -> bool) {
+    pub fn forget_where(&self, changed: impl Fn(&K) -> bool) {
         let mut state = self.state.lock();
         state.changes += 1;
         state.young.retain(|key, _| !changed(key));
@@ -109,7 +109,7 @@ impl<K: Hash + Eq + Clone, V: Clone> Cache<K, V> {
     }
 
     /// Removes an entry that has changed.
-    pub(crate) fn forget(&self, key: &K) {
+    pub fn forget(&self, key: &K) {
         let mut state = self.state.lock();
         state.changes += 1;
         state.young.remove(key);
@@ -119,7 +119,7 @@ impl<K: Hash + Eq + Clone, V: Clone> Cache<K, V> {
 
 impl<K: Hash + Eq + Clone> Cache<K, Mono> {
     /// Whether `interval` has passed since this last returned `true` for the key.
-    pub(crate) fn is_due(&self, key: K, now: Mono, interval: Duration) -> bool {
+    pub fn is_due(&self, key: K, now: Mono, interval: Duration) -> bool {
         let is_due = self.get(&key).is_none_or(|at| now.since(at) >= interval);
         if is_due {
             self.insert_written(key, now);

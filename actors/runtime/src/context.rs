@@ -17,7 +17,7 @@ use zajil_model::problem;
 use zajil_model::time::Clock;
 use zajil_model::wa_id::WaIdKey;
 use zajil_storage::{MessageQueries, Store, StoreError};
-use zajil_tasks::Tasks;
+use zajil_tasks::{Tasks, boxed};
 
 use super::EngineError;
 use super::duties::Duties;
@@ -58,7 +58,7 @@ pub struct NodeContext {
     /// Background tasks, for which a drain waits.
     pub tasks: Tasks,
     /// Has a permit for each of [`MAX_CHANGES`].
-    pub(crate) changes: Arc<Semaphore>,
+    pub changes: Arc<Semaphore>,
     /// Cancelled when the node stops, to end its background tasks.
     pub stop: CancellationToken,
     /// Whether sending is on hold after a restore or import.
@@ -67,7 +67,7 @@ pub struct NodeContext {
     pub(crate) upgrade: UpgradeCheck,
     pub metrics: Metrics,
     /// Seed of the next random choice.
-    pub(crate) seed: AtomicU64,
+    pub seed: AtomicU64,
 }
 
 /// What a [`NodeContext`] is made from.
@@ -95,9 +95,18 @@ impl NodeContext {
         };
         let (ownership, stop) = (shard_router.ownership().clone(), CancellationToken::new());
         Self {
-            duties: Duties::new(store.clone(), clock.clone(), ownership.clone(), tasks.clone(), stop.clone()),
+            duties: Duties::new(
+                store.clone(),
+                clock.clone(),
+                ownership.clone(),
+                tasks.clone(),
+                stop.clone(),
+            ),
             upgrade: UpgradeCheck::new(&clock, &tasks),
-            runtimes: Runtimes { sending: ports.sending, main: Handle::current() },
+            runtimes: Runtimes {
+                sending: ports.sending,
+                main: Handle::current(),
+            },
             clocks: ShardClocks::new(store.clone(), clock.clone(), tasks.clone(), opening),
             wa_key: ports.wa_key,
             sending_held: AtomicBool::new(ports.is_sending_held),
@@ -105,7 +114,13 @@ impl NodeContext {
             changes: Arc::new(Semaphore::new(MAX_CHANGES)),
             metrics: Metrics::new(),
             seed: AtomicU64::new(ports.seed),
-            store, queries, clock, ownership, shard_router, tasks, stop,
+            store,
+            queries,
+            clock,
+            ownership,
+            shard_router,
+            tasks,
+            stop,
         }
     }
 
@@ -122,11 +137,11 @@ impl NodeContext {
         SmallRng::seed_from_u64(turn).random()
     }
 
-    pub(crate) fn ids(&self) -> IdGenerator {
+    pub fn ids(&self) -> IdGenerator {
         IdGenerator::new(self.clocks.clone(), self.shard_router.clone())
     }
 
-    pub(crate) fn ensure_owned(&self, shard: Shard) -> Result<(), EngineError> {
+    pub fn ensure_owned(&self, shard: Shard) -> Result<(), EngineError> {
         if self.ownership.owns(shard) {
             Ok(())
         } else {
@@ -153,7 +168,7 @@ impl NodeContext {
     ///
     /// # Errors
     /// Too many changes are running, so this one was not begun. Or the task panicked.
-    pub(crate) fn run_to_end<T: Send + 'static>(
+    pub fn run_to_end<T: Send + 'static>(
         &self,
         change: impl Future<Output = T> + Send + 'static,
     ) -> impl Future<Output = Result<T, EngineError>> + Send {
@@ -173,7 +188,7 @@ impl NodeContext {
     /// Runs work for which many requests wait, on the threads of the instance actors. Among
     /// thousands of connections, each of its steps would wait for a turn of all others, and
     /// refusing them would take all the time. Tasks that it starts run on the main runtime.
-    pub(crate) fn spawn_ahead_of_requests(&self, work: impl Future<Output = ()> + Send + 'static) {
+    pub fn spawn_ahead_of_requests(&self, work: impl Future<Output = ()> + Send + 'static) {
         let (main, mut work) = (self.runtimes.main.clone(), Box::pin(work));
         let polled = std::future::poll_fn(move |context| {
             let _main = main.enter();
@@ -183,7 +198,8 @@ impl NodeContext {
     }
 
     /// Returns the other nodes that may send, by their leases.
-    pub(crate) async fn other_live_nodes(&self) -> Result<Vec<NodeId>, EngineError> {
+    #[boxed]
+    pub async fn other_live_nodes(&self) -> Result<Vec<NodeId>, EngineError> {
         let required = Confirmations::required(&self.lease_rows().await?);
         let nodes = required.missing().map(|(node, _)| node);
         Ok(nodes
@@ -193,7 +209,8 @@ impl NodeContext {
 
     /// Reads the lease rows of all nodes, also of one that has just joined. Returns none if this
     /// node is not part of a cluster.
-    pub(crate) async fn lease_rows(&self) -> Result<BTreeMap<NodeId, LeaseRow>, EngineError> {
+    #[boxed]
+    pub async fn lease_rows(&self) -> Result<BTreeMap<NodeId, LeaseRow>, EngineError> {
         let Some(cluster) = self.cluster.get() else {
             return Ok(BTreeMap::new());
         };

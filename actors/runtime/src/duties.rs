@@ -19,7 +19,7 @@ use zajil_model::time::Clock;
 use zajil_storage::RowStore;
 use zajil_tasks::Tasks;
 
-pub(crate) mod damaged;
+pub mod damaged;
 mod driver;
 mod duty;
 mod job;
@@ -28,10 +28,10 @@ mod report;
 mod tests;
 
 pub use damaged::DamagedRow;
-pub(crate) use driver::{Driver, resume, resume_all, resume_later, run_now, run_soon};
-pub(crate) use duty::{Duty, Next};
+pub use driver::{Driver, resume, resume_all, resume_later, run_now, run_soon};
+pub use duty::{Duty, Next};
 pub use job::DutyError;
-pub(crate) use job::Job;
+pub use job::Job;
 pub use report::DutyReport;
 
 /// All duties of a node.
@@ -63,7 +63,7 @@ struct Shared {
 
 impl Duties {
     /// The duties run in `tasks` until `stop` is cancelled.
-    pub(crate) fn new(
+    pub fn new(
         store: Arc<dyn RowStore>,
         clock: Arc<dyn Clock>,
         ownership: Ownership,
@@ -130,17 +130,13 @@ impl Duties {
     }
 
     /// Runs a task until it ends or the node stops.
-    pub(crate) fn spawn(&self, task: impl Future<Output: Send> + Send + 'static) {
+    pub fn spawn(&self, task: impl Future<Output: Send> + Send + 'static) {
         let task = self.stop.clone().run_until_cancelled_owned(Box::pin(task));
         self.tasks.spawn(task);
     }
 
     /// Runs `work` until it ends. Interrupts it and returns `None` if this node loses the shard.
-    pub(crate) async fn while_held<T>(
-        &self,
-        shard: Shard,
-        work: impl Future<Output = T>,
-    ) -> Option<T> {
+    pub async fn while_held<T>(&self, shard: Shard, work: impl Future<Output = T>) -> Option<T> {
         let mut changes = self.shared.ownership.changed();
         let lost = async {
             while self.holds(shard) {

@@ -21,7 +21,7 @@ use super::EngineError;
 const MAX_WAITING_REQUESTS: usize = 20_000;
 
 /// An item of a queue. An item is never split among groups.
-pub(crate) trait Grouped {
+pub trait Grouped {
     /// Total size at which a group takes no further item. A thousand small changes fit into one
     /// append.
     const GROUP_SIZE: usize = 1_000;
@@ -33,18 +33,20 @@ pub(crate) trait Grouped {
 
 /// Queues of items `T` by a key `K`. Each queue can have a state `S`, which ends with the queue.
 #[derive(Debug)]
-pub(crate) struct GroupQueues<K, T, S = ()>(Mutex<FxHashMap<K, Queue<T, S>>>);
+pub struct GroupQueues<K, T, S = ()>(Mutex<FxHashMap<K, Queue<T, S>>>);
 
 #[derive(Debug)]
-pub(crate) struct Queue<T, S = ()> {
+pub struct Queue<T, S = ()> {
     /// Items that are not part of a group yet, oldest first.
-    pub(crate) waiting: VecDeque<T>,
-    pub(crate) state: S,
+    pub waiting: VecDeque<T>,
+    pub state: S,
 }
 
 /// The right to empty one queue. If its task panics or is cancelled, the queue is dropped with its
 /// items, and the next item starts another task.
-pub(crate) struct Groups<K: Eq + Hash, T, S = ()> {
+#[derive(derive_more::Debug)]
+#[debug("Groups")]
+pub struct Groups<K: Eq + Hash, T, S = ()> {
     queues: Arc<GroupQueues<K, T, S>>,
     key: K,
     /// Once this is set, a queue with the same key belongs to another task.
@@ -53,10 +55,10 @@ pub(crate) struct Groups<K: Eq + Hash, T, S = ()> {
 
 /// An item whose caller waits for an answer `A`.
 #[derive(Debug)]
-pub(crate) struct Request<Q, A> {
-    pub(crate) request: Q,
-    pub(crate) size: usize,
-    pub(crate) reply: oneshot::Sender<Result<A, EngineError>>,
+pub struct Request<Q, A> {
+    pub request: Q,
+    pub size: usize,
+    pub reply: oneshot::Sender<Result<A, EngineError>>,
 }
 
 impl<Q, A> Grouped for Request<Q, A> {
@@ -73,13 +75,13 @@ impl<K, T, S> Default for GroupQueues<K, T, S> {
 
 impl<K: Clone + Eq + Hash, T, S: Default> GroupQueues<K, T, S> {
     /// Whether items of a key wait, or are being processed.
-    pub(crate) fn is_busy(&self, key: &K) -> bool {
+    pub fn is_busy(&self, key: &K) -> bool {
         self.0.lock().contains_key(key)
     }
 
     /// Lets `add` add items to the queue of a key, and returns its result. `add` also enforces the
     /// limit of the queue. If the queue is new, `start` must start the task that empties it.
-    pub(crate) fn add<R>(
+    pub fn add<R>(
         self: &Arc<Self>,
         key: K,
         add: impl FnOnce(&mut Queue<T, S>) -> R,
@@ -111,7 +113,7 @@ where
 {
     /// Queues a request with `size` changes, and waits for its answer. `store` gets the requests of
     /// a group, and returns an answer for each.
-    pub(crate) async fn submit<F>(
+    pub async fn submit<F>(
         self: &Arc<Self>,
         tasks: &Tasks,
         key: K,
@@ -141,7 +143,7 @@ where
 
 impl<K: Eq + Hash, T: Grouped, S> Groups<K, T, S> {
     /// Whether items wait. If none does, the queue is removed, and the task must end.
-    pub(crate) fn has_more(&mut self) -> bool {
+    pub fn has_more(&mut self) -> bool {
         let mut queues = self.queues.0.lock();
         if !self.has_ended && queues[&self.key].waiting.is_empty() {
             queues.remove(&self.key);
@@ -151,12 +153,12 @@ impl<K: Eq + Hash, T: Grouped, S> Groups<K, T, S> {
     }
 
     /// Takes the oldest items. After `None`, the task must end.
-    pub(crate) fn next_group(&mut self) -> Option<Vec<T>> {
+    pub fn next_group(&mut self) -> Option<Vec<T>> {
         self.has_more().then(|| self.take_group())
     }
 
     /// Takes the oldest items, after [`Self::has_more`] has returned true.
-    pub(crate) fn take_group(&self) -> Vec<T> {
+    pub fn take_group(&self) -> Vec<T> {
         let (mut group, mut size) = (Vec::new(), 0);
         self.with_queue(|queue| {
             while size < T::GROUP_SIZE
@@ -169,7 +171,7 @@ impl<K: Eq + Hash, T: Grouped, S> Groups<K, T, S> {
         group
     }
 
-    pub(crate) fn with_queue(&self, change: impl FnOnce(&mut Queue<T, S>)) {
+    pub fn with_queue(&self, change: impl FnOnce(&mut Queue<T, S>)) {
         if let Some(queue) = self.queues.0.lock().get_mut(&self.key) {
             change(queue);
         }

@@ -20,9 +20,9 @@ use zajil_model::id::{
 use zajil_model::id_reservation::ReservationState;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_storage::{MessageLog, StoreError};
-use zajil_tasks::Tasks;
+use zajil_tasks::{Tasks, boxed};
 
-pub(crate) mod generator;
+pub mod generator;
 
 pub use generator::{GeneratedId, IdGenerator};
 
@@ -118,6 +118,7 @@ impl ShardClocks {
     ///
     /// # Errors
     /// `Fenced` if a later owner has opened the shard.
+    #[boxed]
     pub async fn open(&self, shard: Shard, epoch: Epoch) -> Result<(), StoreError> {
         let slot = self.slot(shard);
         let _store_lock = slot.store_lock.lock().await;
@@ -125,6 +126,7 @@ impl ShardClocks {
     }
 
     /// Stops issuing ids of a shard, once pending requests to the store have ended.
+    #[boxed]
     pub async fn close(&self, shard: Shard) {
         let _store_lock = self.slot(shard).store_lock.lock().await;
         self.lose(shard);
@@ -137,7 +139,8 @@ impl ShardClocks {
     }
 
     /// Makes a shard issue only ids above a tick, because another store has used those up to it.
-    pub(crate) async fn skip_to(&self, shard: Shard, tick: Tick) -> Result<(), StoreError> {
+    #[boxed]
+    pub async fn skip_to(&self, shard: Shard, tick: Tick) -> Result<(), StoreError> {
         let epoch = self.ensure_available(shard, 1).await?;
         let ceiling = self.store.raise_id_ceiling(shard, epoch, tick).await?;
         if let Some(OpenClock { clock, .. }) = self.slot(shard).open.lock().as_mut() {
@@ -233,6 +236,7 @@ impl ShardClocks {
     ///
     /// # Errors
     /// `NotOpen` if this node does not own the shard.
+    #[boxed]
     pub async fn ensure_available(&self, shard: Shard, n: u64) -> Result<Epoch, StoreError> {
         if n > TICKS_PER_BUCKET {
             return Err(StoreError::Invalid(

@@ -26,13 +26,13 @@ mod supervisor;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use kind::{ActorKind, AfterEnd, Started, spawn};
-pub(crate) use supervisor::ShardSupervisor;
+pub use kind::{ActorKind, AfterEnd, Started, spawn};
+pub use supervisor::ShardSupervisor;
 
 /// The actors of one kind on this node.
 #[derive(derive_more::Debug)]
-#[debug("OwnedActors(count: {})", self.len())]
-pub(crate) struct OwnedActors<K: ActorKind>(Arc<Registry<K>>);
+#[debug("OwnedActors(count: {})", self.count())]
+pub struct OwnedActors<K: ActorKind>(Arc<Registry<K>>);
 
 struct Registry<K: ActorKind> {
     runtime: Handle,
@@ -69,7 +69,7 @@ impl<K: ActorKind> Clone for OwnedActors<K> {
 
 impl<K: ActorKind> OwnedActors<K> {
     /// Must be called within the Tokio runtime.
-    pub(crate) fn start(kind: K, tasks: Tasks) -> Self {
+    pub fn start(kind: K, tasks: Tasks) -> Self {
         let actors = Self(Arc::new(Registry {
             runtime: kind.runtime(),
             kind,
@@ -101,26 +101,22 @@ impl<K: ActorKind> OwnedActors<K> {
         }
     }
 
-    pub(crate) fn kind(&self) -> &K {
+    pub fn kind(&self) -> &K {
         &self.0.kind
     }
 
-    pub(crate) fn len(&self) -> usize {
+    pub fn count(&self) -> usize {
         self.0.list.read().entries.len()
     }
 
     /// Calls `read` with the handle of a key. Returns `None` if the key has no handle.
-    pub(crate) fn read<T>(
-        &self,
-        key: K::Key,
-        read: impl FnOnce(&Arc<K::Handle>) -> T,
-    ) -> Option<T> {
+    pub fn read<T>(&self, key: K::Key, read: impl FnOnce(&Arc<K::Handle>) -> T) -> Option<T> {
         let list = self.0.list.read();
         list.entries.get(&key).map(|entry| read(&entry.handle))
     }
 
     /// Calls `read` with every handle, and returns the results that are not `None`.
-    pub(crate) fn collect<T>(&self, read: impl Fn(&Arc<K::Handle>) -> Option<T>) -> Vec<T> {
+    pub fn collect<T>(&self, read: impl Fn(&Arc<K::Handle>) -> Option<T>) -> Vec<T> {
         let list = self.0.list.read();
         let handles = list.entries.values().map(|entry| &entry.handle);
         handles.filter_map(read).collect()
@@ -128,7 +124,7 @@ impl<K: ActorKind> OwnedActors<K> {
 
     /// Returns the handle of a key, and whether this call started its actor. `None` if the node is
     /// stopping.
-    pub(crate) fn open(&self, key: K::Key, start: K::Start) -> Option<(Arc<K::Handle>, bool)> {
+    pub fn open(&self, key: K::Key, start: K::Start) -> Option<(Arc<K::Handle>, bool)> {
         let mut list = self.0.list.write();
         if let Some(entry) = list.entries.get(&key) {
             return Some((Arc::clone(&entry.handle), false));
@@ -139,7 +135,7 @@ impl<K: ActorKind> OwnedActors<K> {
 
     /// Removes the handle of a key if `is_old` returns true for it. The next request starts another
     /// actor.
-    pub(crate) fn forget(&self, key: K::Key, is_old: impl FnOnce(&K::Handle) -> bool) {
+    pub fn forget(&self, key: K::Key, is_old: impl FnOnce(&K::Handle) -> bool) {
         let mut list = self.0.list.write();
         let entry = list.entries.get(&key);
         if entry.is_some_and(|entry| is_old(&entry.handle)) {
@@ -149,13 +145,7 @@ impl<K: ActorKind> OwnedActors<K> {
 
     /// Starts another actor for a handle after a delay. Does nothing if the handle has an actor by
     /// then, or is no longer registered.
-    pub(crate) fn restart(
-        &self,
-        key: K::Key,
-        handle: Arc<K::Handle>,
-        wait: Duration,
-        start: K::Start,
-    ) {
+    pub fn restart(&self, key: K::Key, handle: Arc<K::Handle>, wait: Duration, start: K::Start) {
         let actors = self.clone();
         let restart = async move {
             tokio::time::sleep(wait).await;
@@ -167,7 +157,7 @@ impl<K: ActorKind> OwnedActors<K> {
     }
 
     /// Waits until the actor of a key has ended, so that the key can get another one.
-    pub(crate) async fn wait_ended(&self, key: K::Key, actor: &ActorCell) {
+    pub async fn wait_ended(&self, key: K::Key, actor: &ActorCell) {
         // `wait` can only fail if it has a time limit.
         drop(actor.wait(None).await);
         loop {
@@ -187,12 +177,12 @@ impl<K: ActorKind> OwnedActors<K> {
     }
 
     /// Ends the actors of a shard that leaves this node. Waits for each up to `limit`.
-    pub(crate) async fn end_shard(&self, shard: Shard, limit: Option<Duration>) {
+    pub async fn end_shard(&self, shard: Shard, limit: Option<Duration>) {
         self.end(|other| other == shard, limit).await;
     }
 
     /// Ends all actors, and starts no more. Waits for each up to `limit`.
-    pub(crate) async fn end_all(&self, limit: Option<Duration>) {
+    pub async fn end_all(&self, limit: Option<Duration>) {
         self.0.stopped.cancel();
         self.end(|_| true, limit).await;
     }

@@ -7,10 +7,10 @@ use zajil_model::time::{Clock, Mono, Timestamp};
 
 /// Follows Tokio's timers from the moment at which it was started.
 #[derive(Debug)]
-pub(crate) struct PausedClock(Instant);
+pub struct PausedClock(Instant);
 
 impl PausedClock {
-    pub(crate) fn start() -> Arc<dyn Clock> {
+    pub fn start() -> Arc<dyn Clock> {
         Arc::new(Self(Instant::now()))
     }
 }

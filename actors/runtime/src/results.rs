@@ -21,7 +21,7 @@ impl Barrier {
     }
 
     /// Returns the barrier of a change that one instance has to confirm.
-    pub(crate) fn of_instance(confirmed: bool, name: &str) -> Self {
+    pub fn of_instance(confirmed: bool, name: &str) -> Self {
         let missing = (!confirmed).then(|| name.to_owned());
         Self {
             missing: missing.into_iter().collect(),
@@ -51,7 +51,7 @@ pub enum EngineError {
 
 impl EngineError {
     /// For an error after the first write of a change, which must not say that nothing was done.
-    pub(crate) fn midway(error: impl std::fmt::Debug) -> Self {
+    pub fn midway(error: impl std::fmt::Debug) -> Self {
         tracing::warn!(?error, "a change is stored only in part");
         Self::OutcomeUnknown
     }
@@ -79,7 +79,7 @@ impl From<OwnerError> for EngineError {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::runtime::shard_router::encode;
+    use crate::shard_router::encode;
 
     #[test]
     fn reason_of_another_node_reaches_the_caller() {

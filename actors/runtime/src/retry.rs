@@ -11,7 +11,7 @@ use std::time::Duration;
 use zajil_model::backoff::Backoff;
 
 /// Repeats `attempt` until it returns a value. A plain duration stands for pauses of that length.
-pub(crate) async fn retry<T, F: Future<Output = Option<T>>>(
+pub async fn retry<T, F: Future<Output = Option<T>>>(
     backoff: impl Into<Backoff>,
     mut attempt: impl FnMut() -> F,
 ) -> T {
@@ -26,7 +26,7 @@ pub(crate) async fn retry<T, F: Future<Output = Option<T>>>(
 }
 
 /// Makes up to `attempts` attempts, and returns the first success or the last error.
-pub(crate) async fn retry_at_most<T, E, F: Future<Output = Result<T, E>>>(
+pub async fn retry_at_most<T, E, F: Future<Output = Result<T, E>>>(
     mut attempts: usize,
     backoff: impl Into<Backoff>,
     mut attempt: impl FnMut() -> F,
@@ -40,7 +40,7 @@ pub(crate) async fn retry_at_most<T, E, F: Future<Output = Result<T, E>>>(
 }
 
 /// Checks a condition now and after each `interval`, until it is true.
-pub(crate) async fn wait_until(interval: Duration, mut is_met: impl FnMut() -> bool) {
+pub async fn wait_until(interval: Duration, mut is_met: impl FnMut() -> bool) {
     retry(interval, || ready(is_met().then_some(()))).await;
 }
 

@@ -29,7 +29,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use zajil_storage::{RowKey, RowStore, StoreError, Table};
 
-pub(crate) mod carry;
+pub mod carry;
 mod concurrent;
 mod declaration;
 mod expiring;
@@ -39,31 +39,33 @@ mod key_pattern;
 mod plain;
 mod row;
 mod scan;
-pub(crate) mod sweep;
+pub mod sweep;
 #[cfg(any(test, feature = "test-util"))]
-pub(crate) mod testing;
+pub mod testing;
 #[cfg(test)]
 mod tests;
 mod update;
 
 pub use carry::{Carry, Versions, carry_of};
-pub(crate) use concurrent::{read_all, run_all};
+pub use concurrent::{read_all, run_all};
 pub use declaration::{Age, Declaration, Export, Kept, OnErasure, Personal, Sweeper};
-pub(crate) use expiring::{ExpiringTable, Period, delete_periods_before};
+pub use expiring::{ExpiringTable, Period, delete_periods_before};
 use format::Format;
-pub(crate) use format::{decode, encode};
-pub(crate) use group::{KnownPeriods, RowGroup};
+pub use format::{decode, encode};
+pub use group::{KnownPeriods, RowGroup};
 pub use key_pattern::{KeyPattern, Shape};
-pub(crate) use plain::{FromBytes, PersonKey, Terminated, ToBytes, bucket_of};
-pub(crate) use row::{TypedRow, Version};
-pub(crate) use scan::{SCAN_ROWS, Scan, ScannedRow};
+pub use plain::{FromBytes, PersonKey, Terminated, ToBytes, bucket_of};
+pub use row::{TypedRow, Version};
+pub use scan::{SCAN_ROWS, Scan, ScannedRow};
 pub use sweep::{Sweep, Swept};
-pub(crate) use update::{Change, MAX_UPDATE_ATTEMPTS, UpdateError};
+pub use update::{Change, MAX_UPDATE_ATTEMPTS, UpdateError};
 
 /// Rows with partition keys `P`, sort keys `S` and values `V`. Several typed tables can share a
 /// [`Table`] if their keys [cannot be the same](KeyPattern).
-pub(crate) struct TypedTable<P, S, V> {
-    pub(crate) declaration: Declaration,
+#[derive(derive_more::Debug)]
+#[debug("TypedTable")]
+pub struct TypedTable<P, S, V> {
+    pub declaration: Declaration,
     format: Format<V>,
     keys: PhantomData<fn(P, S)>,
 }
@@ -71,12 +73,7 @@ pub(crate) struct TypedTable<P, S, V> {
 impl<P: ToBytes, S: ToBytes, V> TypedTable<P, S, V> {
     /// Declares a table whose values are MessagePack with field names, so that fields can be added.
     /// `what` names a row in errors.
-    pub(crate) const fn new(
-        table: Table,
-        what: &'static str,
-        kept: Kept,
-        personal: Personal,
-    ) -> Self
+    pub const fn new(table: Table, what: &'static str, kept: Kept, personal: Personal) -> Self
     where
         V: Serialize + DeserializeOwned,
     {
@@ -84,12 +81,7 @@ impl<P: ToBytes, S: ToBytes, V> TypedTable<P, S, V> {
     }
 
     /// Declares a table whose values are written like keys, such as the ids of an index.
-    pub(crate) const fn plain(
-        table: Table,
-        what: &'static str,
-        kept: Kept,
-        personal: Personal,
-    ) -> Self
+    pub const fn plain(table: Table, what: &'static str, kept: Kept, personal: Personal) -> Self
     where
         V: ToBytes + FromBytes,
     {
@@ -97,25 +89,25 @@ impl<P: ToBytes, S: ToBytes, V> TypedTable<P, S, V> {
     }
 
     /// Puts a fixed text before every partition key.
-    pub(crate) const fn prefixed(mut self, prefix: &'static str) -> Self {
+    pub const fn prefixed(mut self, prefix: &'static str) -> Self {
         self.declaration.partition.prefix = prefix;
         self
     }
 
-    pub(crate) fn row(&self, partition: P, sort: S) -> TypedRow<V> {
+    pub fn row(&self, partition: P, sort: S) -> TypedRow<V> {
         let mut key = self.partition(partition);
         key.sort = join(self.declaration.sort.prefix, sort);
         TypedRow::new(key, self.format)
     }
 
     /// Begins to read a partition in ascending order of the sort keys.
-    pub(crate) fn scan(&self, partition: P) -> Scan<S, V> {
+    pub fn scan(&self, partition: P) -> Scan<S, V> {
         let key = self.partition(partition);
         Scan::new(key.table, key.partition, self.format)
     }
 
     /// Returns the beginning that all keys of a partition have.
-    pub(crate) fn partition(&self, partition: P) -> RowKey {
+    pub fn partition(&self, partition: P) -> RowKey {
         RowKey::new(
             self.declaration.table,
             join(self.declaration.partition.prefix, partition),
@@ -124,13 +116,13 @@ impl<P: ToBytes, S: ToBytes, V> TypedTable<P, S, V> {
     }
 
     /// Decodes the value of a row, such as the one that a conflict has returned.
-    pub(crate) fn decode(&self, bytes: &[u8]) -> Result<V, StoreError> {
+    pub fn decode(&self, bytes: &[u8]) -> Result<V, StoreError> {
         self.format.decode(bytes)
     }
 
     /// Whether a key has the [`Table`] and the prefix of this table. Tells which write of a group
     /// had a conflict.
-    pub(crate) fn matches(&self, key: &RowKey) -> bool {
+    pub fn matches(&self, key: &RowKey) -> bool {
         let Declaration {
             table, partition, ..
         } = self.declaration;
@@ -139,7 +131,7 @@ impl<P: ToBytes, S: ToBytes, V> TypedTable<P, S, V> {
 
     /// Deletes a whole partition. Only for tables without conditional writes: a CQL store refuses
     /// it for the others.
-    pub(crate) async fn delete_partition(
+    pub async fn delete_partition(
         &self,
         store: &dyn RowStore,
         partition: P,
@@ -168,7 +160,7 @@ impl<P: ToBytes, S: ToBytes, V> TypedTable<P, S, V> {
 
 impl<P, V> TypedTable<P, (), V> {
     /// Uses a fixed text as the sort key, so that the row can share its partition with others.
-    pub(crate) const fn named(mut self, name: &'static str) -> Self {
+    pub const fn named(mut self, name: &'static str) -> Self {
         self.declaration.sort.prefix = name;
         self
     }

@@ -9,7 +9,7 @@ const LOCKS: usize = 64;
 
 /// One lock for every 16 shards.
 #[derive(Debug)]
-pub(crate) struct ShardLocks([Mutex<()>; LOCKS]);
+pub struct ShardLocks([Mutex<()>; LOCKS]);
 
 impl Default for ShardLocks {
     fn default() -> Self {
@@ -19,7 +19,7 @@ impl Default for ShardLocks {
 
 impl ShardLocks {
     /// Waits for the other changes in this shard.
-    pub(crate) async fn lock(&self, shard: Shard) -> MutexGuard<'_, ()> {
+    pub async fn lock(&self, shard: Shard) -> MutexGuard<'_, ()> {
         self.0[usize::from(shard.number()) % LOCKS].lock().await
     }
 }

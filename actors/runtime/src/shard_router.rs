@@ -19,20 +19,20 @@ use zajil_model::id::Shard;
 use zajil_model::lease::NodeId;
 use zajil_tasks::boxed;
 
-use crate::runtime::ids::OpenMode;
+use crate::ids::OpenMode;
 use exchange::{Exchange, Rules, TypedExchange};
 
 mod exchange;
-pub(crate) mod ownership_store;
+pub mod ownership_store;
 mod request;
-pub(crate) mod routed_store;
+pub mod routed_store;
 
 pub use super::response::{CarriesProblem, OwnerResponse};
-pub use ownership_store::{StoredOwnership, free_shards};
 pub use crate::owner_request;
-pub use zajil_cluster::link::Method;
+pub use ownership_store::{StoredOwnership, free_shards};
 pub use request::{OwnerRequest, RetryPolicy, Traffic};
 pub use routed_store::RoutedStore;
+pub use zajil_cluster::link::Method;
 
 /// Time limit of a request with all its attempts. A takeover after a crash takes about 9 s, so most
 /// requests succeed in spite of it.
@@ -40,14 +40,14 @@ pub const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Minimum delay before a request is retried. The maximum is four times as long. The delay is
 /// random, so that waiting requests do not return all at once.
-pub(crate) const CALL_RETRY_DELAY: Duration = Duration::from_millis(50);
+pub const CALL_RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// Time limit for an owner to confirm a change. The actor only has to reach the change in its
 /// mailbox and store it.
-pub(crate) const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
+pub const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Time limit of a read. After that, the caller uses the stored state.
-pub(crate) const READ_TIMEOUT: Duration = Duration::from_secs(2);
+pub const READ_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OwnerError {
@@ -237,7 +237,8 @@ impl ShardRouter {
     }
 
     /// Waits until the known location of the shard differs from `before`.
-    pub(crate) async fn wait_moved(&self, shard: Shard, before: ShardLocation) {
+    #[boxed]
+    pub async fn wait_moved(&self, shard: Shard, before: ShardLocation) {
         let mut changed = self.ownership().changed();
         while self.ownership().locate(shard) == before {
             changed.changed().await;
@@ -313,7 +314,7 @@ impl ShardRouter {
     }
 
     /// Like [`Self::call_node`], but returns the encoded response, or the exact error.
-    pub(crate) fn send<Q: OwnerRequest>(
+    pub fn send<Q: OwnerRequest>(
         &self,
         node: NodeId,
         request: &Q,
@@ -337,7 +338,7 @@ impl ShardRouter {
 }
 
 /// Encodes a request or response for another node, with field names, so that fields can be added.
-pub(crate) fn encode<T: Serialize>(value: &T) -> Bytes {
+pub fn encode<T: Serialize>(value: &T) -> Bytes {
     let bytes = rmp_serde::to_vec_named(value);
     Bytes::from(bytes.expect("plain data can be encoded as MessagePack"))
 }

@@ -28,7 +28,7 @@ const TIMEOUT: Duration = Duration::from_millis(500);
 const ABSENT_FOR_GOOD: Duration = Duration::from_secs(3_600);
 
 /// Says that [`UpgradeCheck`] has passed, so that a node which fails later does not delay it again.
-pub(crate) const UPGRADED: TypedTable<(), (), ()> = TypedTable::plain(
+pub const UPGRADED: TypedTable<(), (), ()> = TypedTable::plain(
     Table::Meta,
     "mark of the upgrade from 0.4",
     Kept::Forever("one row says that a step was done"),
@@ -67,7 +67,7 @@ impl UpgradeCheck {
 impl NodeContext {
     /// Whether the nodes of earlier formats have left for good. A node that does not respond may be
     /// one of them. Once the result is `true`, it stays so, because a cluster cannot go back.
-    pub(crate) async fn is_upgraded(self: &Arc<Self>) -> bool {
+    pub async fn is_upgraded(self: &Arc<Self>) -> bool {
         let check = || {
             let node = Arc::clone(self);
             async move { Ok(check(&node).await == Ok(true)) }

@@ -23,17 +23,17 @@ pub trait Wake: Send + Sync {
 /// Pending wake-ups of one target, with the earliest at the end. While one is pending, the target
 /// requests no later ones: it checks its next deadline when it wakes up.
 #[derive(Debug, Default)]
-pub(crate) struct WakeRequests(Vec<Mono>);
+pub struct WakeRequests(Vec<Mono>);
 
 impl WakeRequests {
     /// Removes the wake-ups that are due.
-    pub(crate) fn on_wake(&mut self, mono: Mono) {
+    pub fn on_wake(&mut self, mono: Mono) {
         while self.0.pop_if(|at| *at <= mono).is_some() {}
     }
 
     /// Returns whether the target must request a wake-up for this time. If so, records the wake-up
     /// as pending.
-    pub(crate) fn needs_wake(&mut self, at: Mono) -> bool {
+    pub fn needs_wake(&mut self, at: Mono) -> bool {
         let is_earliest = self.0.last().is_none_or(|earliest| at < *earliest);
         if is_earliest {
             self.0.push(at);
@@ -94,7 +94,7 @@ impl Timer {
     }
 
     /// Returns the time of the next wake-up. Further targets at that time wake no thread.
-    pub(crate) fn next_at(&self) -> Option<Mono> {
+    pub fn next_at(&self) -> Option<Mono> {
         self.deadlines.lock().first()
     }
 

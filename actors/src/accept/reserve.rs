@@ -2,9 +2,9 @@
 
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
+use zajil_tasks::boxed;
 
-use crate::accept::AcceptError;
-use crate::accept::Acceptor;
+use crate::accept::{AcceptError, Acceptor};
 use crate::runtime::ids::ReservedIds;
 use crate::runtime::shard_router::owner_request;
 
@@ -39,6 +39,7 @@ impl Acceptor {
     ///
     /// # Errors
     /// The owner of the instance cannot be reached, or changes during the request.
+    #[boxed]
     pub async fn reserve(
         &self,
         instance: &Instance,

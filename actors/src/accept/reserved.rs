@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
+use zajil_tasks::boxed;
+
 use super::{AcceptRoute, AdmittedRequest, MAX_ATTEMPTS, MOVING, NotifyMode};
-use crate::accept::Acceptor;
-use crate::accept::{AcceptError, AcceptRequest};
+use crate::accept::{AcceptError, AcceptRequest, Acceptor};
 use crate::idempotency::ReservationOutcome;
 use crate::idempotency::reservation::CheckReservation;
 use crate::runtime::ids::ReservedIds;
@@ -46,6 +47,7 @@ impl Acceptor {
     /// After [`AcceptError::Sealed`], reserve new ids: the shard has another owner now, or the
     /// reserved ids have expired. After [`AcceptError::OutcomeUnknown`], the messages may have been
     /// accepted.
+    #[boxed]
     pub async fn send_reserved(
         &self,
         reserved: ReservedIds,

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use zajil_model::problem;
+use zajil_tasks::boxed;
 
 use super::{AcceptRoute, AdmittedRequest, AppendReply, MAX_ATTEMPTS, MOVING, NotifyMode};
-use crate::accept::Acceptor;
-use crate::accept::{AcceptError, AcceptRequest};
+use crate::accept::{AcceptError, AcceptRequest, Acceptor};
 use crate::runtime::ids::ReservedIds;
 use crate::runtime::shard_router::{Routed, owner_request};
 
@@ -48,6 +48,7 @@ impl Acceptor {
     /// # Errors
     /// After [`AcceptError::OutcomeUnknown`] the messages may have been accepted, after any other
     /// error they were not.
+    #[boxed]
     pub async fn send(
         &self,
         submission: AcceptRequest,

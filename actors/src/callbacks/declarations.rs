@@ -14,6 +14,7 @@ use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::suppression::{OptOutRequest, REPLY, Wish};
 use zajil_model::time::Timestamp;
+use zajil_tasks::boxed;
 
 use super::Callbacks;
 use crate::audit::{AuditLine, AuditLog};
@@ -40,6 +41,7 @@ pub enum AppliedDeclarations {
 
 impl Callbacks {
     /// Searches all stored replies of an account. Continues if the caller disconnects.
+    #[boxed]
     pub async fn apply_declarations(
         &self,
         account: AccountId,

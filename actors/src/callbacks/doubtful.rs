@@ -12,6 +12,7 @@ use zajil_model::phone::Phone;
 use zajil_model::suppression::{OptOutRequest, OptOutScope, PersonRequests, Wish};
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
 use super::Callbacks;
 use super::keywords::Answer;
@@ -48,6 +49,7 @@ pub struct DoubtfulPage {
 
 impl Callbacks {
     /// Returns doubtful opt-outs, the latest reply first. Any page may be short or empty.
+    #[boxed]
     pub async fn doubtful_page(
         &self,
         account: AccountId,
@@ -71,7 +73,7 @@ impl Callbacks {
         let mut looked_up = 0;
         for (record, sender) in records.iter().zip(read_all(reads).await?) {
             let Some(sender) = sender else { continue };
-            let found = Box::pin(self.doubtful_opt_out(account, &sender)).await?;
+            let found = self.doubtful_opt_out(account, &sender).await?;
             page.entries
                 .extend(found.filter(|found| found.reply.id == record.id));
             looked_up += 1;
@@ -83,6 +85,7 @@ impl Callbacks {
         Ok(page)
     }
 
+    #[boxed]
     pub async fn doubtful_opt_out(
         &self,
         account: AccountId,
@@ -132,6 +135,7 @@ impl Callbacks {
 
     /// Lifts a doubtful opt-out, and waits until all nodes know that. Clear opt-outs of the person
     /// and the entry of the account stay.
+    #[boxed]
     pub async fn lift_doubtful(
         &self,
         account: AccountId,

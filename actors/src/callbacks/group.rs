@@ -171,14 +171,12 @@ impl Callbacks {
         name_replies(&mut content.requests, &records, words);
         let (account, requests) = (instance.account, &mut content.requests);
         let is_device = self.directory.channels().is_device(instance);
-        Box::pin(
-            self.opt_outs
-                .separate_possible(account, requests, is_device),
-        )
-        .await?;
+        self.opt_outs
+            .separate_possible(account, requests, is_device)
+            .await?;
         for record in &records {
             if is_device && !record.message.lacks_content() {
-                Box::pin(self.opt_outs.on_text(account, record, requests)).await?;
+                self.opt_outs.on_text(account, record, requests).await?;
             }
         }
         let has_file = |record: &&InboundRecord| record.message.media.is_some();

@@ -139,14 +139,12 @@ impl Callbacks {
         }
     }
 
-    async fn store_held(
-        self,
-        to: Addressee,
-        mut groups: Groups<Addressee, HeldReply, HeldIds>,
-    ) {
+    async fn store_held(self, to: Addressee, mut groups: Groups<Addressee, HeldReply, HeldIds>) {
         let job = self.node.duties.job(OptOuts::NAME);
         while let Some(group) = groups.next_group() {
-            let pairs = group.into_iter().map(|HeldReply(reply, holding)| (reply, holding));
+            let pairs = group
+                .into_iter()
+                .map(|HeldReply(reply, holding)| (reply, holding));
             let (replies, _holdings): (Vec<_>, Vec<_>) = pairs.unzip();
             let store = || Box::pin(self.store_for_all(&to, &replies));
             job.retry(PAUSES, store).await;

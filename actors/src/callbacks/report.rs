@@ -13,6 +13,7 @@ use tokio::sync::mpsc;
 use zajil_model::instance::Instance;
 use zajil_model::problem;
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 use zajil_transport::{Change, TransportEvent};
 
 use super::Callbacks;
@@ -77,6 +78,7 @@ impl Callbacks {
     ///
     /// # Errors
     /// Some events may not be stored, or too many wait already. Report all of them again.
+    #[boxed]
     pub async fn store(
         &self,
         instance: &Arc<Instance>,
@@ -119,6 +121,7 @@ impl Callbacks {
     ///
     /// # Errors
     /// Those of [`Self::store`], or the owner does not respond.
+    #[boxed]
     pub async fn send_to_owner(&self, request: ReportEvents) -> Result<(), EngineError> {
         let standby = self.stand_by(&request.instance, &request.events);
         self.ask_owner(request).await.map(|()| standby.end())

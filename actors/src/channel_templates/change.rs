@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use zajil_model::channel_template::{ChannelTemplate, ReadCause, TemplateCommand};
 use zajil_model::instance::Instance;
+use zajil_tasks::boxed;
 
 use super::ChannelTemplates;
 use crate::channel_management::{ChannelError, ExampleFile};
@@ -13,6 +14,7 @@ impl ChannelTemplates {
     ///
     /// # Errors
     /// The channel has no templates or cannot be reached, or the result cannot be stored.
+    #[boxed]
     pub async fn current(
         &self,
         instance: &Arc<Instance>,
@@ -26,6 +28,7 @@ impl ChannelTemplates {
     ///
     /// # Errors
     /// The channel refuses the change. If it cannot be reached, it may have made the change.
+    #[boxed]
     pub async fn change(
         &self,
         instance: &Arc<Instance>,

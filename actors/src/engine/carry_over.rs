@@ -8,6 +8,7 @@ use zajil_model::id::{AccountId, MessageId, Shard, Tick};
 use zajil_model::restore::{CarriedOver, RestoreHold};
 use zajil_model::suppression::{OptOutRequest, Wish};
 use zajil_storage::RowWrite;
+use zajil_tasks::boxed;
 
 use super::{Engine, tables};
 use crate::restore::{Part, RestoreError};
@@ -18,6 +19,7 @@ impl Engine {
     ///
     /// # Errors
     /// The hold has ended, this node is not alone, or the store fails. The part can be repeated.
+    #[boxed]
     pub async fn carry_over(&self, part: Part) -> Result<CarriedOver, RestoreError> {
         let hold = self.restore().hold_to_carry_over().await?;
         match part {

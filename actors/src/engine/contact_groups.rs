@@ -1,6 +1,7 @@
 //! Decides on which node the contacts of earlier versions get their index of groups.
 
 use zajil_model::id::Shard;
+use zajil_tasks::boxed;
 
 use super::Engine;
 use crate::directory::DirectoryError;
@@ -10,6 +11,7 @@ const INDEXER: Shard = Shard::of(0);
 
 impl Engine {
     /// Call this again until it returns `true`.
+    #[boxed]
     pub async fn index_contact_groups(&self) -> Result<bool, DirectoryError> {
         if self.directory().are_all_groups_indexed().await? {
             return Ok(true);

@@ -8,8 +8,8 @@
 use std::future::ready;
 
 use futures_util::future::BoxFuture;
-use zajil_msgpack::DecodeError;
 use zajil_cluster::link::{Method, Reply};
+use zajil_msgpack::DecodeError;
 
 use super::Engine;
 use crate::runtime::shard_router::{OwnerRequest, OwnerResponse};

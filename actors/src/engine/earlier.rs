@@ -2,6 +2,7 @@
 //! retries, follow-ups and a default of accounts up to 0.4.
 
 use zajil_storage::{DiskPressure, StoreError};
+use zajil_tasks::boxed;
 
 use super::Engine;
 use crate::directory::{Account, DirectoryError};
@@ -15,6 +16,7 @@ impl Engine {
     ///
     /// # Errors
     /// The store failed for an account. The others are done all the same.
+    #[boxed]
     pub async fn convert_earlier_data(&self) -> Result<bool, DirectoryError> {
         let mut result = Ok(true);
         for account in self.directory().accounts().await? {

@@ -11,6 +11,7 @@ use zajil_model::erasure::SCRUB_INTERVAL;
 use zajil_model::id::{AccountId, Shard};
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
 use super::{Engine, tables};
 use crate::directory::DirectoryError;
@@ -32,6 +33,7 @@ impl Engine {
     ///
     /// # Errors
     /// The last failure, after everything else is done. The next call deletes the rest.
+    #[boxed]
     pub async fn run_retention_sweep(
         &self,
         now: Timestamp,
@@ -39,7 +41,7 @@ impl Engine {
     ) -> Result<(), DirectoryError> {
         self.daily_limits().forget_unused(now);
         // Erasures come first, so that the scrub at the end also removes what they delete.
-        let erasures = Box::pin(self.people().finish_erasures()).await;
+        let erasures = self.people().finish_erasures().await;
         let accounts = self.directory().accounts().await?;
         let mut run = Run {
             engine: self,

@@ -43,7 +43,7 @@ impl Engine {
         duties::resume(self.feed(), shard);
         duties::resume(self.media(), shard);
         self.webhooks().open_shard(shard);
-        let woken = Box::pin(self.instances().wake_patiently(Some(shard)));
+        let woken = self.instances().wake_patiently(Some(shard));
         if self.duties().while_held(shard, woken).await.is_some() {
             self.0.batches.resume_batches();
         }

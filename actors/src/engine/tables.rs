@@ -15,10 +15,10 @@ pub use crate::rows::{
 };
 use crate::rows::{TypedTable, carry};
 use crate::runtime::duties::Duty as _;
-use crate::{holders, 
-    audit, batch, channel, daily_limit, devices, directory, drafts, feed, idempotency, identity,
-    inbound, instance, key_quota, marketing_cap, media, opt_outs, people, restore, rows, runtime,
-    webhooks,
+use crate::{
+    audit, batch, channel, daily_limit, devices, directory, drafts, feed, holders, idempotency,
+    identity, inbound, instance, key_quota, marketing_cap, media, opt_outs, people, restore, rows,
+    runtime, webhooks,
 };
 
 /// Returns the tables of all features, and those that the stores write for themselves.

@@ -7,7 +7,7 @@ use zajil_cluster::OwnershipStoreError;
 use zajil_cluster::link::{HandshakeError, LinkError};
 use zajil_model::lease::NodeId;
 use zajil_storage::{StoreError, Table};
-use zajil_tasks::join_all;
+use zajil_tasks::{boxed, join_all};
 
 use super::Engine;
 use crate::rows::{Kept, Personal, TypedTable};
@@ -59,6 +59,7 @@ impl Engine {
     ///
     /// # Errors
     /// Such a node runs, or a running node does not tell its version.
+    #[boxed]
     pub async fn prepare_to_join(&self) -> Result<(), JoinError> {
         let node = &self.0.node;
         let ownership = StoredOwnership::new(node.store.clone(), node.clock.clone());

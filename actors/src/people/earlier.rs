@@ -2,6 +2,7 @@
 
 use zajil_model::id::AccountId;
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
 use super::People;
 use crate::directory::{Account, DirectoryError};
@@ -9,6 +10,7 @@ use crate::inbound;
 
 impl People {
     /// Converts the data of an account now, if the conversion in the background has not done so.
+    #[boxed]
     pub async fn ensure_indexed(&self, account: AccountId) -> Result<(), DirectoryError> {
         if let Some(account) = self.directory.account(account).await? {
             self.convert_earlier(&account).await?;

@@ -13,6 +13,7 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::suppression::{OptOutRequest, Wish};
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
 use super::People;
 use super::messages::PAGE;
@@ -38,7 +39,7 @@ pub struct Erased {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Erasure {
+pub struct Erasure {
     pub(super) addresses: Vec<Address>,
     pub(super) at: Timestamp,
     source: String,
@@ -70,6 +71,7 @@ impl People {
     ///
     /// # Errors
     /// The erasure was not recorded. Later failures are in the barrier.
+    #[boxed]
     pub async fn erase(
         &self,
         account: AccountId,
@@ -151,7 +153,7 @@ impl People {
             erasure.has_waiting = !erased.note("waiting messages", cancelled);
         }
         if erasure.has_links {
-            let step = Box::pin(self.instances.erase_in_devices(account, &erasure.addresses));
+            let step = self.instances.erase_in_devices(account, &erasure.addresses);
             is_complete &= erased.note("linked phones", within(deadline, step).await);
         }
         // The address that was asked for goes last: a repetition finds the others through it.

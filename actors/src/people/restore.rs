@@ -4,12 +4,14 @@ use zajil_model::id::AccountId;
 use zajil_model::problem::Problem;
 use zajil_model::restore::CarriedOver;
 use zajil_model::suppression::{OptOutRequest, Wish};
+use zajil_tasks::boxed;
 
 use super::People;
 use crate::runtime::EngineError;
 
 impl People {
     /// Adds requests of another store. They keep their times, so later ones still win.
+    #[boxed]
     pub async fn carry_over(
         &self,
         account: AccountId,

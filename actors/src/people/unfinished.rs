@@ -10,6 +10,7 @@ use zajil_model::id::AccountId;
 use zajil_model::problem;
 use zajil_model::time::Timestamp;
 use zajil_storage::Table;
+use zajil_tasks::boxed;
 
 use super::People;
 use super::erase::Erasure;
@@ -72,6 +73,7 @@ impl Duty for People {
 impl People {
     /// Begins to finish the erasures of the accounts that this node owns. Any node can store an
     /// erasure without telling the owner, so this has to be called periodically.
+    #[boxed]
     pub async fn resume_erasures(&self) -> Result<(), DirectoryError> {
         duties::resume_all(self.clone(), self.owned_accounts().await?).await;
         Ok(())
@@ -81,6 +83,7 @@ impl People {
     ///
     /// # Errors
     /// An erasure is still unfinished. The others have run all the same.
+    #[boxed]
     pub async fn finish_erasures(&self) -> Result<(), DutyError> {
         let mut finished = Ok(());
         for account in self.owned_accounts().await? {

@@ -5,12 +5,14 @@ use std::time::Duration;
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
 use super::People;
 use crate::inbound::last_written;
 
 impl People {
     /// Whether a person has written to an instance within the last `window`.
+    #[boxed]
     pub async fn has_written(
         &self,
         account: AccountId,

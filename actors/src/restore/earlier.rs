@@ -7,6 +7,7 @@ use zajil_model::lifecycle::{MessageEvent, Outcome, Status};
 use zajil_model::restore::carried_outcomes;
 use zajil_model::restore::earlier::{EARLIER_SOURCE, FormerState, Waiting, WaitingPage};
 use zajil_storage::Entry;
+use zajil_tasks::boxed;
 
 use super::{Restore, RestoreError};
 use crate::instance::settle::Unsettled;
@@ -16,6 +17,7 @@ const REFINABLE: [Status; 3] = [Status::Sent, Status::Failed, Status::Unknown];
 
 impl Restore {
     /// Lists a page of the messages to look up. Without a page, returns the pages to begin with.
+    #[boxed]
     pub async fn waiting(&self, page: Option<WaitingPage>) -> Result<Waiting, RestoreError> {
         self.hold_to_carry_over().await?;
         let mut waiting = Waiting::default();
@@ -41,6 +43,7 @@ impl Restore {
     }
 
     /// Stores the states that messages have in the old store. Returns how many that has changed.
+    #[boxed]
     pub async fn carry_states(
         &self,
         instance: InstanceId,

@@ -11,6 +11,7 @@ use zajil_model::problem;
 use zajil_model::restore::{Fate, RestoreHold, Tally};
 use zajil_model::time::Timestamp;
 use zajil_storage::{Entry, MessageRecord};
+use zajil_tasks::boxed;
 
 use super::{Restore, RestoreError, rows};
 use crate::batch::restore::RestoreStep;
@@ -48,6 +49,7 @@ pub struct UnconfirmedBatch {
 }
 
 impl Restore {
+    #[boxed]
     pub async fn preview(&self, resend: bool) -> Result<ReleasePlan, RestoreError> {
         self.run(resend, false).await
     }
@@ -56,6 +58,7 @@ impl Restore {
     ///
     /// # Errors
     /// The hold stays, and the call can be repeated.
+    #[boxed]
     pub async fn release(&self, resend: bool) -> Result<ReleasePlan, RestoreError> {
         if self.node.is_sending_held() && !resend {
             self.require_alone()?;
@@ -67,6 +70,7 @@ impl Restore {
 
     /// Lets a batch send and be retried. `resend` is needed if people may get it twice for all that
     /// the store knows.
+    #[boxed]
     pub async fn confirm(&self, record: &BatchRecord, resend: bool) -> Result<(), RestoreError> {
         let doubt = record.life.doubt.unwrap_or_default();
         if !resend && (doubt.is_retried || doubt.due.is_some()) {

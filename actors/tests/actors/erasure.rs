@@ -13,7 +13,7 @@ use zajil_actors::idempotency::{IdempotencyStatus, Scope};
 use zajil_model::erasure::GONE_AFTER_RETENTION;
 use zajil_model::lifecycle::Status;
 use zajil_storage::Store;
-use zajil_storage::embedded::{EmbeddedConfig, EmbeddedStore};
+use zajil_storage_engines::embedded::{EmbeddedConfig, EmbeddedStore};
 
 use crate::support::batches::new_batch;
 use crate::support::people::{inbound_page, nth_person, person, report, suppresses, written};
@@ -211,7 +211,7 @@ async fn no_file_has_the_person_after_the_stated_time() {
         [2; 2],
         "the opt-out and the erasure"
     );
-    zajil_storage::embedded::restore(&backup, &copy, clock, false, |_| Ok(())).unwrap();
+    zajil_storage_engines::embedded::restore(&backup, &copy, clock, false, |_| Ok(())).unwrap();
     let copy: &dyn Store = &EmbeddedStore::open(EmbeddedConfig {
         dir: copy,
         ..config

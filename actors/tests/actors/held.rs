@@ -4,15 +4,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::support::test_cluster::TestCluster;
-use crate::support::{TokioClock, per_second, text};
 use zajil_actors::engine::{Engine, EnginePorts, StartError};
 use zajil_actors::restore::RestoreError;
 use zajil_actors::runtime::shard_router::{ClusterAccess, StoredOwnership, free_shards};
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::Status;
 use zajil_storage::transfer::{held_row_key, unfinished_row_key};
-use zajil_storage::{MemoryStore, RowKey, RowStore as _, RowWrite, Store};
+use zajil_storage::{RowKey, RowStore as _, RowWrite, Store};
+use zajil_storage_engines::MemoryStore;
+
+use crate::support::test_cluster::TestCluster;
+use crate::support::{TokioClock, per_second, text};
 
 const ANNA: &str = "+966501234567";
 

@@ -144,7 +144,7 @@ async fn cancel_and_callback_follow_a_shard_that_leaves_midway() {
     engine.directory().forget_all();
     faults.delay_row_reads(SECOND / 100);
     let mut cancel = Box::pin(engine.instances().cancel(instance.account, first.plus(2)));
-    let mut callback = Box::pin(engine.callbacks().send_to_owner(report));
+    let mut callback = engine.callbacks().send_to_owner(report);
     assert!((&mut cancel).now_or_never().is_none() && (&mut callback).now_or_never().is_none());
     faults.delay_row_reads(Duration::ZERO);
 

@@ -4,14 +4,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::support::{World, WrongClock, per_second, text};
 use zajil_actors::accept::{AcceptError, AcceptRequest};
 use zajil_actors::idempotency::{IdempotencyStatus, Scope, Ticket};
 use zajil_actors::runtime::ids::ReservedIds;
 use zajil_model::id::{Epoch, RequestId};
 use zajil_model::lifecycle::Status;
 use zajil_model::message::Lane;
-use zajil_storage::MemoryStore;
+use zajil_storage_engines::MemoryStore;
+
+use crate::support::{World, WrongClock, per_second, text};
 
 /// Returns a world whose wall clock the test can set.
 async fn world() -> (World, Arc<WrongClock>) {

@@ -10,7 +10,8 @@ use zajil_model::id::{MessageId, Tick};
 use zajil_model::inbound::InboundMessage;
 use zajil_model::lifecycle::Status;
 use zajil_model::wait::WaitDetail;
-use zajil_storage::{MemoryStore, RowKey, RowWrite, Table};
+use zajil_storage::{RowKey, RowWrite, Table};
+use zajil_storage_engines::MemoryStore;
 use zajil_tasks::join_all;
 use zajil_transport::TransportEvent;
 

@@ -3,14 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use zajil_actors::batch::{NewRow, RowErrors};
+use zajil_actors::idempotency::{IdempotencyStatus, Scope};
+use zajil_model::webhook::EventKind;
+use zajil_storage::{RowKey, RowWrite, Table};
+use zajil_storage_engines::MemoryStore;
+
 use crate::support::batches::new_batch;
 use crate::support::faulty_store::store_with_faults;
 use crate::support::receiver::{Receiver, start_posting};
 use crate::support::{World, WrongClock, per_second};
-use zajil_actors::batch::{NewRow, RowErrors};
-use zajil_actors::idempotency::{IdempotencyStatus, Scope};
-use zajil_model::webhook::EventKind;
-use zajil_storage::{MemoryStore, RowKey, RowWrite, Table};
 
 const RETENTION: Duration = Duration::from_secs(45 * 86_400);
 

@@ -42,7 +42,8 @@ use zajil_model::pace::PaceSpec;
 use zajil_model::phone::Phone;
 use zajil_model::suppression::OptOutScope;
 use zajil_model::time::{Clock, Timestamp};
-use zajil_storage::{Append, Entry, MemoryStore, Store};
+use zajil_storage::{Append, Entry, Store};
+use zajil_storage_engines::MemoryStore;
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 
 pub(crate) use clocks::{TokioClock, WrongClock, fast_forward};

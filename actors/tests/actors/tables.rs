@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 
 use zajil_actors::engine::tables::{self, Carry, Declaration, Kept, KeyPattern, Sweeper};
 use zajil_actors::restore::{OldStore, Part};
-use zajil_storage::{MemoryStore, RowKey, RowStore as _, RowWrite, Store as _, StoreError};
+use zajil_storage::{RowKey, RowStore as _, RowWrite, Store as _, StoreError};
+use zajil_storage_engines::MemoryStore;
 
 /// The keys of this table begin with the name of a channel instead of a prefix.
 const NUMBERS: &str = "number of an instance";

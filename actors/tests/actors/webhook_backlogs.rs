@@ -12,7 +12,8 @@ use zajil_model::id::MessageId;
 use zajil_model::lifecycle::Status;
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{DEFAULT_MAX_IN_FLIGHT, EventKind};
-use zajil_storage::{FEED_RETENTION, MemoryStore, Table};
+use zajil_storage::{FEED_RETENTION, Table};
+use zajil_storage_engines::MemoryStore;
 
 use crate::support::faulty_store::store_with_faults;
 use crate::support::simulated_receiver::SimulatedReceiver;

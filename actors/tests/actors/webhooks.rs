@@ -5,6 +5,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use zajil_actors::webhooks::EndpointSecret;
+use zajil_model::webhook::{DisabledReason, EventKind, OUTAGE_AFTER};
+use zajil_storage_engines::MemoryStore;
+
 use crate::support::faulty_store::store_with_faults;
 use crate::support::receiver::{Post, Receiver, start_posting};
 use crate::support::test_cluster::TestCluster;
@@ -13,10 +17,6 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use ring::hmac::{self, HMAC_SHA256, Key};
 use serde_json::json;
-use zajil_actors::webhooks::EndpointSecret;
-use zajil_model::webhook::DisabledReason;
-use zajil_model::webhook::{EventKind, OUTAGE_AFTER};
-use zajil_storage::MemoryStore;
 
 const ANNA: &str = "+966501234567";
 

@@ -14,7 +14,8 @@ use tokio::sync::oneshot;
 use tokio::time::timeout;
 use zajil_model::id::{Epoch, InstanceId, Shard};
 use zajil_model::lease::NodeId;
-use zajil_storage::{Budgets, MemoryStore, StoreError};
+use zajil_storage::StoreError;
+use zajil_storage_engines::{Budgets, MemoryStore};
 
 use crate::clock::SimClock;
 use crate::database::Database;

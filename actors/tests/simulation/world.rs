@@ -17,8 +17,9 @@ use zajil_model::id::{Epoch, InstanceId, MessageId, Shard};
 use zajil_model::instance::Instance;
 use zajil_model::lease::NodeId;
 use zajil_storage::{
-    Budgets, ListFilter, ListRequest, MessageQueries as _, MessageRecord, RowKey, RowWrite, Table,
+    ListFilter, ListRequest, MessageQueries as _, MessageRecord, RowKey, RowWrite, Table,
 };
+use zajil_storage_engines::Budgets;
 use zajil_tasks::SpawnBoxed as _;
 use zajil_transport::TransportFactory;
 

@@ -12,6 +12,7 @@ use futures_util::FutureExt as _;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::{Mutex, oneshot};
 use tokio_util::sync::{CancellationToken, DropGuard};
+use zajil_actors_records::feed::FeedCursor;
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{DeliveryQueue, QueuedEvent, Recall};
 use zajil_storage::StoreError;
@@ -34,7 +35,6 @@ use super::record::EndpointRecord;
 use super::resend_job::{ResendJob, Resending};
 use super::saver::ProgressSaver;
 use super::work::EndpointWork;
-use crate::feed::FeedCursor;
 
 /// Maximum time for which a stopping actor waits for the posts in flight. The next actor repeats
 /// the posts that have no answer by then.

@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_records::feed::{FeedEvent, FeedType};
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{DeliveryQueue, EventKind, QueuedEvent};
 use zajil_storage::StoreError;
@@ -16,7 +17,6 @@ use super::current_progress::CurrentProgress;
 use super::event::EndpointEvent;
 use super::record::EndpointRecord;
 use super::saver::POSITION_INTERVAL;
-use crate::feed::{FeedEvent, FeedType};
 
 #[cfg(test)]
 mod tests;

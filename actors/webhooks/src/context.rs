@@ -4,6 +4,15 @@
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
+use zajil_actors_limits::opt_outs::WithoutErased;
+use zajil_actors_records::audit::AuditLog;
+use zajil_actors_records::channel::{Channels, errors};
+use zajil_actors_records::directory::{Directory, DirectoryError};
+use zajil_actors_records::feed::events::AccountEvent;
+use zajil_actors_records::feed::{Feed, FeedCursor, FeedEvent};
+use zajil_actors_records::inbound::{self, InboundRecord, changes};
+use zajil_actors_records::media::{InboundFile, MediaError, MediaLibrary};
+use zajil_actors_runtime::context::NodeContext;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::lifecycle::Status;
 use zajil_model::time::Timestamp;
@@ -15,18 +24,7 @@ use super::event::{EndpointEvent, EventDetails, EventFormat};
 use super::post_slots::PostSlots;
 use super::relay::RelayCache;
 use super::{EndpointClient, EndpointRecord};
-use crate::audit::AuditLog;
-use crate::channel::{Channels, errors};
-use crate::directory::Directory;
-use crate::directory::DirectoryError;
-use crate::feed::events::AccountEvent;
-use crate::feed::{Feed, FeedCursor, FeedEvent};
-use crate::inbound::{self, InboundRecord, changes};
-use crate::media::MediaLibrary;
-use crate::media::{InboundFile, MediaError};
-use crate::opt_outs::WithoutErased;
-use crate::runtime::context::NodeContext;
-use crate::webhooks::metrics::EndpointMetrics;
+use crate::metrics::EndpointMetrics;
 
 /// HTTP client, body format and limit for posting events.
 #[derive(Clone, Debug)]

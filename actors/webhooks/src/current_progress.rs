@@ -4,6 +4,7 @@
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
+use zajil_actors_runtime::shard_router::{READ_TIMEOUT, owner_request};
 use zajil_model::id::EndpointId;
 use zajil_model::webhook::FeedPart;
 use zajil_storage::StoreError;
@@ -12,7 +13,6 @@ use super::actor::{EndpointMsg, EndpointState};
 use super::backlog::Unanswered;
 use super::progress::EndpointProgress;
 use super::{EndpointRecord, Webhooks};
-use crate::runtime::shard_router::{READ_TIMEOUT, owner_request};
 
 /// Progress of an endpoint, and its events without an answer.
 #[derive(Clone, Debug, Serialize, Deserialize)]

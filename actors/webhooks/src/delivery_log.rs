@@ -10,6 +10,9 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::rows::{
+    Age, Export, Kept, OnErasure, Personal, Sweep, Sweeper, Swept, TypedRow, TypedTable, encode,
+};
 use zajil_model::id::EndpointId;
 use zajil_model::time::{Day, Timestamp};
 use zajil_model::webhook::DeliveryOutcome;
@@ -17,9 +20,6 @@ use zajil_storage::{DatedPartition, FEED_RETENTION, RowStore, RowWrite, StoreErr
 
 use super::event::EndpointEvent;
 use super::post::ResponseSummary;
-use crate::rows::{
-    Age, Export, Kept, OnErasure, Personal, Sweep, Sweeper, Swept, TypedRow, TypedTable, encode,
-};
 
 #[cfg(test)]
 pub(super) mod tests;
@@ -39,28 +39,26 @@ const BLOCKS_AT_ONCE: usize = 8;
 const DELETED_AT_ONCE: usize = 64;
 
 /// Blocks of attempts by their time and a random number.
-pub(crate) const BLOCKS: TypedTable<(EndpointId, Day), BlockKey, Vec<LoggedDelivery>> =
-    TypedTable::new(
-        Table::Deliveries,
-        "log of webhook deliveries",
-        Kept::For(Age::Fixed(FEED_RETENTION), Sweeper::EachDay(sweep_day)),
-        Personal::Yes(
-            Export::HasTheOriginal,
-            OnErasure::Stays("stored events are not rewritten"),
-        ),
-    );
+pub const BLOCKS: TypedTable<(EndpointId, Day), BlockKey, Vec<LoggedDelivery>> = TypedTable::new(
+    Table::Deliveries,
+    "log of webhook deliveries",
+    Kept::For(Age::Fixed(FEED_RETENTION), Sweeper::EachDay(sweep_day)),
+    Personal::Yes(
+        Export::HasTheOriginal,
+        OnErasure::Stays("stored events are not rewritten"),
+    ),
+);
 
 /// Attempts of a large write, by the key of its empty row and the number of their block.
-pub(crate) const LARGE: TypedTable<(EndpointId, BlockKey), u32, Vec<LoggedDelivery>> =
-    TypedTable::new(
-        Table::Deliveries,
-        "log of webhook deliveries",
-        Kept::With(&BLOCKS.declaration),
-        Personal::Yes(
-            Export::HasTheOriginal,
-            OnErasure::Stays("stored events are not rewritten"),
-        ),
-    );
+pub const LARGE: TypedTable<(EndpointId, BlockKey), u32, Vec<LoggedDelivery>> = TypedTable::new(
+    Table::Deliveries,
+    "log of webhook deliveries",
+    Kept::With(&BLOCKS.declaration),
+    Personal::Yes(
+        Export::HasTheOriginal,
+        OnErasure::Stays("stored events are not rewritten"),
+    ),
+);
 
 type BlockKey = (Timestamp, u64);
 

@@ -1,5 +1,8 @@
 //! Disables a webhook endpoint that failed for too long, or that answered with status 410.
 
+use zajil_actors_records::audit::AuditLine;
+use zajil_actors_records::feed::events::AccountEvent;
+use zajil_actors_runtime::rows::MAX_UPDATE_ATTEMPTS;
 use zajil_model::id::{AccountId, EndpointId};
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::DisabledReason;
@@ -7,9 +10,6 @@ use zajil_storage::{StoreError, WriteResult};
 
 use super::context::EndpointContext;
 use super::record::{ENDPOINTS, EndpointRecord};
-use crate::audit::AuditLine;
-use crate::feed::events::AccountEvent;
-use crate::rows::MAX_UPDATE_ATTEMPTS;
 
 impl EndpointContext {
     /// Disables an endpoint, unless somebody disabled or enabled it meanwhile. Reports the change

@@ -5,6 +5,11 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
+use zajil_actors_records::feed::events::AccountEvent;
+use zajil_actors_records::feed::{FeedCursor, FeedEvent};
+use zajil_actors_records::inbound::InboundRecord;
+use zajil_actors_records::inbound::changes::StoredChange;
+use zajil_actors_records::media::InboundFile;
 use zajil_model::id::InstanceId;
 use zajil_model::inbound::Sender;
 use zajil_model::instance::Instance;
@@ -12,12 +17,6 @@ use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
 use zajil_model::webhook::{EventKind, FeedItem, FeedPart, WebhookFormat};
 use zajil_storage::MessageRecord;
-
-use crate::feed::events::AccountEvent;
-use crate::feed::{FeedCursor, FeedEvent};
-use crate::inbound::InboundRecord;
-use crate::inbound::changes::StoredChange;
-use crate::media::InboundFile;
 
 /// Creates the JSON bodies of events. The API implements it, so that bodies equal its responses.
 pub trait EventFormat: Send + Sync + fmt::Debug {
@@ -133,12 +132,12 @@ impl FeedItem for EndpointEvent {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_records::feed::events::{EventCursor, InstanceEvent};
     use zajil_model::id::MessageId;
     use zajil_model::lifecycle::Status;
     use zajil_storage::{Cursor, StatusChange};
 
     use super::*;
-    use crate::feed::events::{EventCursor, InstanceEvent};
 
     #[test]
     fn ids_follow_from_the_event_and_have_no_full_stop() {

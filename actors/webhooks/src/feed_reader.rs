@@ -5,11 +5,11 @@
 
 use std::time::Duration;
 
+use zajil_actors_records::feed::{FeedCursor, FeedType};
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{FeedPart, FeedPosition as _};
 
 use super::new_events::NewEvents;
-use crate::feed::{FeedCursor, FeedType};
 
 #[cfg(test)]
 mod tests;

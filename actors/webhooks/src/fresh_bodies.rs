@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
+use zajil_actors_records::feed::FeedEvent;
 use zajil_model::address::Address;
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::Cursor;
 
 use super::event::{EndpointEvent, EventDetails, EventFormat};
-use crate::feed::FeedEvent;
 
 /// Time for which a body counts as current. Events wait less for a receiver that keeps up.
 const MAX_AGE: Duration = Duration::from_secs(1);

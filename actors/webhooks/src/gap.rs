@@ -2,13 +2,13 @@
 //! endpoint itself.
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_records::feed::FeedEvent;
+use zajil_actors_records::feed::events::{AccountEvent, EventCursor};
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{EventKind, Gap, QueuedEvent};
 
 use super::actor::EndpointState;
 use super::event::EndpointEvent;
-use crate::feed::FeedEvent;
-use crate::feed::events::{AccountEvent, EventCursor};
 
 /// The last gap of an endpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

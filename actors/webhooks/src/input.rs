@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use zajil_actors_records::directory::DirectoryError;
 use zajil_egress::Target;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::problem::{self, Problem};
 use zajil_model::webhook::{EventKind, Selection, StatusEvents, WebhookFormat};
+use zajil_tasks::boxed;
 use zajil_transport::Secrets;
 
 use super::receiver::read_header;
 use super::{EndpointRecord, Webhooks};
-use crate::directory::DirectoryError;
 
 /// Maximum number of endpoints of an account. Each reads the whole change feed of the account.
 pub const MAX_ENDPOINTS: usize = 50;
@@ -150,6 +151,7 @@ impl Webhooks {
     ///
     /// # Errors
     /// `validation` if the URL is not allowed, `unavailable` while the node is starting.
+    #[boxed]
     pub async fn check_url(&self, url: &Target) -> Result<(), Problem> {
         let checked = self.ports()?.client.check(url).await;
         checked.map_err(|error| problem::url_unusable(error.problem()).in_field("url"))

@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use ractor::{ActorCell, ActorProcessingErr, ActorRef};
+use zajil_actors_runtime::owned_actors::{
+    ActorKind, AfterEnd, OwnedActors, ShardSupervisor, Started, spawn,
+};
 use zajil_model::id::{EndpointId, Shard};
 
 use super::actor::{EndpointActor, EndpointMsg};
 use super::context::EndpointContext;
 use super::metrics::EndpointGauges;
 use super::record::EndpointRecord;
-use crate::runtime::owned_actors::{
-    ActorKind, AfterEnd, OwnedActors, ShardSupervisor, Started, spawn,
-};
 
 /// Interval of ticks, for actors without other messages. After each message, an actor does what is
 /// due, such as retries and writes of its progress.

@@ -14,20 +14,21 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use zajil_actors_limits::opt_outs::WithoutErased;
+use zajil_actors_records::audit::AuditLog;
+use zajil_actors_records::directory::Directory;
+use zajil_actors_records::feed::Feed;
+use zajil_actors_records::media::MediaLibrary;
+use zajil_actors_runtime::context::NodeContext;
+use zajil_actors_runtime::ids::IdGenerator;
+use zajil_actors_runtime::owned_actors::OwnedActors;
+use zajil_actors_runtime::shard_locks::ShardLocks;
+use zajil_actors_runtime::shard_router::ShardRouter;
 use zajil_model::id::Shard;
 use zajil_model::problem::{self, Problem};
+use zajil_tasks::boxed;
 
-use crate::audit::AuditLog;
-use crate::directory::Directory;
-use crate::feed::Feed;
-use crate::media::MediaLibrary;
-use crate::opt_outs::WithoutErased;
-use crate::runtime::context::NodeContext;
-use crate::runtime::ids::IdGenerator;
-use crate::runtime::owned_actors::OwnedActors;
-use crate::runtime::shard_locks::ShardLocks;
-use crate::runtime::shard_router::ShardRouter;
-use crate::webhooks::metrics::EndpointMetrics;
+use crate::metrics::EndpointMetrics;
 use context::EndpointContext;
 use kind::EndpointKind;
 use post_slots::PostSlots;
@@ -39,9 +40,9 @@ mod backlog;
 mod challenge;
 mod client;
 mod context;
-pub(crate) mod current_progress;
+pub mod current_progress;
 mod deliveries;
-pub(crate) mod delivery_log;
+pub mod delivery_log;
 mod disable;
 mod event;
 mod feed_reader;
@@ -49,26 +50,26 @@ mod fresh_bodies;
 mod gap;
 mod input;
 mod kind;
-pub(crate) mod list;
+pub mod list;
 mod manage;
 mod metrics;
 mod new_events;
-pub(crate) mod parked;
+pub mod parked;
 mod post;
 mod post_slots;
-pub(crate) mod progress;
+pub mod progress;
 mod reading;
 mod receiver;
-pub(crate) mod record;
-pub(crate) mod refresh;
+pub mod record;
+pub mod refresh;
 mod relay;
-pub(crate) mod resend;
+pub mod resend;
 mod resend_job;
 mod saver;
 mod shards;
+mod test_event;
 #[cfg(test)]
 mod testing;
-mod test_event;
 mod view;
 mod work;
 
@@ -90,7 +91,7 @@ const END_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The webhook endpoints of all accounts.
 #[derive(Clone, derive_more::Debug)]
-#[debug("Webhooks(running: {})", _0.actors.len())]
+#[debug("Webhooks(running: {})", _0.actors.count())]
 pub struct Webhooks(Arc<WebhooksInner>);
 
 struct WebhooksInner {
@@ -109,7 +110,7 @@ struct WebhooksInner {
 
 impl Webhooks {
     /// Must be called within the Tokio runtime.
-    pub(crate) fn new(
+    pub fn new(
         node: Arc<NodeContext>,
         directory: Directory,
         media: MediaLibrary,
@@ -159,13 +160,14 @@ impl Webhooks {
     }
 
     /// Ends all actors after they have stored their progress.
-    pub(crate) async fn stop(&self) {
+    #[boxed]
+    pub async fn stop(&self) {
         self.0.actors.end_all(Some(END_TIMEOUT)).await;
     }
 
     /// Ends the actors of a shard that leaves this node. The shard need not wait for their posts:
     /// the next owner repeats the posts whose results are not stored.
-    pub(crate) fn close_shard(&self, shard: Shard) {
+    pub fn close_shard(&self, shard: Shard) {
         let endpoints = self.clone();
         self.0.context.node.tasks.spawn(async move {
             let actors = &endpoints.0.actors;
@@ -174,7 +176,7 @@ impl Webhooks {
     }
 
     /// Updates the gauges before a scrape.
-    pub(crate) fn observe_gauges(&self) {
+    pub fn observe_gauges(&self) {
         let figures = self
             .0
             .actors

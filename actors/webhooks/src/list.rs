@@ -5,13 +5,13 @@
 //! a stored version number. A write that depends on the rules also replaces the version that was
 //! read for the check. The write fails if another request has replaced that version meanwhile.
 
+use zajil_actors_runtime::rows::{Kept, Personal, SCAN_ROWS, TypedTable, Version};
 use zajil_model::id::AccountId;
 use zajil_model::problem::{self, Problem};
 use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
 use super::record::ENDPOINTS;
 use super::{EndpointRecord, MAX_ENDPOINTS};
-use crate::rows::{Kept, Personal, SCAN_ROWS, TypedTable, Version};
 
 pub(super) struct EndpointList {
     account: AccountId,
@@ -22,7 +22,7 @@ pub(super) struct EndpointList {
 }
 
 /// Shares its partition with the endpoints. Its empty sort key is before theirs.
-pub(crate) const VERSIONS: TypedTable<AccountId, (), u64> = TypedTable::plain(
+pub const VERSIONS: TypedTable<AccountId, (), u64> = TypedTable::plain(
     Table::Endpoints,
     "version of a list of webhook endpoints",
     Kept::Forever("each account has one small row"),
@@ -85,8 +85,9 @@ impl EndpointList {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

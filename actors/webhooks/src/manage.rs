@@ -3,11 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::rows::MAX_UPDATE_ATTEMPTS;
 use zajil_model::id::{AccountId, EndpointId};
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Day;
 use zajil_model::webhook::DisabledReason;
 use zajil_storage::{Condition, FEED_RETENTION, StoreError, WriteResult};
+use zajil_tasks::boxed;
 
 use super::input::read_headers;
 use super::list::EndpointList;
@@ -16,8 +19,6 @@ use super::record::{BY_SHARD, ENDPOINTS, FormerSecret};
 use super::{
     EndpointChange, EndpointRecord, EndpointSecret, NewEndpoint, Webhooks, delivery_log, parked,
 };
-use crate::rows::MAX_UPDATE_ATTEMPTS;
-use crate::runtime::EngineError;
 
 /// How long posts are also signed with the former secret after a rotation. Receivers can switch to
 /// the new secret in this time.
@@ -26,6 +27,7 @@ const ROTATION_OVERLAP: Duration = Duration::from_secs(86_400);
 impl Webhooks {
     /// Creates an endpoint, which gets all events from now on. Also returns the secret that signs
     /// its posts.
+    #[boxed]
     pub async fn create(
         &self,
         account: AccountId,
@@ -93,6 +95,7 @@ impl Webhooks {
     ///
     /// # Errors
     /// `not_found` if the account has no such endpoint, `validation` if a value is invalid.
+    #[boxed]
     pub async fn change(
         &self,
         account: AccountId,
@@ -146,6 +149,7 @@ impl Webhooks {
     ///
     /// # Errors
     /// `not_found` if the account has no such endpoint.
+    #[boxed]
     pub async fn rotate_secret(
         &self,
         account: AccountId,
@@ -168,6 +172,7 @@ impl Webhooks {
     ///
     /// # Errors
     /// `not_found` if the account has no such endpoint.
+    #[boxed]
     pub async fn delete(&self, account: AccountId, id: EndpointId) -> Result<(), Problem> {
         let endpoints = self.clone();
         self.run_to_end(async move {
@@ -192,17 +197,16 @@ impl Webhooks {
     }
 
     /// Returns the stored endpoints of an account.
-    pub(crate) async fn records(
-        &self,
-        account: AccountId,
-    ) -> Result<Vec<EndpointRecord>, StoreError> {
+    #[boxed]
+    pub async fn records(&self, account: AccountId) -> Result<Vec<EndpointRecord>, StoreError> {
         let list = EndpointList::read(&*self.0.context.node.store, account).await?;
         Ok(list.records)
     }
 
     /// Makes an endpoint take effect that a carry-over has added, changed or deleted.
     /// An added endpoint gets all events from now on.
-    pub(crate) async fn after_carry_over(&self, record: &EndpointRecord) -> Result<(), StoreError> {
+    #[boxed]
+    pub async fn after_carry_over(&self, record: &EndpointRecord) -> Result<(), StoreError> {
         let (context, account, id) = (&self.0.context, record.account, record.id);
         let store = &*context.node.store;
         let exists = ENDPOINTS.row(account, id).get(store).await?.is_some();

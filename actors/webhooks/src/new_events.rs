@@ -3,6 +3,9 @@
 use std::sync::Arc;
 
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
+use zajil_actors_records::feed::events::AccountEvent;
+use zajil_actors_records::feed::{FeedCursor, FeedEvent, FeedRequest, FeedType};
+use zajil_actors_records::inbound::changes;
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, InstanceId, MessageId};
 use zajil_model::time::Timestamp;
@@ -12,9 +15,6 @@ use zajil_storage::{MessageRecord, StoreError};
 use super::context::{EndpointContext, or_missing};
 use super::event::EndpointEvent;
 use super::record::EndpointRecord;
-use crate::feed::events::AccountEvent;
-use crate::feed::{FeedCursor, FeedEvent, FeedRequest, FeedType};
-use crate::inbound::changes;
 
 /// Maximum number of inbound messages that an endpoint reads at once.
 const MAX_READS: usize = 8;

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use zajil_actors_runtime::rows::{Export, Kept, OnErasure, Personal, TypedTable};
 use zajil_model::id::EndpointId;
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{BlockKey, ParkedBlock, RECALLED_BLOCKS, Recall, Retry};
@@ -11,10 +12,9 @@ use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 use super::actor::{EndpointMsg, EndpointState};
 use super::event::EndpointEvent;
 use super::work::READ_RETRY_DELAY;
-use crate::rows::{Export, Kept, OnErasure, Personal, TypedTable};
 
 /// Blocks by the start of their period.
-pub(crate) const BLOCKS: TypedTable<(EndpointId, Timestamp), BlockKey, Vec<Retry<EndpointEvent>>> =
+pub const BLOCKS: TypedTable<(EndpointId, Timestamp), BlockKey, Vec<Retry<EndpointEvent>>> =
     TypedTable::new(
         Table::EndpointProgress,
         "parked events of a webhook",
@@ -160,8 +160,9 @@ pub(super) async fn delete_periods(
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, THREE, TWO, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

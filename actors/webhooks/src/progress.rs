@@ -7,6 +7,10 @@
 //! retries.
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_records::feed::FeedCursor;
+use zajil_actors_runtime::rows::{
+    Age, Export, Kept, OnErasure, Personal, Sweep, Sweeper, Swept, TypedTable,
+};
 use zajil_model::id::{AccountId, EndpointId};
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::DeliveryProgress;
@@ -18,11 +22,9 @@ use super::list::EndpointList;
 use super::post::ResponseSummary;
 use super::record::EndpointRecord;
 use super::resend_job::ResendJob;
-use crate::feed::FeedCursor;
-use crate::rows::{Age, Export, Kept, OnErasure, Personal, Sweep, Sweeper, Swept, TypedTable};
 
 /// The row lives as long as its endpoint. Only the error page in it expires.
-pub(crate) const PROGRESS: TypedTable<EndpointId, (), EndpointProgress> = TypedTable::new(
+pub const PROGRESS: TypedTable<EndpointId, (), EndpointProgress> = TypedTable::new(
     Table::EndpointProgress,
     "progress of a webhook endpoint",
     Kept::For(
@@ -45,7 +47,7 @@ pub struct FailedAttempt {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct EndpointProgress {
+pub struct EndpointProgress {
     /// [`EndpointRecord::enabled_at`] when the progress was written.
     pub(super) enabled_at: Timestamp,
     pub(super) deliveries: DeliveryProgress<EndpointEvent, FeedCursor>,
@@ -139,6 +141,10 @@ mod tests {
     use std::time::Duration;
 
     use serde_json::Value;
+    use zajil_actors_records::feed::FeedEvent;
+    use zajil_actors_records::feed::events::{AccountEvent, BatchReport, EventCursor};
+    use zajil_actors_runtime::rows::encode;
+    use zajil_actors_runtime::rows::testing::{ONE, assert_key, id};
     use zajil_model::batch::BatchState;
     use zajil_model::id::{BatchId, MessageId};
     use zajil_model::lifecycle::Status;
@@ -147,13 +153,9 @@ mod tests {
     use zajil_storage::{Cursor, StatusChange};
 
     use super::*;
-    use crate::feed::FeedEvent;
-    use crate::feed::events::{AccountEvent, BatchReport, EventCursor};
-    use crate::rows::encode;
-    use crate::rows::testing::{ONE, assert_key, id};
-    use crate::webhooks::post::PostResult;
-    use crate::webhooks::record::example;
-    use crate::webhooks::testing::empty_queue;
+    use crate::post::PostResult;
+    use crate::record::example;
+    use crate::testing::empty_queue;
 
     const NOW: Timestamp = Timestamp::from_seconds(1_800_000_000);
 

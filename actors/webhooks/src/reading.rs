@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use zajil_actors_records::feed::{FeedEvent, FeedType};
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{FeedPart, WebhookFormat};
 use zajil_storage::{FEED_RETENTION, StoreError};
@@ -12,7 +13,6 @@ use super::feed_reader::NextRead;
 use super::new_events::NewEvents;
 use super::resend_job::{RESEND_PAGE, ResendStep};
 use super::work::READ_RETRY_DELAY;
-use crate::feed::{FeedEvent, FeedType};
 
 impl EndpointState {
     pub(super) fn read_feed(&mut self) {

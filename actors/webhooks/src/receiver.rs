@@ -11,6 +11,7 @@ use http::header::{CONTENT_TYPE, HeaderName, HeaderValue, USER_AGENT};
 use rand::TryRngCore;
 use rand::rngs::OsRng;
 use ring::hmac::{self, HMAC_SHA256, Key};
+use zajil_actors_records::channel::Channels;
 use zajil_egress::Target;
 use zajil_model::hex::hex;
 use zajil_model::id::EndpointId;
@@ -20,7 +21,6 @@ use zajil_model::webhook::WebhookFormat;
 use zajil_transport::{Secrets, SecretsError};
 
 use super::record::EndpointRecord;
-use crate::channel::Channels;
 
 /// Prefix of every secret, as the specification requires.
 const PREFIX: &str = "whsec_";

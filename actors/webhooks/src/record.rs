@@ -1,6 +1,9 @@
 //! Stored settings of a webhook endpoint, and the tables that contain them.
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_records::feed::FeedEvent;
+use zajil_actors_records::feed::events::AccountEvent;
+use zajil_actors_runtime::rows::{Kept, Personal, TypedTable};
 use zajil_egress::Target;
 use zajil_model::id::{AccountId, EndpointId, Shard};
 use zajil_model::instance::SealedSecrets;
@@ -9,11 +12,8 @@ use zajil_model::webhook::{DisabledReason, EventKind, Selection, WebhookFormat};
 use zajil_storage::Table;
 
 use super::event::EndpointEvent;
-use crate::feed::FeedEvent;
-use crate::feed::events::AccountEvent;
-use crate::rows::{Kept, Personal, TypedTable};
 
-pub(crate) const ENDPOINTS: TypedTable<AccountId, EndpointId, EndpointRecord> = TypedTable::new(
+pub const ENDPOINTS: TypedTable<AccountId, EndpointId, EndpointRecord> = TypedTable::new(
     Table::Endpoints,
     "webhook endpoint",
     Kept::Until("the account deletes the endpoint"),
@@ -21,7 +21,7 @@ pub(crate) const ENDPOINTS: TypedTable<AccountId, EndpointId, EndpointRecord> = 
 );
 
 /// Index by which the owner of a shard finds its endpoints.
-pub(crate) const BY_SHARD: TypedTable<Shard, EndpointId, AccountId> = TypedTable::plain(
+pub const BY_SHARD: TypedTable<Shard, EndpointId, AccountId> = TypedTable::plain(
     Table::ShardEndpoints,
     "account of a webhook endpoint",
     Kept::With(&ENDPOINTS.declaration),
@@ -111,8 +111,9 @@ pub(super) fn example(selection: Selection) -> EndpointRecord {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, TWO, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

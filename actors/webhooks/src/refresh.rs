@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use zajil_actors_runtime::owned_actors::ActorKind as _;
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::id::{AccountId, EndpointId};
 use zajil_storage::StoreError;
 
 use super::Webhooks;
 use super::kind::EndpointKind;
 use super::record::ENDPOINTS;
-use crate::runtime::owned_actors::ActorKind as _;
-use crate::runtime::shard_router::owner_request;
 
 owner_request!(
     /// Notifies the owner of an endpoint that the endpoint was changed.

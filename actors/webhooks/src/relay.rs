@@ -3,16 +3,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use zajil_actors_runtime::context::NodeContext;
+use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
 use zajil_model::id::AccountId;
 use zajil_model::lifecycle::Status;
 use zajil_model::webhook::{EventKind, Selection, WebhookFormat};
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
 use super::context::EndpointContext;
 use super::list::EndpointList;
 use super::{EventDetails, Webhooks};
-use crate::runtime::context::NodeContext;
-use crate::runtime::read_cache::{Lifetime, ReadCache};
 
 /// Enough for 5,000 numbers that each have an account of their own.
 const CACHED_ACCOUNTS: usize = 20_000;
@@ -46,7 +47,8 @@ impl RelayCache {
 impl Webhooks {
     /// Returns what the account's endpoints in Meta's format select. Disabled endpoints count too,
     /// because they get what they have missed when they are enabled.
-    pub(crate) async fn meta_selections(
+    #[boxed]
+    pub async fn meta_selections(
         &self,
         account: AccountId,
     ) -> Result<Arc<[Selection]>, StoreError> {
@@ -57,7 +59,7 @@ impl Webhooks {
     }
 
     /// Whether an account has no webhook in Meta's format. Returns `false` if that needs a read.
-    pub(crate) fn relays_nothing(&self, account: AccountId) -> bool {
+    pub fn relays_nothing(&self, account: AccountId) -> bool {
         let selections = self.0.context.relay.selections.fresh(&account);
         selections.is_some_and(|selections| selections.is_empty())
     }

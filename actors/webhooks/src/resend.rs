@@ -5,14 +5,15 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::id::{AccountId, EndpointId};
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_storage::{FEED_RETENTION, StoreError};
+use zajil_tasks::boxed;
 
 use super::actor::EndpointMsg;
 use super::{DeliveryRef, EndpointEvent, Webhooks, delivery_log};
-use crate::runtime::shard_router::owner_request;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -75,6 +76,7 @@ impl Webhooks {
     ///
     /// # Errors
     /// The endpoint or the delivery is unknown, the endpoint is disabled, or too many events wait.
+    #[boxed]
     pub async fn resend(
         &self,
         account: AccountId,
@@ -95,6 +97,7 @@ impl Webhooks {
     ///
     /// # Errors
     /// The endpoint is unknown, disabled, or moving to another node.
+    #[boxed]
     pub async fn resend_since(
         &self,
         account: AccountId,

@@ -7,13 +7,13 @@
 use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_records::feed::events::EventCursor;
+use zajil_actors_records::feed::{FeedCursor, FeedEvent};
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{DeliveryQueue, MAX_PAGE, QueuedEvent};
 
 use super::event::EndpointEvent;
 use super::new_events::NewEvents;
-use crate::feed::events::EventCursor;
-use crate::feed::{FeedCursor, FeedEvent};
 
 /// Number of events that are read at a time. Statuses have no index by time, so the job also reads
 /// those before the period, and skips them.
@@ -127,7 +127,7 @@ impl Resending {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::webhooks::testing::empty_queue;
+    use crate::testing::empty_queue;
 
     const NOW: Timestamp = Timestamp::from_seconds(1_800_000_000);
 

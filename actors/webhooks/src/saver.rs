@@ -127,7 +127,7 @@ mod tests {
     use zajil_model::time::Timestamp;
 
     use super::*;
-    use crate::webhooks::delivery_log::tests::attempt;
+    use crate::delivery_log::tests::attempt;
 
     /// Returns the seconds after a write until attempts with these outcomes are written.
     fn wait(outcomes: &[DeliveryOutcome]) -> Option<u64> {

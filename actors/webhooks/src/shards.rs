@@ -51,7 +51,7 @@ impl DueShards {
 
 impl Webhooks {
     /// Starts the endpoints of a shard that this node serves now.
-    pub(crate) fn open_shard(&self, shard: Shard) {
+    pub fn open_shard(&self, shard: Shard) {
         self.0.due.shards.lock().insert(shard);
         self.0.due.added.notify_one();
     }
@@ -140,9 +140,9 @@ mod tests {
     use zajil_transport::Secrets;
 
     use super::*;
-    use crate::webhooks::NewEndpoint;
-    use crate::webhooks::record::ENDPOINTS;
-    use crate::webhooks::testing::{create_account, start_webhooks};
+    use crate::NewEndpoint;
+    use crate::record::ENDPOINTS;
+    use crate::testing::{create_account, start_webhooks};
 
     /// The node that creates an endpoint may fail to notify the owner.
     #[test]
@@ -173,7 +173,7 @@ mod tests {
         };
         let (record, _) = webhooks.create(account, new).await.unwrap();
         let Webhooks(endpoints) = &webhooks;
-        assert_eq!(endpoints.actors.len(), 1);
+        assert_eq!(endpoints.actors.count(), 1);
 
         let deleted = vec![
             ENDPOINTS.row(account, record.id).delete(),
@@ -182,6 +182,6 @@ mod tests {
         endpoints.context.node.store.write(deleted).await.unwrap();
         tokio::time::sleep(SEARCH_INTERVAL * 2).await;
 
-        assert_eq!(endpoints.actors.len(), 0);
+        assert_eq!(endpoints.actors.count(), 0);
     }
 }

@@ -3,28 +3,28 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use zajil_egress::{Egress, EgressConfig, SystemResolver};
 use tokio::runtime::Handle;
+use zajil_actors_limits::opt_outs::{OptOutList, WithoutErased};
+use zajil_actors_records::audit::AuditLog;
+use zajil_actors_records::channel::Channels;
+use zajil_actors_records::directory::Directory;
+use zajil_actors_records::feed::{Feed, FeedCursor};
+use zajil_actors_records::media::{MediaLibrary, MediaPorts};
+use zajil_actors_runtime::context::{NodeContext, NodePorts};
+use zajil_actors_runtime::paused_clock::PausedClock;
+use zajil_actors_runtime::shard_router::ClusterAccess;
+use zajil_egress::{Egress, EgressConfig, SystemResolver};
 use zajil_model::id::AccountId;
-use zajil_model::wa_id::WaIdKey;
 use zajil_model::time::Timestamp;
+use zajil_model::wa_id::WaIdKey;
 use zajil_model::webhook::{
     DEFAULT_MAX_IN_FLIGHT, DeliveryLimits, DeliveryProgress, DeliveryQueue, EventKind,
     WebhookFormat,
 };
-use zajil_storage::MemoryStore;
+use zajil_storage_engines::MemoryStore;
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 
 use super::{EndpointEvent, EndpointPorts, EventDetails, EventFormat, Webhooks};
-use crate::audit::AuditLog;
-use crate::channel::Channels;
-use crate::directory::Directory;
-use crate::feed::{Feed, FeedCursor};
-use crate::media::{MediaLibrary, MediaPorts};
-use crate::opt_outs::{OptOutList, WithoutErased};
-use crate::runtime::context::{NodeContext, NodePorts};
-use crate::runtime::paused_clock::PausedClock;
-use crate::runtime::shard_router::ClusterAccess;
 
 #[derive(Debug)]
 struct EmptyFormat;
@@ -63,7 +63,14 @@ pub(super) fn start_webhooks() -> Webhooks {
         seed: 1,
     }));
     let secrets = SecretKeys::parse(&SecretKeys::file_text([1; KEY_BYTES])).unwrap();
-    let directory = Directory::new(node.store.clone(), node.clock.clone(), node.ids(), node.tasks.clone(), Channels::new(Vec::new(), secrets), None);
+    let directory = Directory::new(
+        node.store.clone(),
+        node.clock.clone(),
+        node.ids(),
+        node.tasks.clone(),
+        Channels::new(Vec::new(), secrets),
+        None,
+    );
     let webhooks = Webhooks::new(
         node.clone(),
         directory.clone(),

@@ -6,6 +6,7 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{DeliveryOutcome, DeliveryQueue, Gap};
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
 use super::list::EndpointList;
 use super::record::ENDPOINTS;
@@ -62,6 +63,7 @@ impl EndpointView {
 
 impl Webhooks {
     /// Returns the endpoints of an account, oldest first.
+    #[boxed]
     pub async fn list(&self, account: AccountId) -> Result<Vec<EndpointView>, Problem> {
         let list = EndpointList::read(&*self.0.context.node.store, account).await?;
         let views: Vec<_> = list
@@ -75,6 +77,7 @@ impl Webhooks {
 
     /// # Errors
     /// `not_found` if the account has no such endpoint.
+    #[boxed]
     pub async fn get(&self, account: AccountId, id: EndpointId) -> Result<EndpointView, Problem> {
         let record = self.record(account, id).await?;
         Ok(self.view(record).await?)
@@ -84,6 +87,7 @@ impl Webhooks {
     ///
     /// # Errors
     /// `not_found` if the account has no such endpoint, `wrong_state` if its secret is unreadable.
+    #[boxed]
     pub async fn secret(
         &self,
         account: AccountId,
@@ -99,6 +103,7 @@ impl Webhooks {
     ///
     /// # Errors
     /// `not_found` if the account has no such endpoint.
+    #[boxed]
     pub async fn deliveries(
         &self,
         account: AccountId,

@@ -9,6 +9,8 @@ use futures_util::FutureExt as _;
 use parking_lot::Mutex;
 use ractor::ActorRef;
 use tokio_util::sync::CancellationToken;
+use zajil_actors_records::feed::FeedCursor;
+use zajil_actors_runtime::retry::retry;
 use zajil_model::webhook::Delivery;
 
 use super::actor::EndpointMsg;
@@ -21,8 +23,6 @@ use super::post_slots::OwnSlots;
 use super::receiver::Receiver;
 use super::record::EndpointRecord;
 use super::relay::SENT_PATIENCE;
-use crate::feed::FeedCursor;
-use crate::runtime::retry::retry;
 
 #[cfg(test)]
 mod tests;

@@ -201,7 +201,7 @@ impl Trial {
             call.now(),
         ));
         warnings.extend((preview.capped > 0).then(|| problem::rows_capped(preview.capped, rows)));
-        let forecast = Box::pin(preview.forecast(call.now())).await?;
+        let forecast = preview.forecast(call.now()).await?;
         warnings.extend(of_forecast(preview.record(), forecast, call.now()));
         let eta = forecast.map(|forecast| forecast.ends_at);
         warnings.extend(Box::pin(beyond_estimates(call, preview.record(), eta, 0)).await);

@@ -41,7 +41,7 @@ async fn replace(
     body: BatchReplacement,
 ) -> Answer<BatchDetail> {
     let batches = call.batches();
-    let old = Box::pin(batches.replaceable(record)).await?;
+    let old = batches.replaceable(record).await?;
     let (revision, people) = Box::pin(revise(call, &old.record, body)).await?;
     let mut to_read = revision.audience.clone();
     if people == People::Same {
@@ -50,12 +50,12 @@ async fn replace(
     if !to_read.is_empty() {
         require_contacts(call)?;
     }
-    let new = Box::pin(batches.begin_replacement(&old.record, revision)).await?;
+    let new = batches.begin_replacement(&old.record, revision).await?;
     if let Err(error) = Box::pin(fill(call, &old, &new, &to_read, people)).await {
         discard(call, &new).await;
         return Err(error);
     }
-    let ended = Box::pin(batches.end_replacement(&old, new.id)).await;
+    let ended = batches.end_replacement(&old, new.id).await;
     // After any other error, the old batch may have given way already.
     if matches!(
         ended,

@@ -48,7 +48,7 @@ pub(super) async fn preview_batch_retry(call: &Call<PreviewBatchRetry>) -> Answe
 /// Empty if every retry would be refused, and after a failed read: the request that shows the batch
 /// may have had its effect.
 pub(super) async fn options(api: &ApiState, view: &BatchView) -> Vec<RetryOption> {
-    let options = Box::pin(api.batches().retry_options(view)).await;
+    let options = api.batches().retry_options(view).await;
     let shown = options.into_iter().flatten().map(|option| RetryOption {
         reason: option.ending.map(|ending| ending.to_string()),
         rows: option.rows,

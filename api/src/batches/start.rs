@@ -11,7 +11,6 @@ use super::view::show_batch_detail;
 use super::{find_record, warnings};
 use crate::call::{Call, Context, Reply};
 use crate::error::Answer;
-use crate::state::ApiState;
 
 pub(super) async fn start_batch(call: &Call<StartBatch>) -> Answer<Reply<BatchDetail>> {
     call.run_once(Box::pin(async {

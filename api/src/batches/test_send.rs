@@ -26,7 +26,7 @@ pub(super) async fn test_batch(call: &Call<TestBatch>) -> Answer<Reply<Vec<TestM
     let (body, report) = call.body_and_report()?;
     let recipients = read_recipients(call, &record, &body.recipients.0, report).await?;
     let row = body.row.map(|row| row.0);
-    let row = Box::pin(call.batches().message_of_row(&record, row)).await?;
+    let row = call.batches().message_of_row(&record, row).await?;
     let (sender, row) = (row.chunk.instance, row.message());
     Box::pin(send_test(call, ticket, &record, &recipients, sender, row)).await
 }

@@ -138,7 +138,7 @@ pub(super) async fn carry_over(call: &OpsCall<CarryOver>) -> Answer<CarriedOver>
         }
     }
     for former in batches {
-        let lost_rows = Box::pin(call.batches().adopt(account_id, former)).await?;
+        let lost_rows = call.batches().adopt(account_id, former).await?;
         carried.lost_rows.push(lost_rows);
     }
     Ok(carried)

@@ -20,7 +20,10 @@ pub(super) async fn list_doubtful_opt_outs(
 ) -> Answer<DoubtfulOptOuts> {
     let before = call.query.cursor.map(|cursor| cursor.0);
     let limit = PageSize::or_default(call.query.per_page);
-    let page = Box::pin(call.callbacks().doubtful_page(call.account, before, limit)).await?;
+    let page = call
+        .callbacks()
+        .doubtful_page(call.account, before, limit)
+        .await?;
     let entries = page.entries.into_iter();
     Ok(DoubtfulOptOuts {
         data: entries.filter_map(|entry| show(call, entry)).collect(),
@@ -53,7 +56,11 @@ pub(super) async fn lift_doubtful_opt_out(
 /// Explains why the removal of an entry has left the person opted out. A read that fails costs only
 /// the advice, because the removal may be stored already.
 pub(super) async fn why_opt_out_stays(caller: &Caller, address: &Address) -> Problem {
-    match Box::pin(caller.callbacks().doubtful_opt_out(caller.account, address)).await {
+    match caller
+        .callbacks()
+        .doubtful_opt_out(caller.account, address)
+        .await
+    {
         Ok(Some(_)) => problem::doubtful_opt_out(),
         Ok(None) | Err(_) => problem::own_opt_out(),
     }

@@ -25,7 +25,7 @@ use zajil_model::lease::NodeId;
 use zajil_model::pace::PaceSpec;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_simulator::SimulatorFactory;
-use zajil_storage::MemoryStore;
+use zajil_storage_engines::MemoryStore;
 use zajil_tasks::Tasks;
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 use zajil_transport::{

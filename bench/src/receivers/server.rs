@@ -12,7 +12,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 use zajil_model::time::Clock;
-use zajil_node::clock::SystemClock;
+use zajil_node_host::clock::SystemClock;
 
 use super::arrivals::Arrivals;
 use super::{Command, ReceiversPlan};

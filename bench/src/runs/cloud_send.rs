@@ -21,7 +21,7 @@ use zajil_model::message::{Chunk, Message, MessageRef, Payload, Purpose, Queue};
 use zajil_model::suppression::Suppressions;
 use zajil_model::time::Clock;
 use zajil_model::wa_id::WaId;
-use zajil_node::clock::SystemClock;
+use zajil_node_host::clock::SystemClock;
 use zajil_tasks::Tasks;
 use zajil_transport::{EventSink, NoMedia, Outbound, Transport, TransportFactory, TransportSpec};
 

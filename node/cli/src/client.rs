@@ -16,12 +16,12 @@ use zajil_contract::operations::{PART_TYPE, Readiness, Readyz};
 use zajil_contract::route::{Audit, Content, DASHBOARD, INTEGRATION, Route, RouteClass, RouteInfo};
 use zajil_contract::words::ErrorCode;
 
-use crate::config::Config;
 use crate::exit::Failure;
 use options::Address;
 use owner::Owner;
 
 mod changes;
+mod config;
 mod file_body;
 mod options;
 mod owner;
@@ -30,6 +30,7 @@ mod response;
 mod tls;
 
 pub use changes::{Changes, Unfinished};
+pub use config::ClientConfig;
 pub use file_body::{FileBody, FileError};
 pub use options::{KeyOption, NoNode, NodeOptions};
 pub use response::{RequestError, with_options};
@@ -88,19 +89,16 @@ impl NodeClient {
     ///
     /// # Errors
     /// There is no such node.
-    pub fn open_public(config: &Config, target: &NodeOptions) -> Result<Self> {
+    pub fn open_public(config: &ClientConfig, target: &NodeOptions) -> Result<Self> {
         let (api, operations, missing) = options::addresses(config, target)?;
-        let ca_file = target
-            .ca_file
-            .as_deref()
-            .or(config.client.ca_file.as_deref());
+        let ca_file = target.ca_file.as_deref().or(config.ca_file.as_deref());
         let connector = tls::connector([&api, &operations], ca_file)?;
         Ok(Self {
             http: hyper_util::client::legacy::Client::builder(TokioExecutor::new())
                 .build(connector),
             api,
             operations,
-            request_timeout: config.api.request_timeout + RESPONSE_DELAY,
+            request_timeout: config.request_timeout + RESPONSE_DELAY,
             auth: ClientAuth::Nobody,
             account: target
                 .account
@@ -117,7 +115,7 @@ impl NodeClient {
     ///
     /// # Errors
     /// There is no such node, or no operator token.
-    pub fn open(config: &Config, target: &NodeOptions) -> Result<Self> {
+    pub fn open(config: &ClientConfig, target: &NodeOptions) -> Result<Self> {
         let client = Self::open_public(config, target)?;
         let token = options::operator_token(config, target)?;
         let token = token.ok_or_else(|| options::missing_token(config))?;
@@ -131,7 +129,7 @@ impl NodeClient {
     /// # Errors
     /// There is no such node, or neither a key nor an operator token.
     pub fn open_with_key(
-        config: &Config,
+        config: &ClientConfig,
         target: &NodeOptions,
         key: Option<String>,
     ) -> Result<Self> {
@@ -150,7 +148,7 @@ impl NodeClient {
     /// # Errors
     /// There is no such node, or neither a key nor an operator token.
     pub fn open_with_token_or_key(
-        config: &Config,
+        config: &ClientConfig,
         target: &NodeOptions,
         key: Option<String>,
     ) -> Result<Self> {

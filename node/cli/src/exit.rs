@@ -7,9 +7,9 @@ use std::process::ExitCode;
 
 use serde_json::{Value, json};
 use zajil_contract::words::ErrorCode;
+use zajil_node_host::settings::{ConfigError, ConfigErrors};
 
 use crate::client::{NoNode, RequestError, Unfinished};
-use crate::config::{ConfigError, ConfigErrors};
 
 /// Part of `zajil --help`. The documentation has the same table, with the codes of a node.
 pub const HELP: &str = "\

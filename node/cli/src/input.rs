@@ -21,7 +21,7 @@ pub(crate) fn is_stdin(file: &Path) -> bool {
 }
 
 /// Returns the name of a file for messages.
-pub(crate) fn name(file: &Path) -> String {
+pub fn name(file: &Path) -> String {
     if is_stdin(file) {
         "the standard input".to_owned()
     } else {
@@ -29,7 +29,7 @@ pub(crate) fn name(file: &Path) -> String {
     }
 }
 
-pub(crate) fn open(file: &Path) -> Result<Box<dyn Read + Send>> {
+pub fn open(file: &Path) -> Result<Box<dyn Read + Send>> {
     if is_stdin(file) {
         return Ok(Box::new(io::stdin()));
     }
@@ -38,7 +38,7 @@ pub(crate) fn open(file: &Path) -> Result<Box<dyn Read + Send>> {
 }
 
 /// Reads a whole file.
-pub(crate) fn read_file(file: &Path) -> Result<String> {
+pub fn read_file(file: &Path) -> Result<String> {
     let mut text = String::new();
     let read = open(file)?.read_to_string(&mut text);
     read.with_context(|| format!("cannot read {}", name(file)))?;
@@ -57,7 +57,7 @@ pub(crate) fn named_json_file() -> impl TypedValueParser<Value = serde_json::Val
 
 /// Returns a text argument. For `-`, reads it from standard input, without the line end that `echo`
 /// adds.
-pub(crate) fn text(argument: String) -> Result<String> {
+pub fn text(argument: String) -> Result<String> {
     if argument != STDIN {
         return Ok(argument);
     }
@@ -70,12 +70,12 @@ pub(crate) fn text(argument: String) -> Result<String> {
 }
 
 /// Whether somebody can answer a question. A script is never asked.
-pub(crate) fn has_person() -> bool {
+pub fn has_person() -> bool {
     io::stdin().is_terminal() && io::stdout().is_terminal() && io::stderr().is_terminal()
 }
 
 /// Asks a question whose default answer is no.
-pub(crate) fn confirm(question: &str) -> Result<bool> {
+pub fn confirm(question: &str) -> Result<bool> {
     eprint!("{question} [y/N] ");
     let mut answer = String::new();
     io::stdin().read_line(&mut answer)?;
@@ -108,7 +108,7 @@ pub(crate) fn lines(arguments: Vec<String>) -> Result<Vec<String>> {
 }
 
 /// Parses the path of a file that cannot be a pipe, for example because it is read twice.
-pub(crate) fn named_file() -> impl TypedValueParser<Value = PathBuf> {
+pub fn named_file() -> impl TypedValueParser<Value = PathBuf> {
     PathBufValueParser::new().try_map(|file| {
         if is_stdin(&file) {
             Err("standard input and output are not possible here: name a file")

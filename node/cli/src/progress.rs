@@ -5,7 +5,7 @@ use std::io::{self, IsTerminal};
 use indicatif::{ProgressBar, ProgressStyle};
 
 #[derive(Debug)]
-pub(crate) struct Progress {
+pub struct Progress {
     bar: Option<ProgressBar>,
     what: &'static str,
     printed: u64,
@@ -14,7 +14,7 @@ pub(crate) struct Progress {
 impl Progress {
     /// Starts to show progress. `total` is `None` if the total is never known, and zero if
     /// [`Self::set_total`] sets it later.
-    pub(crate) fn new(total: Option<u64>, what: &'static str) -> Self {
+    pub fn new(total: Option<u64>, what: &'static str) -> Self {
         let bar = io::stderr().is_terminal().then(|| bar(total, what));
         Self {
             bar,
@@ -24,7 +24,7 @@ impl Progress {
     }
 
     /// Sets the count, and a note beside it.
-    pub(crate) fn set(&mut self, count: u64, note: &str) {
+    pub fn set(&mut self, count: u64, note: &str) {
         match &self.bar {
             Some(bar) => {
                 bar.set_position(count);
@@ -44,7 +44,7 @@ impl Progress {
         }
     }
 
-    pub(crate) fn finish(self) {
+    pub fn finish(self) {
         if let Some(bar) = self.bar {
             bar.finish();
         }

@@ -5,11 +5,13 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::Args;
 use serde_json::json;
+use zajil_node_cli::exit::{self, Failure};
+use zajil_node_cli::output;
+use zajil_node_cli::settings::{Settings, environment};
+use zajil_node_host::settings::schema;
 
-use crate::cli::{Settings, environment};
-use crate::config::{Config, schema};
-use crate::exit::{self, Failure};
-use crate::{left_out, output};
+use crate::config::Config;
+use crate::left_out;
 
 /// Check the settings.
 #[derive(Args, Debug)]

@@ -4,19 +4,14 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{Args, Subcommand};
+use zajil_node_cli::client::NodeOptions;
+use zajil_node_cli::command::cluster::{drain, status};
+use zajil_node_cli::command::{examples, run_client};
+use zajil_node_cli::settings::Settings;
 
-use super::run_client;
-use crate::cli::Settings;
-use crate::client::NodeOptions;
-use crate::command::examples;
-
-mod drain;
 mod init;
 #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
 mod secrets_key;
-mod status;
-
-pub(super) use status::notes;
 
 /// Create the keys of a cluster, show its nodes, or shut a node down gracefully.
 #[derive(Args, Debug)]

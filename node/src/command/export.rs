@@ -10,15 +10,16 @@ use zajil_actors::runtime::shard_router::StoredOwnership;
 use zajil_cluster::Member;
 use zajil_model::lease::LeaseRow;
 use zajil_model::time::Clock;
-use zajil_storage::EmbeddedStore;
-use zajil_storage::embedded::{self, EmbeddedConfig};
-use zajil_storage::transfer::{self, ExportSource, TransferCounts};
+use zajil_node_cli::progress::Progress;
+use zajil_node_cli::settings::Settings;
+use zajil_node_cli::{input, output};
+use zajil_node_host::clock::SystemClock;
+use zajil_storage_engines::EmbeddedStore;
+use zajil_storage_engines::embedded::{self, EmbeddedConfig};
+use zajil_storage_engines::transfer::{self, ExportSource, TransferCounts};
 
-use crate::cli::Settings;
-use crate::clock::SystemClock;
 use crate::config::Config;
-use crate::progress::Progress;
-use crate::{input, output, telemetry};
+use crate::telemetry;
 
 #[cfg(feature = "cluster")]
 pub(super) mod database;
@@ -37,7 +38,7 @@ pub struct ExportArgs {
 /// # Errors
 /// The settings are invalid, a node is running, or the store or the file fails.
 pub fn run(settings: &Settings, args: &ExportArgs) -> Result<ExitCode> {
-    let config = settings.read()?;
+    let config = Config::read(settings)?;
     telemetry::start_log(&config.log);
     let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
     let counts = match &config.shared {

@@ -7,20 +7,22 @@ use std::sync::Arc;
 use anyhow::{Context, Result};
 use clap::Args;
 use zajil_model::time::Clock;
-use zajil_storage::embedded::EmbeddedConfig;
-use zajil_storage::transfer::{
+use zajil_node_cli::progress::Progress;
+use zajil_node_cli::settings::Settings;
+use zajil_node_cli::{input, output};
+use zajil_node_host::clock::SystemClock;
+use zajil_storage::{RowWrite, Store};
+use zajil_storage_engines::embedded::EmbeddedConfig;
+use zajil_storage_engines::transfer::{
     self, FeedLayout, Import, ImportError, TransferCounts, VerifiedExport,
 };
-use zajil_storage::{EmbeddedStore, RowWrite, StagedFolder, Store};
+use zajil_storage_engines::{EmbeddedStore, StagedFolder};
 
 use super::export::{describe_counts, report_progress};
 use super::restore::ON_HOLD;
-use crate::cli::Settings;
-use crate::clock::SystemClock;
 use crate::config::Config;
-use crate::progress::Progress;
 use crate::runtime::build_runtime;
-use crate::{input, left_out, output, telemetry};
+use crate::{left_out, telemetry};
 
 #[cfg(feature = "cluster")]
 mod database;
@@ -37,7 +39,7 @@ pub struct ImportArgs {
 /// The settings or the file are invalid, or the store is not empty. In these cases, nothing is
 /// written. Or the store fails during the import.
 pub fn run(settings: &Settings, args: &ImportArgs) -> Result<ExitCode> {
-    let config = settings.read()?;
+    let config = Config::read(settings)?;
     left_out::check_settings(&config)?;
     telemetry::start_log(&config.log);
     let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());

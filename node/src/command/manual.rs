@@ -5,9 +5,9 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result};
 use clap::{Args, CommandFactory};
+use zajil_node_cli::output;
 
 use crate::cli::Cli;
-use crate::output;
 
 mod markdown;
 

@@ -11,17 +11,19 @@ use zajil_contract::time::ApiTime;
 use zajil_model::restore::OUTCOMES_SOURCE;
 use zajil_model::restore::earlier::EARLIER_SOURCE;
 use zajil_model::time::Clock;
+use zajil_node_cli::command::run_client;
+use zajil_node_cli::output::{self, shown_time};
+use zajil_node_cli::settings::Settings;
+use zajil_node_cli::{exit, input};
+use zajil_node_host::clock::SystemClock;
+use zajil_storage::Store;
 use zajil_storage::transfer::restore_marks;
-use zajil_storage::{Store, embedded};
+use zajil_storage_engines::embedded;
 
 use super::export::{check_nodes_stopped, open_folder};
-use super::run_client;
-use crate::cli::Settings;
-use crate::clock::SystemClock;
-use crate::exit;
-use crate::output::{self, shown_time};
+use crate::config::Config;
 use crate::runtime::build_runtime;
-use crate::{input, left_out, telemetry};
+use crate::{left_out, telemetry};
 
 mod carry_over;
 pub mod old_store;
@@ -81,7 +83,7 @@ pub fn run(settings: &Settings, args: RestoreArgs) -> Result<ExitCode> {
 }
 
 fn restore(settings: &Settings, file: &Path) -> Result<ExitCode> {
-    let config = settings.read()?;
+    let config = Config::read(settings)?;
     telemetry::start_log(&config.log);
     let runtime = build_runtime()?;
     let backup_at = embedded::restore(
@@ -103,7 +105,7 @@ fn restore(settings: &Settings, file: &Path) -> Result<ExitCode> {
 }
 
 fn hold(settings: &Settings) -> Result<ExitCode> {
-    let config = settings.read()?;
+    let config = Config::read(settings)?;
     telemetry::start_log(&config.log);
     let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
     let store: Arc<dyn Store> = match &config.shared {

@@ -7,16 +7,18 @@ use anyhow::Result;
 use clap::Args;
 use serde_json::json;
 use zajil_model::time::Clock;
+use zajil_node_cli::exit::Failure;
+use zajil_node_cli::output;
+use zajil_node_cli::settings::{Settings, environment};
+use zajil_node_host::clock::SystemClock;
+use zajil_node_host::settings::ValueSource;
+use zajil_node_host::signals::Signals;
 use zajil_transport::polling::PollingThreads;
 
-use crate::cli::{Settings, environment};
-use crate::clock::SystemClock;
-use crate::config::{Config, LogFormat, ValueSource};
-use crate::exit::Failure;
+use crate::config::{Config, LogFormat};
 use crate::node::{Node, ProcessHooks};
 use crate::runtime::{build_node_runtime, build_polling_runtimes, build_sending_runtime};
-use crate::signals::Signals;
-use crate::{output, telemetry};
+use crate::telemetry;
 
 /// Run a node.
 #[derive(Args, Debug)]

@@ -9,14 +9,16 @@ use std::sync::Arc;
 use anyhow::{Context, Result};
 use clap::Args;
 use tokio_util::sync::CancellationToken;
+use zajil_node_cli::settings::Settings;
+use zajil_node_cli::{input, output};
+use zajil_node_host::clock::SystemClock;
+use zajil_node_host::signals::Signals;
 use zajil_simulator::Script;
 use zajil_simulator::server::{Server, ServerConfig};
 
-use crate::cli::Settings;
-use crate::clock::SystemClock;
+use crate::config::Config;
 use crate::runtime::build_runtime;
-use crate::signals::Signals;
-use crate::{input, output, telemetry};
+use crate::telemetry;
 
 mod graph;
 
@@ -59,7 +61,7 @@ pub struct SimulatorArgs {
 }
 
 pub fn run(settings: &Settings, args: SimulatorArgs) -> Result<ExitCode> {
-    telemetry::start_log(&settings.read()?.log);
+    telemetry::start_log(&Config::read(settings)?.log);
     if let Some(listen) = args.graph {
         return graph::run(listen, args);
     }

@@ -5,8 +5,7 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::Args;
 use serde_json::json;
-
-use crate::output;
+use zajil_node_cli::output;
 
 /// Print the version and the commit of this program.
 #[derive(Args, Debug)]
@@ -18,7 +17,7 @@ pub struct VersionArgs {
 
 pub fn run(args: &VersionArgs) -> Result<ExitCode> {
     // `build.rs` sets the commit.
-    let (version, commit) = (env!("CARGO_PKG_VERSION"), env!("ZAJIL_COMMIT"));
+    let (version, commit) = (env!("CARGO_PKG_VERSION"), zajil_node_host::COMMIT);
     let text = output::aligned(&[
         ("version", version.to_owned()),
         ("commit", commit.to_owned()),

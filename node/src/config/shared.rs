@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use zajil_cluster::link::ClusterId;
 #[cfg(feature = "cluster")]
-use zajil_storage::cql::{ClientCertificate, TlsConfig};
+use zajil_storage_engines::cql::{ClientCertificate, TlsConfig};
 
 use super::{Layers, ValueSource, address, count, schema};
 

@@ -7,9 +7,9 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use zajil_model::clock_watch::{ClockJump, ClockRecord, ClockWatch};
 use zajil_model::time::{Clock, Timestamp};
+use zajil_node_host::data_dir;
 
 use crate::config::Config;
-use crate::data_dir;
 
 /// Maximum age of the stored record. After a restart, the stop seems longer by up to this time.
 const STORE_INTERVAL: Duration = Duration::from_secs(3_600);

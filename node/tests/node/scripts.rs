@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader};
 use std::process::Command;
 
 use zajil_model::time::Clock;
-use zajil_node::clock::SystemClock;
+use zajil_node_host::clock::SystemClock;
 
 use super::process::{
     Running, create_key, json, result, run, run_with, spawn, stderr, stdout, url, zajil,

@@ -11,10 +11,9 @@ use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::lifecycle::{MessageState, Outcome};
 use zajil_model::message::{Chunk, Queue};
 use zajil_model::time::Timestamp;
+use zajil_storage::{Entry, LoggedEvent, RowKey, RowWrite, StoreError, Table};
 
 use crate::projection::feed::{self, FeedEntry};
-use crate::row::{RowKey, RowWrite, Table};
-use crate::{Entry, LoggedEvent, StoreError};
 
 mod chunk;
 pub(crate) mod events;
@@ -22,8 +21,9 @@ mod imported;
 pub(crate) mod outcomes;
 pub(crate) mod varint;
 
-use varint::Reader;
 use zajil_model::zone::Zone;
+
+use varint::Reader;
 
 const FIRST: u8 = 1;
 

@@ -5,14 +5,14 @@
 //!                                                        └► flush every 5 s ─► table
 //! ```
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
-use std::sync::mpsc;
+use std::sync::{Arc, mpsc};
 
 use parking_lot::{Mutex, RwLock};
 use rustc_hash::FxHashMap;
 use tokio::runtime::Runtime;
 use zajil_model::id::{Epoch, SHARDS, Shard};
+use zajil_tasks::SpawnBoxed as _;
 
 mod config;
 mod dated;
@@ -140,13 +140,13 @@ impl CqlStore {
         let handle = runtime.handle().clone();
         let (sender, connected) = mpsc::sync_channel(1);
         let (own, inner) = (handle.clone(), handle.clone());
-        own.spawn(async move {
+        own.spawn_boxed(async move {
             // `open` waits for this result.
             sender.send(Self::connect(config, inner).await).ok();
         });
         let shared = connected
             .recv()
-            .unwrap_or(Err(CqlOpenError::Store(crate::StoreError::Closed)));
+            .unwrap_or(Err(CqlOpenError::Store(zajil_storage::StoreError::Closed)));
         let shared = match shared {
             Ok(shared) => Arc::new(shared),
             Err(error) => {
@@ -166,7 +166,7 @@ impl CqlStore {
         config: CqlConfig,
         handle: tokio::runtime::Handle,
     ) -> Result<CqlInner, CqlOpenError> {
-        crate::metrics::describe_cql();
+        zajil_storage::metrics::describe_cql();
         let db = Arc::new(CqlDatabase::connect(&config).await?);
         tasks::finish_intents(&db).await;
         let open_context = OpenContext {
@@ -208,7 +208,7 @@ impl Drop for CqlStore {
                 .open
                 .context
                 .lifetime
-                .end(crate::StoreError::Closed);
+                .end(zajil_storage::StoreError::Closed);
         }
         if let Some(runtime) = self.runtime.lock().take() {
             runtime.shutdown_background();

@@ -140,7 +140,7 @@ struct Threads {
 ///   The store reports file and offset, and changes nothing.
 /// - In older log segments, damage is found when the data is read. Queries that need the damaged
 ///   chunk (messages that were accepted together) fail with
-///   [`StoreError::Corrupt`](crate::StoreError::Corrupt). Sending from its queue stops at this
+///   [`StoreError::Corrupt`](zajil_storage::StoreError::Corrupt). Sending from its queue stops at this
 ///   chunk, because skipping accepted messages would lose them silently.
 /// - In the files of fjall, checksums reveal damage, and the store fails or does not open. In its
 ///   journals, fjall can also mistake damage for an interrupted write, and discard all later data.
@@ -218,7 +218,7 @@ impl EmbeddedStore {
     ///
     /// # Errors
     /// The store has failed.
-    pub fn source(&self) -> Result<ExportSource, crate::StoreError> {
+    pub fn source(&self) -> Result<ExportSource, zajil_storage::StoreError> {
         while !self.shared.projection.pending_cancels().is_empty() {
             self.shared.check()?;
             std::thread::sleep(CANCEL_POLL_INTERVAL);
@@ -241,7 +241,7 @@ impl EmbeddedStore {
         self.shared.space_monitor.stop();
         for thread in [threads.projector, threads.flusher, threads.watcher] {
             if thread.join().is_err() {
-                let error = crate::StoreError::Invalid("a thread panicked".into());
+                let error = zajil_storage::StoreError::Invalid("a thread panicked".into());
                 self.shared.fail("run its threads", &error);
             }
         }

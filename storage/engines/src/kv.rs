@@ -5,7 +5,8 @@
 use std::fmt;
 use std::ops::ControlFlow;
 
-use crate::StoreError;
+use zajil_storage::StoreError;
+
 use crate::codec::varint::{self, Reader};
 
 #[cfg(feature = "test-util")]

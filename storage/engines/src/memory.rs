@@ -15,6 +15,12 @@ use zajil_model::address::Address;
 use zajil_model::id::{BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::{Chunk, Queue};
 use zajil_model::time::Timestamp;
+use zajil_storage::{
+    Append, AppendCallback, ChangeFeed, ChangePage, Contents, DatedPartition, ExpiryRange,
+    FeedItem, FeedQuery, Health, ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord,
+    QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError,
+    Table, Totals, TotalsFilter, WriteResult, is_violated,
+};
 
 use crate::codec::{self, Encoded, Record, encode_single};
 use crate::kv::Direction;
@@ -22,14 +28,7 @@ use crate::kv::map::MapKv;
 use crate::projection::chunk_cache::ChunkSource;
 use crate::projection::key::QueueKey;
 use crate::projection::{Budgets, Positioned, Projection};
-use crate::row::is_violated;
 use crate::transfer::ExportSource;
-use crate::{
-    Append, AppendCallback, ChangeFeed, ChangePage, Contents, DatedPartition, ExpiryRange,
-    FeedItem, FeedQuery, Health, ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord,
-    QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError,
-    Table, Totals, TotalsFilter, WriteResult,
-};
 
 /// Accepted chunks by their position in the log (LSN).
 #[derive(Debug, Default)]

@@ -13,8 +13,8 @@ use std::sync::atomic::AtomicU64;
 
 use parking_lot::{Mutex, RwLock};
 use zajil_model::id::InstanceId;
+use zajil_storage::StoreError;
 
-use crate::StoreError;
 use crate::codec::Record;
 use crate::kv::Kv;
 

@@ -55,7 +55,7 @@ impl DayFilter {
 }
 
 impl DayTotals {
-    pub(crate) fn add(&mut self, counts: &StatusCounts, instances: &[InstanceId]) {
+    pub fn add(&mut self, counts: &StatusCounts, instances: &[InstanceId]) {
         add_counts(&mut self.counts, counts);
         if !self.instances.ends_with(instances) {
             self.instances.extend(instances);
@@ -63,7 +63,7 @@ impl DayTotals {
     }
 }
 
-pub(crate) fn add_counts(sums: &mut StatusCounts, counts: &StatusCounts) {
+pub fn add_counts(sums: &mut StatusCounts, counts: &StatusCounts) {
     for (sum, count) in sums.iter_mut().zip(counts) {
         *sum += count;
     }

@@ -4,16 +4,15 @@
 
 use anyhow::Result;
 use serde_json::json;
-use zajil_storage::embedded::log::Failpoints;
-use zajil_tests::checker;
+use zajil_storage_engines::embedded::log::Failpoints;
 use zajil_tests::cloud_api::CloudScenarioBuilder;
 use zajil_tests::customer::TextMessage;
 use zajil_tests::fault_injection::{self, FaultEffect, InjectedFault, InstrumentedNode};
 use zajil_tests::load::{Load, phone_number};
 use zajil_tests::node::NodeOptions;
 use zajil_tests::test_run::{seeded_rng, temp_folder};
-use zajil_tests::until;
 use zajil_tests::wait::seconds;
+use zajil_tests::{checker, until};
 
 #[test]
 #[ignore = "runs the node for the other tests, which start it as a separate process"]

@@ -10,7 +10,7 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use serde_json::json;
 use zajil_node::node::EXIT_STORE_FAILED;
-use zajil_storage::embedded::log::Failpoints;
+use zajil_storage_engines::embedded::log::Failpoints;
 use zajil_tests::fault_injection::{self, FaultEffect, InjectedFault, InstrumentedNode};
 use zajil_tests::load::Load;
 use zajil_tests::node::NodeOptions;

@@ -8,7 +8,7 @@ use std::os::unix::fs::PermissionsExt;
 use anyhow::{Context, Result};
 use http::Method;
 use serde_json::json;
-use zajil_storage::embedded::log::Failpoints;
+use zajil_storage_engines::embedded::log::Failpoints;
 use zajil_tests::fault_injection::{self, FaultEffect, InjectedFault, InstrumentedNode};
 use zajil_tests::http::{Http, RequestOptions};
 use zajil_tests::node::{Node, NodeOptions};

@@ -90,6 +90,10 @@ impl<T> AbortOnDrop<T> {
         Self(task)
     }
 
+    pub fn abort(&self) {
+        self.0.abort();
+    }
+
     pub fn is_finished(&self) -> bool {
         self.0.is_finished()
     }

@@ -54,6 +54,10 @@ impl Tasks {
         self.0.close();
     }
 
+    pub fn is_closed(&self) -> bool {
+        self.0.is_closed()
+    }
+
     /// Waits until the group is closed and has no tasks.
     pub fn wait(&self) -> TaskTrackerWaitFuture<'_> {
         self.0.wait()

@@ -3,15 +3,16 @@
 use std::sync::Arc;
 
 use rustc_hash::{FxHashMap, FxHashSet};
+use zajil_actors_runtime::rows::{Version, read_all};
 use zajil_model::batch::attempts::{Relatives, Standing};
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::lifecycle::Status;
 use zajil_storage::{ListFilter, ListRequest, MessageQueries, MessageRecord, StoreError};
+use zajil_tasks::boxed;
 
 use super::RELATIVES;
-use crate::batch::list_order::row_of;
-use crate::batch::{BLOCK_ROWS, BatchError, BatchRecord, Batches, Duplicates, store};
-use crate::rows::{Version, read_all};
+use crate::list_order::row_of;
+use crate::{BLOCK_ROWS, BatchError, BatchRecord, Batches, Duplicates, store};
 
 /// A batch with its first batch and all attempts of that, as seen from the rows of this batch.
 #[derive(Debug)]
@@ -20,17 +21,17 @@ pub struct Campaign {
     pub members: Vec<BatchRecord>,
     /// Position of the batch among the members.
     own: usize,
-    pub(in crate::batch) relatives: Relatives,
-    pub(in crate::batch) version: Version,
+    pub(crate) relatives: Relatives,
+    pub(crate) version: Version,
     /// Members that were cancelled before their start, and have sent nothing.
-    pub(in crate::batch) given_back: FxHashSet<BatchId>,
+    pub(crate) given_back: FxHashSet<BatchId>,
     /// The best message of the other members for each key. A million keys take about 70 MB.
     best: FxHashMap<RowKey, Holder>,
     queries: Arc<dyn MessageQueries>,
 }
 
 /// Reads the rows of a batch, newest first, also those of erased people.
-pub(in crate::batch) struct RowPages<'a> {
+pub(crate) struct RowPages<'a> {
     queries: &'a dyn MessageQueries,
     request: Option<ListRequest>,
 }
@@ -58,6 +59,7 @@ struct Holder {
 impl Batches {
     /// Reads the campaign of a batch with the rows of its other members. `ignored` has a member that
     /// is being filled, and the draft that it replaces. Their rows must not keep it from taking them.
+    #[boxed]
     pub async fn campaign(
         &self,
         record: &BatchRecord,
@@ -70,10 +72,7 @@ impl Batches {
     }
 
     /// Returns a campaign whose rows are not read yet.
-    pub(in crate::batch) async fn members(
-        &self,
-        record: &BatchRecord,
-    ) -> Result<Campaign, BatchError> {
+    pub(crate) async fn members(&self, record: &BatchRecord) -> Result<Campaign, BatchError> {
         let row = RELATIVES.row(record.id, ());
         let (relatives, version) = row.get_with_version(self.store()).await?;
         let relatives = relatives.unwrap_or_default();
@@ -109,7 +108,7 @@ impl Batches {
         })
     }
 
-    pub(in crate::batch) async fn read_rows(
+    pub(crate) async fn read_rows(
         &self,
         campaign: &mut Campaign,
         ignored: &[BatchId],
@@ -137,11 +136,7 @@ impl Batches {
         Ok(())
     }
 
-    pub(in crate::batch) fn row_pages(
-        &self,
-        record: &BatchRecord,
-        status: Option<Status>,
-    ) -> RowPages<'_> {
+    pub(crate) fn row_pages(&self, record: &BatchRecord, status: Option<Status>) -> RowPages<'_> {
         let filter = ListFilter {
             instances: record.totals_filter().instances,
             status,
@@ -157,6 +152,7 @@ impl Batches {
 
 impl Campaign {
     /// Returns the message that counts for each row of the batch, which may be the row itself.
+    #[boxed]
     pub async fn best_of(&self, rows: &[MessageRecord]) -> Result<Vec<MessageRecord>, StoreError> {
         let mut best = rows.to_vec();
         let held = |(at, row)| Some((at, self.holder(row)?.message));
@@ -169,23 +165,23 @@ impl Campaign {
         Ok(best)
     }
 
-    pub(in crate::batch) fn batch(&self) -> &BatchRecord {
+    pub(crate) fn batch(&self) -> &BatchRecord {
         &self.members[self.own]
     }
 
     /// Returns the members that are neither the batch nor its ancestors.
-    pub(in crate::batch) fn other_attempts(&self) -> impl Iterator<Item = &BatchRecord> {
+    pub(crate) fn other_attempts(&self) -> impl Iterator<Item = &BatchRecord> {
         let members = self.members.iter();
         members.filter(|member| member.id != self.batch().id && !self.is_ancestor(member))
     }
 
     /// Whether a member is an attempt that has numbered the rows in another way than the batch.
-    pub(in crate::batch) fn is_follow_up(&self, member: &BatchRecord) -> bool {
+    pub(crate) fn is_follow_up(&self, member: &BatchRecord) -> bool {
         !self.is_ancestor(member) && self.list_of(member) != self.list_of(self.batch())
     }
 
     /// Returns the other member that has sent a row, is going to, or has tried it last.
-    pub(in crate::batch) fn holding(&self, row: &MessageRecord) -> Option<&BatchRecord> {
+    pub(crate) fn holding(&self, row: &MessageRecord) -> Option<&BatchRecord> {
         Some(&self.members[self.holder(row)?.member as usize])
     }
 
@@ -262,9 +258,7 @@ impl Campaign {
 }
 
 impl RowPages<'_> {
-    pub(in crate::batch) async fn next(
-        &mut self,
-    ) -> Result<Option<Vec<MessageRecord>>, StoreError> {
+    pub(crate) async fn next(&mut self) -> Result<Option<Vec<MessageRecord>>, StoreError> {
         let Some(request) = self.request.take() else {
             return Ok(None);
         };

@@ -5,21 +5,22 @@
 
 use std::sync::atomic::Ordering;
 
+use zajil_actors_runtime::context::NodeContext;
+use zajil_actors_runtime::rows::{Kept, Personal, SCAN_ROWS, TypedTable, read_all};
 use zajil_model::batch::BatchState;
 use zajil_model::batch::attempts::Attempt;
 use zajil_model::id::{AccountId, BatchId, MessageId};
 use zajil_storage::{ListFilter, ListRequest, RowStore, RowWrite, StoreError, Table};
+use zajil_tasks::boxed;
 
-use crate::batch::list_order::row_of;
-use crate::batch::store::BATCHES;
-use crate::batch::{BLOCK_ROWS, BatchError, BatchRecord, Batches};
-use crate::rows::{Kept, Personal, SCAN_ROWS, TypedTable, read_all};
-use crate::runtime::context::NodeContext;
+use crate::list_order::row_of;
+use crate::store::BATCHES;
+use crate::{BLOCK_ROWS, BatchError, BatchRecord, Batches};
 
 const UNTIL_CONVERTED: Kept = Kept::Until("they are converted");
 
 /// The retries of a batch, oldest first. Each has its selection.
-pub(crate) const RETRY_LISTS: TypedTable<BatchId, (), Vec<Attempt>> = TypedTable::new(
+pub const RETRY_LISTS: TypedTable<BatchId, (), Vec<Attempt>> = TypedTable::new(
     Table::Batches,
     "retries of a batch in 0.4",
     UNTIL_CONVERTED,
@@ -28,7 +29,7 @@ pub(crate) const RETRY_LISTS: TypedTable<BatchId, (), Vec<Attempt>> = TypedTable
 .prefixed("retries");
 
 /// By the batch whose rows they take.
-pub(crate) const FOLLOW_UP_NOTES: TypedTable<BatchId, BatchId, BatchId> = TypedTable::plain(
+pub const FOLLOW_UP_NOTES: TypedTable<BatchId, BatchId, BatchId> = TypedTable::plain(
     Table::Batches,
     "follow-up of a batch in 0.4",
     UNTIL_CONVERTED,
@@ -36,7 +37,7 @@ pub(crate) const FOLLOW_UP_NOTES: TypedTable<BatchId, BatchId, BatchId> = TypedT
 )
 .prefixed("follow-ups");
 
-pub(crate) const CONVERTED: TypedTable<(), (), ()> = TypedTable::plain(
+pub const CONVERTED: TypedTable<(), (), ()> = TypedTable::plain(
     Table::Meta,
     "mark of converted attempts",
     Kept::Forever("one row says that a step was done"),
@@ -46,7 +47,8 @@ pub(crate) const CONVERTED: TypedTable<(), (), ()> = TypedTable::plain(
 
 impl Batches {
     /// Links the attempts of all accounts, and deletes their earlier rows.
-    pub(crate) async fn convert_attempts(&self) -> Result<(), BatchError> {
+    #[boxed]
+    pub async fn convert_attempts(&self) -> Result<(), BatchError> {
         for account in self.0.ports.directory.accounts().await? {
             for row in self.link_account(account.id).await? {
                 self.store().write(vec![row]).await?;
@@ -55,7 +57,8 @@ impl Batches {
         Ok(CONVERTED.row((), ()).set(self.store(), &()).await?)
     }
 
-    pub(crate) async fn has_converted_attempts(&self) -> Result<bool, StoreError> {
+    #[boxed]
+    pub async fn has_converted_attempts(&self) -> Result<bool, StoreError> {
         let known = &self.0.has_converted_attempts;
         if !known.load(Ordering::Relaxed)
             && CONVERTED.row((), ()).get(self.store()).await?.is_some()
@@ -66,7 +69,7 @@ impl Batches {
     }
 
     /// An earlier follow-up does not name its source, so only a search of the account finds that.
-    pub(in crate::batch) async fn link_earlier_of_account(
+    pub(crate) async fn link_earlier_of_account(
         &self,
         account: AccountId,
     ) -> Result<(), BatchError> {
@@ -115,7 +118,7 @@ impl Batches {
 
 /// Searches the original of a row of a retry that does not name it: the message with the same
 /// recipient and row number in the batch that was retried first.
-pub(in crate::batch) async fn find_original(
+pub(crate) async fn find_original(
     node: &NodeContext,
     copy: MessageId,
 ) -> Result<Option<MessageId>, StoreError> {
@@ -154,8 +157,9 @@ async fn read(store: &dyn RowStore, source: BatchId) -> Result<Vec<Attempt>, Sto
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, TWO, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 
 use zajil_model::failure_counts::FailureCount;
 use zajil_storage::{StatusCounts, StoreError, Totals};
+use zajil_tasks::boxed;
 
 use super::Campaign;
-use crate::batch::{BatchView, Batches};
+use crate::{BatchView, Batches};
 
 impl Batches {
     /// Replaces the figures in the view of a batch with those of all its attempts.
+    #[boxed]
     pub async fn include_attempts(
         &self,
         view: &mut BatchView,
@@ -22,6 +24,7 @@ impl Batches {
         self.replace_figures(view, &totals).await
     }
 
+    #[boxed]
     pub async fn replace_figures(
         &self,
         view: &mut BatchView,

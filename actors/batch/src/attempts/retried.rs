@@ -6,14 +6,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use zajil_actors_runtime::cache::Cache;
 use zajil_model::batch::BatchState;
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::time::Mono;
 use zajil_storage::{ListFilter, ListRequest, MessageQueries as _, MessageRecord, Totals};
+use zajil_tasks::boxed;
 
 use super::Campaign;
-use crate::batch::{BLOCK_ROWS, BatchError, BatchRecord, Batches};
-use crate::runtime::cache::Cache;
+use crate::{BLOCK_ROWS, BatchError, BatchRecord, Batches};
 
 /// To merge a batch with its retries, a node reads all its rows. No page should wait for more than
 /// these, so the retries of a larger batch are shown separately.
@@ -37,7 +38,7 @@ pub struct Retried {
     pub merged: Option<Arc<Totals>>,
 }
 
-pub(in crate::batch) struct TotalsCache(Cache<BatchId, Arc<Counted>>);
+pub(crate) struct TotalsCache(Cache<BatchId, Arc<Counted>>);
 
 struct Counted {
     /// The totals of the first batch and of each retry. The result holds as long as these do.
@@ -73,6 +74,7 @@ impl Retried {
 
 impl Batches {
     /// Finds the campaign to which a batch belongs, whether it is the first batch or a retry.
+    #[boxed]
     pub async fn retried(&self, record: &BatchRecord) -> Result<Retried, BatchError> {
         let first = self.first_attempt(record.clone()).await?;
         let mut campaign = Retried {
@@ -87,6 +89,7 @@ impl Batches {
     }
 
     /// Returns the batch that a retry repeats, through any number of retries, or the batch itself.
+    #[boxed]
     pub async fn first_attempt(&self, mut batch: BatchRecord) -> Result<BatchRecord, BatchError> {
         while let Some(source) = batch.retry_of {
             match self.record(batch.account, source.batch).await {

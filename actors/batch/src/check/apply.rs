@@ -6,8 +6,8 @@ use zajil_model::refusal::Reason;
 
 use super::Check;
 use super::findings::{Findings, WaitingRow};
-use crate::batch::upload::Uploader;
-use crate::batch::{BLOCK_ROWS, BatchError};
+use crate::upload::Uploader;
+use crate::{BLOCK_ROWS, BatchError};
 
 impl Check {
     pub(super) async fn skip_rows(&self, findings: &Findings) -> Result<(), BatchError> {

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use rustc_hash::FxHashMap;
+use zajil_actors_limits::opt_outs::SuppressionSet;
 use zajil_model::batch::audience::{Audience, SourceKind};
 use zajil_model::batch::check::Standing;
 use zajil_model::id::{InstanceId, MessageId};
@@ -14,9 +15,8 @@ use zajil_model::refusal::Reason;
 use zajil_storage::{ListFilter, ListRequest, MessageQueries};
 
 use super::Check;
-use crate::batch::people::Person;
-use crate::batch::{AudienceReader, BLOCK_ROWS, BatchError, UploadRow, Wording};
-use crate::opt_outs::SuppressionSet;
+use crate::people::Person;
+use crate::{AudienceReader, BLOCK_ROWS, BatchError, UploadRow, Wording};
 
 #[derive(Debug, Default)]
 pub(super) struct Findings {

@@ -3,10 +3,11 @@
 use zajil_model::batch::audience::SourceKind;
 use zajil_model::id::BatchId;
 use zajil_model::message::Payload;
+use zajil_tasks::boxed;
 
-use crate::batch::audience::copied;
-use crate::batch::wording::Filler;
-use crate::batch::{
+use crate::audience::copied;
+use crate::wording::Filler;
+use crate::{
     BLOCK_BYTES, BLOCK_ROWS, BatchError, BatchRecord, Batches, CellReader, Cells, Gaps, ListOrder,
     NewRow, UploadRow, Wording,
 };
@@ -24,6 +25,7 @@ pub struct KeptRows {
 
 impl Batches {
     /// Reads the waiting rows that came from lists, and with `keeps_groups` also those from groups.
+    #[boxed]
     pub async fn kept_rows(
         &self,
         old: &BatchRecord,
@@ -41,7 +43,7 @@ impl Batches {
 }
 
 impl KeptRows {
-    pub(in crate::batch) async fn next_block(
+    pub(crate) async fn next_block(
         &mut self,
         gaps: &mut Gaps,
     ) -> Result<Vec<UploadRow>, BatchError> {

@@ -4,10 +4,11 @@ use zajil_model::advice::Resend;
 use zajil_model::batch::retry::Ending;
 use zajil_model::lifecycle::{MessageState, Status};
 use zajil_model::time::Timestamp;
+use zajil_tasks::boxed;
 
 use super::plan::check_source;
 use super::{RetryPlan, RetryRequest, check, check_count};
-use crate::batch::{BatchError, BatchView, Batches, Campaign, store};
+use crate::{BatchError, BatchView, Batches, Campaign, store};
 
 /// Size of a campaign, with all its attempts, up to which its rows are read. Every view of an ended
 /// batch with unsent rows does that, so it must take only milliseconds.
@@ -28,6 +29,7 @@ impl Batches {
     ///
     /// # Errors
     /// `NotPossible` if every retry would be refused.
+    #[boxed]
     pub async fn retry_options(&self, view: &BatchView) -> Result<Vec<RetryOption>, BatchError> {
         let (record, now) = (&view.record, self.0.ports.clock.now());
         let unsent = [Status::Failed, Status::Expired, Status::Cancelled];

@@ -1,5 +1,6 @@
 //! Finds the rows of a retry, and the instances that send them.
 
+use zajil_actors_runtime::rows::Version;
 use zajil_model::batch::attempts::{Attempt, Relatives};
 use zajil_model::batch::retry::{AT_ONCE, Selection};
 use zajil_model::batch::{BatchState, pick_instance};
@@ -9,11 +10,11 @@ use zajil_model::lifecycle::MessageState;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_storage::MessageRecord;
+use zajil_tasks::boxed;
 
 use super::{RetryRequest, not_after, too_old};
-use crate::batch::record::Sender;
-use crate::batch::{BatchError, BatchRecord, Batches, Campaign};
-use crate::rows::Version;
+use crate::record::Sender;
+use crate::{BatchError, BatchRecord, Batches, Campaign};
 
 /// What a retry would take.
 #[derive(Clone, Debug)]
@@ -53,6 +54,7 @@ impl Batches {
     ///
     /// # Errors
     /// `NotPossible` if the batch has not ended, is too old, or has a retry that awaits its start.
+    #[boxed]
     pub async fn plan_retry(
         &self,
         (account, id): (AccountId, BatchId),

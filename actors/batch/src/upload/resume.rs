@@ -5,9 +5,9 @@ use zajil_model::id::{InstanceId, MessageId};
 use zajil_storage::StoreError;
 
 use super::{BLOCK_ROWS, LocalUpload};
-use crate::batch::people::TakenRows;
-use crate::batch::record::{Duplicates, Progress};
-use crate::batch::{BatchError, store};
+use crate::people::TakenRows;
+use crate::record::{Duplicates, Progress};
+use crate::{BatchError, store};
 
 /// Number of recipients that are read at a time to detect duplicates.
 const RECIPIENT_PAGE_SIZE: usize = 10_000;

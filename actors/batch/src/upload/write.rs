@@ -9,11 +9,11 @@ use zajil_model::message::Message;
 use zajil_storage::{Append, Entry, RowWrite, StoreError, WriteResult};
 
 use super::{BlockLock, LocalUpload};
-use crate::batch::chunks::{chunk, groups};
-use crate::batch::record::Progress;
-use crate::batch::row_conversion::ConvertedRows;
-use crate::batch::zones::RowZones;
-use crate::batch::{BatchError, SHOWN_REFUSALS, part_append, store};
+use crate::chunks::{chunk, groups};
+use crate::record::Progress;
+use crate::row_conversion::ConvertedRows;
+use crate::zones::RowZones;
+use crate::{BatchError, SHOWN_REFUSALS, part_append, store};
 
 impl LocalUpload {
     /// Stores a block, and notifies the instances that have new rows.

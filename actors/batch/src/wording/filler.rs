@@ -8,12 +8,12 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::template::{BindError, BoundTemplate, RenderError, Template};
 
 use super::{Values, Wording};
-use crate::batch::row_conversion::{RowErrors, fault};
+use crate::row_conversion::{RowErrors, fault};
 
 /// Remembers which columns fill the placeholders. The rows of a file have the same columns, so
 /// these are looked up only once.
 #[derive(Debug)]
-pub(in crate::batch) struct Filler<'w> {
+pub(crate) struct Filler<'w> {
     wording: &'w Wording,
     /// Default values, which a row can override.
     batch: &'w Values,
@@ -23,7 +23,7 @@ pub(in crate::batch) struct Filler<'w> {
 }
 
 impl<'w> Filler<'w> {
-    pub(in crate::batch) const fn new(wording: &'w Wording, batch: &'w Values) -> Self {
+    pub(crate) const fn new(wording: &'w Wording, batch: &'w Values) -> Self {
         Self {
             wording,
             batch,
@@ -36,7 +36,7 @@ impl<'w> Filler<'w> {
     ///
     /// # Errors
     /// Missing or too long values, by field.
-    pub(in crate::batch) fn payload(&mut self, row: &Values) -> Result<Payload, RowErrors> {
+    pub(crate) fn payload(&mut self, row: &Values) -> Result<Payload, RowErrors> {
         let names = || row.iter().map(|(name, _)| name);
         if self.bound.is_none() || !self.columns.iter().eq(names()) {
             self.columns = names().cloned().collect();
@@ -65,7 +65,7 @@ impl<'w> Filler<'w> {
 ///
 /// # Errors
 /// A placeholder matches no column, or several.
-pub(in crate::batch) fn bind(
+pub(crate) fn bind(
     wording: &Wording,
     columns: &[&str],
     defaults: &[&str],

@@ -13,12 +13,12 @@ use zajil_model::verdict::NodeFacts;
 use zajil_model::wa_id::WaId;
 use zajil_storage::DiskPressure;
 
-use crate::instance::actor::InstanceMsg;
-use crate::instance::actor::arrived_events::ArrivedEvents;
-use crate::instance::actor::handle::InstanceHandle;
-use crate::instance::context::InstanceContext;
-use crate::instance::crash_tracker::SharedCrashTracker;
-use crate::instance::totals::InstanceTotals;
+use crate::actor::InstanceMsg;
+use crate::actor::arrived_events::ArrivedEvents;
+use crate::actor::handle::InstanceHandle;
+use crate::context::InstanceContext;
+use crate::crash_tracker::SharedCrashTracker;
+use crate::totals::InstanceTotals;
 
 /// Number of crashes after which a message fails, if the actor was submitting it each time.
 const MAX_CRASHES: u8 = 2;

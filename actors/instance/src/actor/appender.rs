@@ -10,19 +10,19 @@ use std::sync::{Arc, Weak};
 use parking_lot::Mutex;
 use ractor::ActorRef;
 use tokio::sync::oneshot;
+use zajil_actors_runtime::timer::{Wake, WakeRequests};
 use zajil_model::id::{Epoch, MessageId};
 use zajil_model::lease::shard::Claim;
 use zajil_model::lifecycle::Outcome;
 use zajil_model::time::Mono;
 use zajil_storage::{Append, Entry, RowWrite, StoreError};
 
-use crate::instance::actor::InstanceMsg;
-use crate::instance::actor::actor_context::ActorContext;
-use crate::instance::actor::handle::InstanceHandle;
-use crate::instance::actor::outbox::PreparedMessage;
-use crate::instance::actor::requests::answer;
-use crate::instance::context::InstanceContext;
-use crate::runtime::timer::{Wake, WakeRequests};
+use crate::actor::InstanceMsg;
+use crate::actor::actor_context::ActorContext;
+use crate::actor::handle::InstanceHandle;
+use crate::actor::outbox::PreparedMessage;
+use crate::actor::requests::answer;
+use crate::context::InstanceContext;
 
 /// Content of one append, with the data for processing its result.
 #[derive(Default)]

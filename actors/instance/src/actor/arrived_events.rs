@@ -8,13 +8,13 @@ use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 use ractor::ActorRef;
+use zajil_actors_runtime::timer::Wake;
 use zajil_model::pace::SUBMIT_TICK;
 use zajil_model::time::Mono;
 use zajil_transport::EventBatch;
 
-use crate::instance::actor::InstanceMsg;
-use crate::instance::context::InstanceContext;
-use crate::runtime::timer::Wake;
+use crate::actor::InstanceMsg;
+use crate::context::InstanceContext;
 
 /// Shared by the actor and its transports.
 pub(super) struct ArrivedEvents {

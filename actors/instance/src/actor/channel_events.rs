@@ -11,7 +11,7 @@ use zajil_model::send_window::BlockedBy;
 use zajil_model::time::Timestamp;
 use zajil_transport::{EventBatch, Quality, SessionEvent, TransportEvent};
 
-use crate::instance::actor::InstanceState;
+use crate::actor::InstanceState;
 
 /// The way by which an event has reached the actor.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -35,7 +35,7 @@ impl InstanceState {
     }
 
     /// Updates the counts of the actor for delivered messages. Their statuses go to the log
-    /// [in groups](crate::instance::statuses), so this function stores nothing.
+    /// [in groups](crate::statuses), so this function stores nothing.
     pub(super) fn process_deliveries(&mut self) {
         let mut delivered = std::mem::take(&mut self.delivered);
         self.me.handle.reports.take_deliveries(&mut delivered);

@@ -2,13 +2,12 @@
 //! refusal. The rows share the append of the outcome.
 
 use rustc_hash::FxHashSet;
+use zajil_actors_records::channel::errors;
+use zajil_actors_records::channel::ids::ChannelId;
+use zajil_actors_runtime::rows::RowGroup;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::refusal::ChannelError;
 use zajil_model::time::Timestamp;
-
-use crate::channel::errors;
-use crate::channel::ids::ChannelId;
-use crate::rows::RowGroup;
 
 /// Maximum number of messages whose id is expected again: those of some seconds at the highest rate.
 /// An id that comes later is written twice.

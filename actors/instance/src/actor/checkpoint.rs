@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::rows::{Kept, Personal, TypedTable};
 use zajil_model::fault::{RepeatWait, SavedSilence};
 use zajil_model::hold::Holds;
 use zajil_model::hold::review::HoldHistory;
@@ -12,11 +13,10 @@ use zajil_model::instance::{Ban, CloseReason};
 use zajil_model::pace::SavedPace;
 use zajil_storage::{StoreError, Table};
 
-use crate::instance::context::InstanceContext;
-use crate::rows::{Kept, Personal, TypedTable};
+use crate::context::InstanceContext;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct InstanceCheckpoint {
+pub struct InstanceCheckpoint {
     #[serde(default)]
     pub(super) pace: SavedPace,
     /// Why the session stays closed until a person acts.
@@ -37,7 +37,7 @@ pub(crate) struct InstanceCheckpoint {
     pub(super) repeats: RepeatWait,
 }
 
-pub(crate) const CHECKPOINTS: TypedTable<InstanceId, (), InstanceCheckpoint> = TypedTable::new(
+pub const CHECKPOINTS: TypedTable<InstanceId, (), InstanceCheckpoint> = TypedTable::new(
     Table::Checkpoints,
     "checkpoint",
     Kept::Forever("each instance has one small row, which also outlasts the instance"),
@@ -58,8 +58,9 @@ pub(super) async fn read(
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -8,12 +8,12 @@
 
 use std::time::Duration;
 
+use zajil_actors_runtime::metrics::ClaimMeters;
 use zajil_model::id::MessageId;
 use zajil_model::lease::shard::{Claim, ClaimError, Claims, MAX_CLAIMS, MIN_CLAIMS, claim_limit};
 use zajil_model::pace::PrepareLead;
 
-use crate::instance::actor::outcome_buffer::FLUSH_AFTER;
-use crate::metrics::ClaimMeters;
+use crate::actor::outcome_buffer::FLUSH_AFTER;
 
 pub(super) struct OpenClaims {
     /// Claims without an outcome. `None` if the channel detects repeated ids.

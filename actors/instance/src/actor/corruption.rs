@@ -8,7 +8,7 @@ use rustc_hash::FxHashSet;
 use zajil_model::message::Queue;
 use zajil_storage::StoreError;
 
-use crate::instance::actor::ActorContext;
+use crate::actor::ActorContext;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum ReadSource {

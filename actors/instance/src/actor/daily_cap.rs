@@ -6,20 +6,20 @@
 //! a time.
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::rows::{Kept, Personal, TypedTable, Version};
 use zajil_model::id::{Epoch, InstanceId};
 use zajil_model::instance::Instance;
 use zajil_model::pace::{CapUsage, CapWait, DailyCap, SavedDailyCap, TWO_DAYS};
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, RowWrite, StoreError, Table, WriteResult};
 
-use crate::instance::actor::outbox::RETRY_DELAY;
-use crate::instance::context::InstanceContext;
-use crate::rows::{Kept, Personal, TypedTable, Version};
+use crate::actor::outbox::RETRY_DELAY;
+use crate::context::InstanceContext;
 
 /// Row in the store. The epoch (ownership period of the shard) distinguishes the reservations of
 /// two owners.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct CapReservationRow {
+pub struct CapReservationRow {
     day: i32,
     reserved: u64,
     epoch: Epoch,
@@ -75,7 +75,7 @@ impl CapReservationWritten {
     }
 }
 
-pub(crate) const RESERVATIONS: TypedTable<InstanceId, (), CapReservationRow> = TypedTable::new(
+pub const RESERVATIONS: TypedTable<InstanceId, (), CapReservationRow> = TypedTable::new(
     Table::DayCaps,
     "daily cap",
     Kept::Forever("each instance has one small row, which also outlasts the instance"),
@@ -245,8 +245,9 @@ impl CapReservations {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -8,6 +8,9 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
+use zajil_actors_limits::daily_limit::counted_people;
+use zajil_actors_records::inbound::last_written;
+use zajil_actors_runtime::rows::read_all;
 use zajil_model::address::Address;
 use zajil_model::first_contacts::{FirstContactUsage, FirstContacts, UNLIMITED};
 use zajil_model::hold::{HeldContent, Hold, Holds};
@@ -20,16 +23,13 @@ use zajil_model::time::Timestamp;
 use zajil_model::verdict::{Count, Place};
 use zajil_storage::StoreError;
 
-use crate::daily_limit::counted_people;
-use crate::inbound::last_written;
-use crate::instance::actor::actor_context::ActorContext;
-use crate::instance::actor::holds::Delayed;
-use crate::instance::actor::message_window::QueuedMessage;
-use crate::instance::actor::places::RETRY_DELAY;
-use crate::instance::actor::session::SessionManager;
-use crate::instance::actor::{InstanceMsg, InstanceState};
-use crate::instance::context::InstanceContext;
-use crate::rows::read_all;
+use crate::actor::actor_context::ActorContext;
+use crate::actor::holds::Delayed;
+use crate::actor::message_window::QueuedMessage;
+use crate::actor::places::RETRY_DELAY;
+use crate::actor::session::SessionManager;
+use crate::actor::{InstanceMsg, InstanceState};
+use crate::context::InstanceContext;
 
 /// Minimum length of the hold that shows the limit. Places become free one by one, and each new
 /// hold is stored and reported.

@@ -10,9 +10,9 @@ use zajil_model::retry::AmbiguousDecision;
 use zajil_model::send_window::{BlockedBy, WindowEntry};
 use zajil_model::time::Timestamp;
 
-use crate::instance::actor::InstanceState;
-use crate::instance::actor::daily_limit::ReplyWindow;
-use crate::instance::actor::message_window::QueuedMessage;
+use crate::actor::InstanceState;
+use crate::actor::daily_limit::ReplyWindow;
+use crate::actor::message_window::QueuedMessage;
 
 impl InstanceState {
     /// Enqueues the waiting messages of a chunk (messages that were accepted together). `states` is

@@ -8,11 +8,11 @@ use zajil_model::send_window::BlockedBy;
 use zajil_model::time::Timestamp;
 use zajil_storage::QueuedChunk;
 
-use crate::instance::actor::InstanceState;
-use crate::instance::actor::corruption::ReadSource;
-use crate::instance::actor::expiry_index::IdRange;
-use crate::instance::actor::expiry_scan::{ExpiryPage, PAGE, ScannedPage};
-use crate::instance::actor::inbox::NEVER;
+use crate::actor::InstanceState;
+use crate::actor::corruption::ReadSource;
+use crate::actor::expiry_index::IdRange;
+use crate::actor::expiry_scan::{ExpiryPage, PAGE, ScannedPage};
+use crate::actor::inbox::NEVER;
 
 /// The scan of a backlog pauses while more than this number of outcomes are not durable.
 const MAX_PENDING: usize = 4 * PAGE;

@@ -7,9 +7,9 @@ use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
 use zajil_storage::{ExpiryRange, MessageLog, QueuedChunk, StoreError};
 
-use crate::instance::actor::expiry_index::IdRange;
-use crate::instance::actor::inbox::single;
-use crate::instance::actor::read_tracker::ReadId;
+use crate::actor::expiry_index::IdRange;
+use crate::actor::inbox::single;
+use crate::actor::read_tracker::ReadId;
 
 /// Maximum number of messages in one page of a scan.
 pub(super) const PAGE: usize = 2_000;

@@ -3,8 +3,8 @@
 use zajil_model::message::{MessageRef, Purpose};
 use zajil_model::verdict::{Count, MessageFacts, NodeFacts, NumberFacts, Place};
 
-use crate::instance::actor::InstanceState;
-use crate::instance::actor::daily_limit::ReplyWindow;
+use crate::actor::InstanceState;
+use crate::actor::daily_limit::ReplyWindow;
 
 impl InstanceState {
     pub(super) fn number_facts(&self, node: NodeFacts) -> NumberFacts {

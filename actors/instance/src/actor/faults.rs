@@ -5,6 +5,7 @@ use std::hash::BuildHasher;
 use std::time::Duration;
 
 use rustc_hash::FxBuildHasher;
+use zajil_actors_records::directory::DirectoryError;
 use zajil_model::fault::{
     CallbackNeed, FailureRun, Fault, FaultCause, Receipt, RepeatWait, SavedSilence,
 };
@@ -19,15 +20,14 @@ use zajil_model::time::Timestamp;
 use zajil_model::verdict::{Cause, NodeFacts};
 use zajil_transport::TransportEvent;
 
-use crate::directory::DirectoryError;
-use crate::instance::actor::InstanceState;
-use crate::instance::actor::actor_context::ActorContext;
-use crate::instance::actor::checkpoint::InstanceCheckpoint;
-use crate::instance::actor::holds::Delayed;
-use crate::instance::actor::message_window::MessageWindow;
-use crate::instance::actor::waits::CONNECTS_WITHIN;
-use crate::instance::context::InstanceContext;
-use crate::instance::fault_watches::SharedWatch;
+use crate::actor::InstanceState;
+use crate::actor::actor_context::ActorContext;
+use crate::actor::checkpoint::InstanceCheckpoint;
+use crate::actor::holds::Delayed;
+use crate::actor::message_window::MessageWindow;
+use crate::actor::waits::CONNECTS_WITHIN;
+use crate::context::InstanceContext;
+use crate::fault_watches::SharedWatch;
 use marketing_wait::MarketingWait;
 
 mod marketing_wait;

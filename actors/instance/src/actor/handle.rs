@@ -6,13 +6,15 @@
 //! request then also sends the message to the actor. The credit is the number of messages that the
 //! actor has room for. The actor reads all other messages from the log.
 
-use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::{Mutex, RwLock};
 use ractor::ActorRef;
+use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::shard_router::CarriesProblem;
+use zajil_actors_runtime::timer::Wake;
 use zajil_model::fault::Fault;
 use zajil_model::hold::Hold;
 use zajil_model::id::{AccountId, InstanceId, MessageId, Shard};
@@ -23,11 +25,9 @@ use zajil_model::time::{Mono, Timestamp};
 use zajil_model::wait::STALLED_AFTER;
 use zajil_transport::Quality;
 
-use crate::instance::actor::InstanceMsg;
-use crate::instance::actor::expiry_index::ExpiryIndex;
-use crate::instance::actor::pending_reports::PendingReports;
-use crate::runtime::shard_router::CarriesProblem;
-use crate::runtime::timer::Wake;
+use crate::actor::InstanceMsg;
+use crate::actor::expiry_index::ExpiryIndex;
+use crate::actor::pending_reports::PendingReports;
 
 /// Bit of `guards`: the handle is closed for ever, and callers need a new one.
 const CLOSED: u32 = 1 << 31;
@@ -95,7 +95,7 @@ pub struct InstanceHandle {
     /// Since when the instance has due messages, sends none, and knows no reason.
     stuck_since: Mutex<Option<Mono>>,
     actor: RwLock<Option<ActorRef<InstanceMsg>>>,
-    pub(crate) reports: PendingReports,
+    pub reports: PendingReports,
 }
 
 /// Keeps the actor running and the handle open.

@@ -20,14 +20,14 @@ pub struct ReceivedHandovers(Mutex<FxHashMap<InstanceId, ReceivedHandover>>);
 /// State with the time of its arrival, and the epoch (ownership period of the shard) that it is
 /// for.
 #[derive(Debug)]
-pub(crate) struct ReceivedHandover {
+pub struct ReceivedHandover {
     pub(crate) handed: InstanceHandover,
-    pub(crate) at: Mono,
+    pub at: Mono,
     epoch: Epoch,
 }
 
 impl ReceivedHandovers {
-    pub(crate) fn insert(&self, all: Vec<InstanceHandover>, epoch: Epoch, at: Mono) {
+    pub fn insert(&self, all: Vec<InstanceHandover>, epoch: Epoch, at: Mono) {
         let arrived =
             |handed: InstanceHandover| (handed.instance, ReceivedHandover { handed, at, epoch });
         self.0.lock().extend(all.into_iter().map(arrived));
@@ -35,16 +35,12 @@ impl ReceivedHandovers {
 
     /// Returns the state for the first actor of an instance in an epoch. For later actors, the
     /// state would be outdated, so they read the store instead.
-    pub(crate) fn take(
-        &self,
-        instance: InstanceId,
-        epoch: Option<Epoch>,
-    ) -> Option<ReceivedHandover> {
+    pub fn take(&self, instance: InstanceId, epoch: Option<Epoch>) -> Option<ReceivedHandover> {
         let arrived = self.0.lock().remove(&instance);
         arrived.filter(|arrived| Some(arrived.epoch) == epoch)
     }
 
-    pub(crate) fn forget(&self, shard: Shard) {
+    pub fn forget(&self, shard: Shard) {
         self.0
             .lock()
             .retain(|instance, _| instance.shard() != shard);

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::oneshot::Sender;
+use zajil_actors_records::channel::Channels;
 use zajil_model::hold::review::{Health, HealthRead, HoldHistory, NextStep, REVIEW_INTERVAL};
 use zajil_model::hold::{Hold, HoldScope, Holds};
 use zajil_model::instance::Instance;
@@ -11,10 +12,9 @@ use zajil_model::time::Timestamp;
 use zajil_model::trial::Trial;
 use zajil_transport::{SessionEvent, TransportEvent};
 
-use crate::channel::Channels;
-use crate::instance::actor::actor_context::ActorContext;
-use crate::instance::actor::requests::answer;
-use crate::instance::actor::{InstanceMsg, InstanceState};
+use crate::actor::actor_context::ActorContext;
+use crate::actor::requests::answer;
+use crate::actor::{InstanceMsg, InstanceState};
 use trial::SentTrial;
 
 mod trial;

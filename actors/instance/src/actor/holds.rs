@@ -7,7 +7,7 @@ use zajil_model::hold::{Hold, HoldScope, Holds};
 use zajil_model::message::{MessageRef, Queue};
 use zajil_model::time::Timestamp;
 
-use crate::instance::actor::InstanceState;
+use crate::actor::InstanceState;
 
 /// How long nothing is sent after the channel reported that the instance cannot send. If the
 /// channel reports before the end of this time that the instance can send again, sending continues

@@ -4,13 +4,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use tokio::sync::oneshot;
+use zajil_actors_runtime::timer::WakeRequests;
 use zajil_model::hold::Holds;
 use zajil_model::instance::CloseReason;
 use zajil_model::time::Mono;
 
-use crate::instance::actor::checkpoint::InstanceCheckpoint;
-use crate::instance::actor::handover::InstanceHandover;
-use crate::runtime::timer::WakeRequests;
+use crate::actor::checkpoint::InstanceCheckpoint;
+use crate::actor::handover::InstanceHandover;
 
 /// Idle time after which an actor stops. Receipts usually arrive earlier, while the actor is still
 /// running.

@@ -3,11 +3,11 @@
 use zajil_model::message::Lane;
 use zajil_model::time::{Mono, Timestamp};
 
-use crate::instance::actor::InstanceState;
-use crate::instance::actor::handover::InstanceHandover;
-use crate::instance::actor::places::NextTurn;
-use crate::instance::actor::requests::answer;
-use crate::instance::actor::session::LEASE_POLL_INTERVAL;
+use crate::actor::InstanceState;
+use crate::actor::handover::InstanceHandover;
+use crate::actor::places::NextTurn;
+use crate::actor::requests::answer;
+use crate::actor::session::LEASE_POLL_INTERVAL;
 
 impl InstanceState {
     /// Requests a wake-up for the next time at which the actor has something to do. `may_send` says

@@ -9,7 +9,7 @@ use zajil_model::send_window::KEPT_CAPACITY;
 use zajil_model::time::Mono;
 use zajil_model::wa_id::WaId;
 
-use crate::instance::actor::outbox::PreparedMessage;
+use crate::actor::outbox::PreparedMessage;
 
 /// Divisor of the moving average of the latency: each answer counts for a sixteenth.
 const LATENCY_DIVISOR: u32 = 16;

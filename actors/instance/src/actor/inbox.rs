@@ -15,11 +15,11 @@ use zajil_model::message::{Chunk, Lane, Queue};
 use zajil_model::time::Timestamp;
 use zajil_storage::{MessageLog, QueuedChunk, StoreError};
 
-use crate::instance::actor::expiry_index::IdRange;
-use crate::instance::actor::handle::InstanceHandle;
-use crate::instance::actor::part_status::{Gate, PartStatus};
-use crate::instance::actor::queue_reader::{ChunkOrder, LAST, MergedRead, QueueRead, QueueReader};
-use crate::instance::actor::read_tracker::ReadId;
+use crate::actor::expiry_index::IdRange;
+use crate::actor::handle::InstanceHandle;
+use crate::actor::part_status::{Gate, PartStatus};
+use crate::actor::queue_reader::{ChunkOrder, LAST, MergedRead, QueueRead, QueueReader};
+use crate::actor::read_tracker::ReadId;
 
 mod parts;
 

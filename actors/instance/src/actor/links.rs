@@ -4,16 +4,16 @@
 use std::sync::Arc;
 
 use tokio::sync::oneshot;
+use zajil_actors_records::identity::{lasting, passing};
+use zajil_actors_runtime::rows::RowGroup;
 use zajil_model::address::Address;
 use zajil_model::identity::AddressLink;
 use zajil_model::wa_id::WaId;
 use zajil_transport::{SentTo, TransportEvent};
 
-use crate::identity::{lasting, passing};
-use crate::instance::actor::InstanceState;
-use crate::instance::actor::actor_context::ActorContext;
-use crate::instance::actor::outcome_buffer::OutcomeBuffer;
-use crate::rows::RowGroup;
+use crate::actor::InstanceState;
+use crate::actor::actor_context::ActorContext;
+use crate::actor::outcome_buffer::OutcomeBuffer;
 
 /// The addresses of each person that this turn has linked.
 #[derive(Debug, Default)]

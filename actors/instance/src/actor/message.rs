@@ -4,6 +4,8 @@
 use std::sync::Arc;
 
 use tokio::sync::oneshot;
+use zajil_actors_limits::opt_outs::SuppressionSet;
+use zajil_actors_records::batch_parts::{PartContent, PartOutlook, PartState};
 use zajil_model::channel_template::MovedToMarketing;
 use zajil_model::first_contacts::FirstContactUsage;
 use zajil_model::hold::HoldScope;
@@ -19,14 +21,12 @@ use zajil_model::wait::WaitStatus;
 use zajil_storage::{MessageRecord, StoreError, ZoneBacklog};
 use zajil_transport::{OpenError, Transport};
 
-use crate::batch::port::{PartContent, PartOutlook, PartState};
-use crate::instance::actor::daily_cap::CapReservationWritten;
-use crate::instance::actor::expiry_scan::ScannedPage;
-use crate::instance::actor::handover::InstanceHandover;
-use crate::instance::actor::inbox::LoadedChunks;
-use crate::instance::actor::schedule::DueMessages;
-use crate::instance::{InstanceFigures, InstanceView, PairingAction, PairingRefusal, PairingView};
-use crate::opt_outs::SuppressionSet;
+use crate::actor::daily_cap::CapReservationWritten;
+use crate::actor::expiry_scan::ScannedPage;
+use crate::actor::handover::InstanceHandover;
+use crate::actor::inbox::LoadedChunks;
+use crate::actor::schedule::DueMessages;
+use crate::{InstanceFigures, InstanceView, PairingAction, PairingRefusal, PairingView};
 
 /// Every mailbox message takes the memory of the largest variant, so large and rare variants are
 /// boxed.

@@ -9,8 +9,8 @@ use zajil_model::message::{MessageRef, Queue};
 use zajil_model::send_window::{Dequeued, SendWindow, WindowEntry};
 use zajil_model::time::Timestamp;
 
-use crate::instance::actor::daily_limit::ReplyWindow;
-use crate::instance::actor::queue_reader::LAST;
+use crate::actor::daily_limit::ReplyWindow;
+use crate::actor::queue_reader::LAST;
 
 /// A message in the send window, with the history of its attempts.
 #[derive(Clone, Debug)]

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use zajil_actors_limits::opt_outs::SuppressionSet;
 use zajil_model::address::Address;
 use zajil_model::channel_template::MovedToMarketing;
 use zajil_model::message::{MessageRef, Purpose};
@@ -11,9 +12,8 @@ use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
 use zajil_transport::Outbound;
 
-use crate::instance::actor::message_window::QueuedMessage;
-use crate::instance::actor::outbox::PreparedMessage;
-use crate::opt_outs::SuppressionSet;
+use crate::actor::message_window::QueuedMessage;
+use crate::actor::outbox::PreparedMessage;
 
 #[derive(Debug)]
 pub(super) struct OptOutCheck {

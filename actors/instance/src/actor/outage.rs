@@ -5,9 +5,9 @@ use zajil_model::refusal::{Failure, Reason};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_model::wa_id::WaId;
 
-use crate::instance::actor::actor_context::ActorContext;
-use crate::instance::actor::session::SessionManager;
-use crate::instance::actor::{InstanceMsg, InstanceState};
+use crate::actor::actor_context::ActorContext;
+use crate::actor::session::SessionManager;
+use crate::actor::{InstanceMsg, InstanceState};
 
 impl InstanceState {
     /// Counts a lost answer. Where the channel detects repeated ids, that costs no message.

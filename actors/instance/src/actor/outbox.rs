@@ -20,9 +20,9 @@ use zajil_model::wa_id::WaId;
 use zajil_model::wait::SLOW_AFTER;
 use zajil_transport::Outbound;
 
-use crate::instance::actor::claims::OpenClaims;
-use crate::instance::actor::in_flight::InFlightMessages;
-use crate::instance::actor::message_window::QueuedMessage;
+use crate::actor::claims::OpenClaims;
+use crate::actor::in_flight::InFlightMessages;
+use crate::actor::message_window::QueuedMessage;
 
 /// Delay before another attempt if the last one could not be recorded, or if the transport did not
 /// accept the message.
@@ -331,7 +331,10 @@ impl Outbox {
         random: f64,
     ) {
         let allowed = self.pace.try_acquire(mono, random);
-        assert!(allowed || !cfg!(feature = "test-util"), "the message was not due");
+        assert!(
+            allowed || !cfg!(feature = "test-util"),
+            "the message was not due"
+        );
         self.flights.insert(prepared, wa_id, mono, timeout);
     }
 

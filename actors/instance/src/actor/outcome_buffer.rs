@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::oneshot;
+use zajil_actors_runtime::rows::{Period, RowGroup};
 use zajil_model::id::{Epoch, MessageId};
 use zajil_model::lease::shard::Claim;
 use zajil_model::lifecycle::{MessageEvent, Outcome};
@@ -17,11 +18,10 @@ use zajil_model::pace::{align_append, may_append_early};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::{RowWrite, StoreError};
 
-use crate::instance::actor::actor_context::ActorContext;
-use crate::instance::actor::appender::{AppendContent, AppendResult, Appender};
-use crate::instance::actor::outbox::{Outbox, PreparedMessage};
-use crate::instance::actor::requests::answer;
-use crate::rows::{Period, RowGroup};
+use crate::actor::actor_context::ActorContext;
+use crate::actor::appender::{AppendContent, AppendResult, Appender};
+use crate::actor::outbox::{Outbox, PreparedMessage};
+use crate::actor::requests::answer;
 
 /// Maximum delay of an outcome, so that many share one append (`docs/ARCHITECTURE.md#limits`).
 pub(super) const FLUSH_AFTER: Duration = Duration::from_millis(50);

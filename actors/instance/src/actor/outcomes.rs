@@ -10,10 +10,10 @@ use zajil_model::retry::{AmbiguousDecision, RetryDecision, decide_retry, throttl
 use zajil_model::send_window::WindowEntry;
 use zajil_model::time::Timestamp;
 
-use crate::instance::actor::InstanceState;
-use crate::instance::actor::daily_limit::ReplyWindow;
-use crate::instance::actor::message_window::QueuedMessage;
-use crate::instance::actor::outbox::PreparedMessage;
+use crate::actor::InstanceState;
+use crate::actor::daily_limit::ReplyWindow;
+use crate::actor::message_window::QueuedMessage;
+use crate::actor::outbox::PreparedMessage;
 
 impl InstanceState {
     /// `event` is `Acked` or `HeldBack`.

@@ -1,13 +1,13 @@
 //! Keeps the parts of an instance within the rates of their batches.
 
 use rustc_hash::FxHashMap;
+use zajil_actors_records::batch_parts::PartState;
 use zajil_model::batch::rate::PartPacer;
 use zajil_model::id::BatchId;
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
 
-use crate::batch::port::PartState;
-use crate::instance::actor::message_window::MessageWindow;
+use crate::actor::message_window::MessageWindow;
 
 #[derive(Debug, Default)]
 pub(super) struct PartRates {

@@ -1,10 +1,9 @@
 //! State of a batch part (the rows of a batch that one instance sends), as that instance knows it.
 
+use zajil_actors_records::batch_parts::{PartPhase, PartState};
 use zajil_model::batch::hours::Span;
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
-
-use crate::batch::port::{PartPhase, PartState};
 
 #[derive(Debug, Default)]
 pub(super) struct PartStatus {
@@ -161,9 +160,10 @@ mod tests {
     use std::sync::Arc;
     use std::time::Duration;
 
+    use zajil_actors_records::batch_parts::PartRules;
+    use zajil_actors_runtime::rows::testing::id;
+
     use super::*;
-    use crate::batch::port::PartRules;
-    use crate::rows::testing::id;
 
     /// This also holds the rows after a long downtime, before the actor of the batch has started.
     #[test]

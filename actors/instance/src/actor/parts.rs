@@ -6,17 +6,17 @@
 use std::collections::BTreeSet;
 
 use tokio::sync::oneshot::Sender;
+use zajil_actors_records::batch_parts::PartState;
 use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::message::{MessageRef, Queue};
 use zajil_model::time::Timestamp;
 use zajil_storage::ZoneBacklog;
 
-use crate::batch::port::PartState;
-use crate::instance::actor::InstanceState;
-use crate::instance::actor::part_status::{Gate, PartChange};
-use crate::instance::actor::queue_checks::QueueChecks;
-use crate::instance::actor::requests::answer;
-use crate::instance::context::InstanceContext;
+use crate::actor::InstanceState;
+use crate::actor::part_status::{Gate, PartChange};
+use crate::actor::queue_checks::QueueChecks;
+use crate::actor::requests::answer;
+use crate::context::InstanceContext;
 
 /// Returns the batches with unsettled rows for an instance. Returns none if the store fails: the
 /// actors of the batches notify the instance later.

@@ -10,10 +10,10 @@ use zajil_model::message::Queue;
 use zajil_model::send_window::{BlockedBy, WindowEntry};
 use zajil_model::time::Timestamp;
 
-use crate::instance::actor::InstanceState;
-use crate::instance::actor::daily_limit::person;
-use crate::instance::actor::message_window::QueuedMessage;
-use crate::instance::actor::queue_checks::QueueChecks;
+use crate::actor::InstanceState;
+use crate::actor::daily_limit::person;
+use crate::actor::message_window::QueuedMessage;
+use crate::actor::queue_checks::QueueChecks;
 
 /// More than the default budget of a day, and few enough to leave room for dozens of batches.
 const KEPT_ROWS: usize = 64;

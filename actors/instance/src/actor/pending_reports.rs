@@ -20,13 +20,13 @@ const MAX_DELIVERIES: usize = 1_024;
 /// The events of one callback for one instance.
 #[derive(Debug)]
 pub(crate) struct Report {
-    pub(crate) events: Vec<TransportEvent>,
+    pub events: Vec<TransportEvent>,
     /// Gets a reply when their outcomes are durable.
-    pub(crate) stored: oneshot::Sender<()>,
+    pub stored: oneshot::Sender<()>,
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct PendingReports(Mutex<Pending>);
+pub struct PendingReports(Mutex<Pending>);
 
 #[derive(Debug, Default)]
 struct Pending {
@@ -83,7 +83,7 @@ impl PendingReports {
 
 impl InstanceHandle {
     /// Returns whether reports wait, and the actor was woken.
-    pub(in crate::instance) fn wake_for_reports(&self) -> bool {
+    pub(crate) fn wake_for_reports(&self) -> bool {
         let has_reports = self.reports.0.lock().due.is_some();
         has_reports && self.send(InstanceMsg::Due)
     }

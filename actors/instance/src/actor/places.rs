@@ -10,6 +10,7 @@ use std::ops::{Index, IndexMut};
 use std::time::Duration;
 
 use rustc_hash::FxHashMap;
+use zajil_actors_limits::marketing_cap::Ticket;
 use zajil_model::address::Address;
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::lifecycle::MessageEvent;
@@ -19,11 +20,10 @@ use zajil_model::send_window::{BlockedBy, WindowEntry};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_model::verdict::{Cause, Count, Place, Verdict};
 
-use crate::instance::actor::InstanceState;
-use crate::instance::actor::daily_limit::is_limited;
-use crate::instance::actor::holds::Delayed;
-use crate::instance::actor::message_window::{MessageWindow, QueuedMessage};
-use crate::marketing_cap::Ticket;
+use crate::actor::InstanceState;
+use crate::actor::daily_limit::is_limited;
+use crate::actor::holds::Delayed;
+use crate::actor::message_window::{MessageWindow, QueuedMessage};
 
 mod ask;
 mod give_back;

@@ -12,11 +12,11 @@ use zajil_model::time::Timestamp;
 use zajil_model::verdict::{Cause, Count, MessageFacts, NumberFacts, Verdict, Wait, verdict};
 use zajil_storage::StoreError;
 
-use crate::instance::actor::InstanceState;
-use crate::instance::actor::holds::Delayed;
-use crate::instance::actor::message_window::QueuedMessage;
-use crate::instance::actor::outbox::{PreparedMessage, RETRY_DELAY};
-use crate::instance::actor::places::{NextTurn, delay_without_place};
+use crate::actor::InstanceState;
+use crate::actor::holds::Delayed;
+use crate::actor::message_window::QueuedMessage;
+use crate::actor::outbox::{PreparedMessage, RETRY_DELAY};
+use crate::actor::places::{NextTurn, delay_without_place};
 
 impl InstanceState {
     /// Takes messages that are due soon from the send window, and records their attempts.

@@ -5,19 +5,19 @@
 //! these messages by the state of their batch, or by a row that is written when all messages of an
 //! instance are cancelled (a *purge*).
 
+use zajil_actors_runtime::rows::{Kept, Personal, TypedTable};
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::message::Queue;
 use zajil_storage::{Append, Entry, RowStore, StoreError, Table};
 
-use crate::instance::actor::cancel_marks::PurgeReply;
-use crate::instance::actor::queue_reader::LAST;
-use crate::instance::actor::requests::answer;
-use crate::instance::actor::{InstanceMsg, InstanceState};
-use crate::rows::{Kept, Personal, TypedTable};
+use crate::actor::cancel_marks::PurgeReply;
+use crate::actor::queue_reader::LAST;
+use crate::actor::requests::answer;
+use crate::actor::{InstanceMsg, InstanceState};
 
 /// Highest id that was purged.
-pub(crate) const PURGED: TypedTable<InstanceId, (), MessageId> = TypedTable::plain(
+pub const PURGED: TypedTable<InstanceId, (), MessageId> = TypedTable::plain(
     Table::Checkpoints,
     "purge of an instance",
     Kept::Forever("each instance has one small row, which also outlasts the instance"),
@@ -144,8 +144,9 @@ impl InstanceState {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

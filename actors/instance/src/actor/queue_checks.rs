@@ -8,7 +8,7 @@
 
 use zajil_model::time::Mono;
 
-use crate::instance::actor::InstanceMsg;
+use crate::actor::InstanceMsg;
 
 /// The actor reads on when a quarter of the window is free. The remaining messages bridge the time
 /// of the read. If the actor read on whenever a message left the window, a backlog of single

@@ -18,7 +18,7 @@ use zajil_model::message::{Chunk, Queue};
 use zajil_model::time::Timestamp;
 use zajil_storage::QueuedChunk;
 
-use crate::instance::actor::expiry_index::{ExpiryIndex, IdRange};
+use crate::actor::expiry_index::{ExpiryIndex, IdRange};
 
 /// Expiry of ranges that have to be read as soon as possible.
 const SOON: Timestamp = Timestamp::from_micros(0);

@@ -10,12 +10,12 @@ use zajil_model::send_window::spread_window_size;
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::MessageRecord;
 
-use crate::instance::actor::InstanceState;
-use crate::instance::actor::corruption::ReadSource;
-use crate::instance::actor::expiry_index::IdRange;
-use crate::instance::actor::inbox::{LoadedChunks, MIN_WINDOW, single};
-use crate::instance::actor::queue_reader::ChunkOrder;
-use crate::instance::actor::schedule::DueMessages;
+use crate::actor::InstanceState;
+use crate::actor::corruption::ReadSource;
+use crate::actor::expiry_index::IdRange;
+use crate::actor::inbox::{LoadedChunks, MIN_WINDOW, single};
+use crate::actor::queue_reader::ChunkOrder;
+use crate::actor::schedule::DueMessages;
 
 impl InstanceState {
     /// Processes a chunk (messages that were accepted together) that a request sent.

@@ -6,11 +6,11 @@ use zajil_model::send_window::{BlockedBy, WindowEntry};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::RowWrite;
 
-use crate::instance::actor::appender::AppendResult;
-use crate::instance::actor::checkpoint::{CHECKPOINTS, InstanceCheckpoint};
-use crate::instance::actor::message_window::QueuedMessage;
-use crate::instance::actor::{InstanceMsg, InstanceState};
-use crate::instance::restore_hold::report_row;
+use crate::actor::appender::AppendResult;
+use crate::actor::checkpoint::{CHECKPOINTS, InstanceCheckpoint};
+use crate::actor::message_window::QueuedMessage;
+use crate::actor::{InstanceMsg, InstanceState};
+use crate::restore_hold::report_row;
 
 impl InstanceState {
     /// Records an event of a message. With every event except `Due`, `Refused` and `Result`, the

@@ -10,8 +10,8 @@ use zajil_model::refusal::{Failure, Reason};
 use zajil_model::send_window::BlockedBy;
 use zajil_storage::{MessageRecord, StoreError};
 
-use crate::instance::actor::InstanceState;
-use crate::instance::{InstanceFigures, InstanceView};
+use crate::actor::InstanceState;
+use crate::{InstanceFigures, InstanceView};
 
 /// Sends a reply to a caller that may have stopped waiting.
 pub(super) fn answer<T>(reply: oneshot::Sender<T>, value: T) {

@@ -5,8 +5,8 @@ use std::time::Duration;
 use zajil_model::time::Timestamp;
 use zajil_storage::{MessageRecord, StoreError};
 
-use crate::instance::actor::holds::MESSAGE_CHECK_INTERVAL;
-use crate::instance::actor::read_tracker::ReadId;
+use crate::actor::holds::MESSAGE_CHECK_INTERVAL;
+use crate::actor::read_tracker::ReadId;
 
 /// How long to search for delayed messages after a hold (a temporary restriction by the channel)
 /// has ended early. A search finds a message only after the record of its delay has become durable,

@@ -17,8 +17,8 @@ use zajil_model::retry::{AmbiguousDecision, decide_ambiguous, restart_wait};
 use zajil_model::time::Timestamp;
 use zajil_transport::{Capabilities, EventSink, OpenError, StopMode, Transport};
 
-use crate::instance::actor::ActorContext;
-use crate::instance::actor::message_window::QueuedMessage;
+use crate::actor::ActorContext;
+use crate::actor::message_window::QueuedMessage;
 
 mod device;
 mod transport_tasks;

@@ -11,21 +11,21 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+use zajil_actors_records::feed::events::{self, AccountEvent, InstanceEvent};
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::duties::{DutyError, Round};
+use zajil_actors_runtime::rows::{Kept, Personal, TypedTable, run_all};
 use zajil_model::hold::Hold;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::SessionState;
 use zajil_model::time::Timestamp;
 use zajil_storage::Table;
 
-use crate::feed::events::{self, AccountEvent, InstanceEvent};
-use crate::instance::SessionStatus;
-use crate::instance::actor::handle::InstanceHandle;
-use crate::instance::context::InstanceContext;
-use crate::rows::{Kept, Personal, TypedTable, run_all};
-use crate::runtime::EngineError;
-use crate::runtime::duties::{DutyError, Round};
+use crate::SessionStatus;
+use crate::actor::handle::InstanceHandle;
+use crate::context::InstanceContext;
 
-pub(crate) const REPORTED: TypedTable<InstanceId, (), ReportedStatus> = TypedTable::new(
+pub const REPORTED: TypedTable<InstanceId, (), ReportedStatus> = TypedTable::new(
     Table::Checkpoints,
     "reported status",
     Kept::Forever("each instance has one small row, which also outlasts the instance"),
@@ -54,7 +54,7 @@ impl StatusReports {
 
 /// Last reported status of an instance.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct ReportedStatus {
+pub struct ReportedStatus {
     session: Option<InstanceEvent>,
     holds: Vec<Hold>,
 }
@@ -96,7 +96,7 @@ fn is_same(one: &Hold, other: &Hold) -> bool {
 }
 
 /// Reports changes until the node stops.
-pub(crate) fn start(context: &Arc<InstanceContext>) {
+pub fn start(context: &Arc<InstanceContext>) {
     let duties = &context.node.duties;
     duties.every("instance_events", REPORT_INTERVAL, context, report_all);
 }
@@ -166,13 +166,13 @@ async fn try_report(
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, assert_key, id};
     use zajil_model::hold::HoldScope;
     use zajil_model::instance::CloseReason;
     use zajil_model::refusal::{Failure, Reason};
     use zajil_transport::Quality;
 
     use super::*;
-    use crate::rows::testing::{ONE, assert_key, id};
 
     const NOW: Timestamp = Timestamp::from_seconds(1_800_000_000);
     const HOUR: Duration = Duration::from_secs(3_600);

@@ -8,9 +8,9 @@ use zajil_model::time::{Mono, Timestamp};
 use zajil_model::verdict::{MessageFacts, NumberFacts, Verdict, verdict};
 use zajil_transport::Outbound;
 
-use crate::instance::actor::InstanceState;
-use crate::instance::actor::message_window::QueuedMessage;
-use crate::instance::actor::outbox::PreparedMessage;
+use crate::actor::InstanceState;
+use crate::actor::message_window::QueuedMessage;
+use crate::actor::outbox::PreparedMessage;
 
 impl InstanceState {
     /// Submits the prepared messages that are due. Returns whether there were any. If so, the actor

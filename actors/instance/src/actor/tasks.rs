@@ -8,15 +8,15 @@ use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
 use zajil_storage::{StoreError, TotalsFilter};
 
-use crate::instance::actor::InstanceMsg;
-use crate::instance::actor::actor_context::ActorContext;
-use crate::instance::actor::daily_cap::CapReservation;
-use crate::instance::actor::expiry_index::IdRange;
-use crate::instance::actor::expiry_scan::{ScannedPage, scan_page};
-use crate::instance::actor::inbox::LoadedChunks;
-use crate::instance::actor::queue_reader::QueueRead;
-use crate::instance::actor::read_tracker::ReadId;
-use crate::instance::actor::schedule::DueMessages;
+use crate::actor::InstanceMsg;
+use crate::actor::actor_context::ActorContext;
+use crate::actor::daily_cap::CapReservation;
+use crate::actor::expiry_index::IdRange;
+use crate::actor::expiry_scan::{ScannedPage, scan_page};
+use crate::actor::inbox::LoadedChunks;
+use crate::actor::queue_reader::QueueRead;
+use crate::actor::read_tracker::ReadId;
+use crate::actor::schedule::DueMessages;
 
 /// Maximum size of the messages that one read of a queue returns. The first chunk (messages that
 /// were accepted together) can exceed it.

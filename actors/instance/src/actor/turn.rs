@@ -1,7 +1,7 @@
 //! One turn of the actor: a message from its mailbox, and then all work that is possible.
 
-use crate::instance::actor::queue_reader::ChunkOrder;
-use crate::instance::actor::{InstanceMsg, InstanceState, outage, requests};
+use crate::actor::queue_reader::ChunkOrder;
+use crate::actor::{InstanceMsg, InstanceState, outage, requests};
 
 impl InstanceState {
     pub(super) fn handle_message(&mut self, msg: InstanceMsg) {

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use zajil_actors_records::batch_parts::{PartContent, PartOutlook};
 use zajil_model::instance::SessionState;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::{MessageRef, Purpose};
@@ -11,10 +12,9 @@ use zajil_model::verdict::{Count, Delays, MessageFacts, NumberFacts, Place, Posi
 use zajil_model::wait::{SLOW_AFTER, WaitDetail, WaitStatus};
 use zajil_storage::MessageRecord;
 
-use crate::batch::port::{PartContent, PartOutlook};
-use crate::instance::actor::InstanceState;
-use crate::instance::actor::daily_limit::ReplyWindow;
-use crate::instance::actor::part_status::Gate;
+use crate::actor::InstanceState;
+use crate::actor::daily_limit::ReplyWindow;
+use crate::actor::part_status::Gate;
 
 /// Time in which a session opens as a rule. Until then, a batch expects to send at once.
 pub(super) const CONNECTS_WITHIN: Duration = Duration::from_secs(10);

@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use zajil_actors_runtime::shard_router::owner_request;
+use zajil_actors_runtime::{Barrier, EngineError};
 use zajil_model::instance::Instance;
+use zajil_tasks::boxed;
 
-use crate::instance::actor::InstanceMsg;
-use crate::instance::{Instances, call_actor};
-use crate::runtime::shard_router::owner_request;
-use crate::runtime::{Barrier, EngineError};
+use crate::actor::InstanceMsg;
+use crate::{Instances, call_actor};
 
 owner_request!(
     pub struct ApplyInstance(pub Arc<Instance>);
@@ -34,6 +35,7 @@ impl Instances {
     ///
     /// # Errors
     /// The owner refused the request.
+    #[boxed]
     pub async fn apply_instance(&self, instance: Arc<Instance>) -> Result<Barrier, EngineError> {
         let applied = self
             .ask_owner(instance.id, ApplyInstance(instance.clone()))

@@ -1,15 +1,16 @@
 //! Cancels a message that is not being sent yet.
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::shard_router::{CarriesProblem, owner_request};
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::lifecycle::{MessageEvent, Status};
 use zajil_model::problem::{self, Problem};
 use zajil_storage::{MessageRecord, StoreError};
+use zajil_tasks::boxed;
 
-use crate::instance::actor::InstanceMsg;
-use crate::instance::{Instances, call_actor};
-use crate::runtime::EngineError;
-use crate::runtime::shard_router::{CarriesProblem, owner_request};
+use crate::actor::InstanceMsg;
+use crate::{Instances, call_actor};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum CancelError {
@@ -97,6 +98,7 @@ impl Instances {
     ///
     /// # Errors
     /// The message does not exist, is being sent or settled, or its owner did not confirm.
+    #[boxed]
     pub async fn cancel(
         &self,
         account: AccountId,
@@ -113,7 +115,11 @@ impl Instances {
             let hold = self.restore_hold().await?;
             return Ok(hold.is_some_and(|hold| hold.was_due(&record.chunk, record.message())));
         };
-        let part = self.context.batches.part_state(batch, record.chunk.instance).await?;
+        let part = self
+            .context
+            .batches
+            .part_state(batch, record.chunk.instance)
+            .await?;
         Ok(part.is_some_and(|part| part.rules.unconfirmed.is_some()))
     }
 }

@@ -4,15 +4,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::shard_router::{CarriesProblem, owner_request};
 use zajil_model::instance::{CloseReason, Instance, SessionState};
 use zajil_model::problem::Problem;
+use zajil_tasks::boxed;
 use zajil_transport::device::{CallError, DeviceAnswer, DeviceCall};
 
 use super::NO_ANSWER;
-use crate::instance::actor::InstanceMsg;
-use crate::instance::{Instances, call_actor};
-use crate::runtime::EngineError;
-use crate::runtime::shard_router::{CarriesProblem, owner_request};
+use crate::actor::InstanceMsg;
+use crate::{Instances, call_actor};
 
 /// Time limit for WhatsApp's answer. A request between nodes has ten seconds.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
@@ -53,6 +54,7 @@ owner_request!(
 impl Instances {
     /// # Errors
     /// The instance is no linked device, has no open session, or WhatsApp refuses.
+    #[boxed]
     pub async fn call_device(
         &self,
         instance: &Arc<Instance>,

@@ -2,15 +2,16 @@
 
 use std::sync::Arc;
 
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::rows::{SCAN_ROWS, run_all};
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::instance::Instance;
 use zajil_model::problem::{self, Problem};
+use zajil_tasks::boxed;
 
-use crate::instance::Instances;
-use crate::rows::{SCAN_ROWS, run_all};
-use crate::runtime::EngineError;
-use crate::runtime::shard_router::owner_request;
+use crate::Instances;
 
 owner_request!(
     pub struct EraseInDevice(pub Arc<Instance>, pub Vec<Address>);
@@ -29,7 +30,8 @@ owner_request!(
 impl Instances {
     /// Erases a person from all linked phones of an account. If one phone fails, the others are
     /// still erased, and the first error is returned.
-    pub(crate) async fn erase_in_devices(
+    #[boxed]
+    pub async fn erase_in_devices(
         &self,
         account: AccountId,
         person: &[Address],

@@ -3,17 +3,18 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::instance::{DesiredSession, Instance};
 use zajil_model::pairing::Pairing;
 use zajil_model::phone::Phone;
 use zajil_model::problem::Problem;
 use zajil_model::time::Timestamp;
+use zajil_tasks::boxed;
 
 use super::NO_ANSWER;
-use crate::instance::actor::InstanceMsg;
-use crate::instance::{Instances, call_actor};
-use crate::runtime::EngineError;
-use crate::runtime::shard_router::owner_request;
+use crate::actor::InstanceMsg;
+use crate::{Instances, call_actor};
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub enum PairingAction {
@@ -64,6 +65,7 @@ impl Instances {
     ///
     /// # Errors
     /// The owner cannot be reached, or the store failed.
+    #[boxed]
     pub async fn pair(
         &self,
         instance: &Arc<Instance>,

@@ -4,16 +4,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::timeout;
+use zajil_actors_records::batch_parts::{PartContent, PartOutlook, PartPhase, PartState};
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::shard_router::{READ_TIMEOUT, owner_request};
 use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_model::instance::Instance;
 use zajil_model::problem;
 
-use crate::batch::port::{PartContent, PartOutlook, PartPhase, PartState};
-use crate::instance::actor::handle::InstanceGuard;
-use crate::instance::actor::{InstanceMsg, stored_cap_usage};
-use crate::instance::{Instances, call_actor};
-use crate::runtime::EngineError;
-use crate::runtime::shard_router::{READ_TIMEOUT, owner_request};
+use crate::actor::handle::InstanceGuard;
+use crate::actor::{InstanceMsg, stored_cap_usage};
+use crate::{Instances, call_actor};
 
 /// Delay before another attempt to notify an instance. An attempt usually fails because the store
 /// is unavailable, which lasts for seconds.

@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
+use zajil_actors_runtime::shard_router::owner_request;
+use zajil_actors_runtime::{Barrier, EngineError};
 use zajil_model::instance::Instance;
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
-use crate::instance::actor::InstanceMsg;
-use crate::instance::{Instances, call_actor};
-use crate::runtime::shard_router::owner_request;
-use crate::runtime::{Barrier, EngineError};
+use crate::actor::InstanceMsg;
+use crate::{Instances, call_actor};
 
 owner_request!(
     pub struct PurgeInstance(pub Arc<Instance>);
@@ -42,6 +43,7 @@ impl Instances {
     ///
     /// # Errors
     /// The owner cannot be reached, or the cancel could not be stored.
+    #[boxed]
     pub async fn purge(&self, instance: &Arc<Instance>) -> Result<Barrier, EngineError> {
         self.ask_owner(instance.id, PurgeInstance(instance.clone()))
             .await?

@@ -2,14 +2,15 @@
 
 use std::sync::Arc;
 
+use zajil_actors_runtime::shard_router::owner_request;
+use zajil_actors_runtime::{Barrier, EngineError};
 use zajil_model::instance::{DesiredSession, Instance};
+use zajil_tasks::boxed;
 
 use super::apply::ApplyInstance;
 use super::purge::PurgeInstance;
 use super::unlink::UnlinkDevice;
-use crate::instance::Instances;
-use crate::runtime::shard_router::owner_request;
-use crate::runtime::{Barrier, EngineError};
+use crate::Instances;
 
 owner_request!(
     pub struct RemoveInstance(pub Arc<Instance>);
@@ -69,6 +70,7 @@ impl Instances {
     ///
     /// # Errors
     /// The cancel could not be stored.
+    #[boxed]
     pub async fn remove_instance(&self, instance: &Arc<Instance>) -> Result<Barrier, EngineError> {
         let removed = self
             .ask_owner(instance.id, RemoveInstance(instance.clone()))

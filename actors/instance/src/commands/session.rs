@@ -3,14 +3,15 @@
 
 use std::sync::Arc;
 
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::shard_router::{READ_TIMEOUT, owner_request};
 use zajil_model::hold::review::NextStep;
 use zajil_model::instance::{CloseReason, DesiredSession, Instance, SessionState};
+use zajil_tasks::boxed;
 use zajil_transport::Quality;
 
-use crate::instance::actor::InstanceMsg;
-use crate::instance::{Instances, SessionStatus, call_actor};
-use crate::runtime::EngineError;
-use crate::runtime::shard_router::{READ_TIMEOUT, owner_request};
+use crate::actor::InstanceMsg;
+use crate::{Instances, SessionStatus, call_actor};
 
 owner_request!(
     /// Opens the session of an instance with its channel again.
@@ -56,6 +57,7 @@ impl Instances {
     ///
     /// # Errors
     /// The owner cannot be reached.
+    #[boxed]
     pub async fn connect(&self, instance: &Arc<Instance>) -> Result<(), EngineError> {
         Ok(self
             .ask_owner(instance.id, ConnectInstance(instance.clone()))
@@ -64,6 +66,7 @@ impl Instances {
 
     /// Ends the restrictions that the channel has lifted. Returns `None` if none was verified: the
     /// instance has none, or its owner does not respond.
+    #[boxed]
     pub async fn review_holds(&self, instance: &Arc<Instance>) -> Option<NextStep> {
         self.ask_owner(instance.id, ReviewHolds(Arc::clone(instance)))
             .await
@@ -71,6 +74,7 @@ impl Instances {
     }
 
     /// Returns the session status of an instance without a call to its actor.
+    #[boxed]
     pub async fn session_status(&self, instance: &Arc<Instance>) -> SessionStatus {
         match self
             .ask_owner(instance.id, GetSessionStatus(instance.clone()))
@@ -91,7 +95,7 @@ impl Instances {
     }
 
     /// Returns the status that this node knows.
-    pub(in crate::instance) fn known_status(&self, instance: &Instance) -> SessionStatus {
+    pub(crate) fn known_status(&self, instance: &Instance) -> SessionStatus {
         let faults = self.context.faults.of(instance.id, self.node.clock.now());
         let repeats_until = self.context.repeats_until(instance.id);
         if let Some(handle) = self.registry.running(instance.id) {

@@ -1,14 +1,14 @@
 //! Skips the rows of a batch whose people have left its audience.
 
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::problem::Problem;
 use zajil_model::refusal::Reason;
 
 use super::NO_ANSWER;
-use crate::instance::actor::InstanceMsg;
-use crate::instance::{Instances, call_actor};
-use crate::runtime::EngineError;
-use crate::runtime::shard_router::owner_request;
+use crate::actor::InstanceMsg;
+use crate::{Instances, call_actor};
 
 owner_request!(
     /// Asks the owner of an instance to skip rows that have not left yet.
@@ -41,7 +41,7 @@ owner_request!(
 );
 
 impl Instances {
-    pub(in crate::instance) async fn skip(
+    pub(crate) async fn skip(
         &self,
         instance: InstanceId,
         rows: Vec<(MessageId, Reason)>,

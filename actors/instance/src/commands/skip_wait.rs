@@ -2,14 +2,15 @@
 
 use std::sync::Arc;
 
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::instance::Instance;
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
 use super::NO_ANSWER;
-use crate::instance::actor::InstanceMsg;
-use crate::instance::{Instances, call_actor};
-use crate::runtime::EngineError;
-use crate::runtime::shard_router::owner_request;
+use crate::actor::InstanceMsg;
+use crate::{Instances, call_actor};
 
 owner_request!(
     pub struct SkipWait(pub Arc<Instance>);
@@ -29,6 +30,7 @@ impl Instances {
     ///
     /// # Errors
     /// The owner or the instance does not respond.
+    #[boxed]
     pub async fn skip_wait(&self, instance: &Arc<Instance>) -> Result<(), EngineError> {
         self.ask_owner(instance.id, SkipWait(Arc::clone(instance)))
             .await?

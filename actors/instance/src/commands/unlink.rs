@@ -3,15 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::instance::Instance;
+use zajil_tasks::boxed;
 use zajil_transport::device::DeviceCall;
 
 use super::NO_ANSWER;
 use super::device_call::CallDevice;
-use crate::instance::actor::InstanceMsg;
-use crate::instance::{Instances, call_actor};
-use crate::runtime::EngineError;
-use crate::runtime::shard_router::owner_request;
+use crate::actor::InstanceMsg;
+use crate::{Instances, call_actor};
 
 /// Time limit for telling WhatsApp. It leaves time to delete the keys within the same request.
 const TELL_TIMEOUT: Duration = Duration::from_secs(4);
@@ -44,6 +45,7 @@ impl Instances {
     ///
     /// # Errors
     /// The keys may still exist.
+    #[boxed]
     pub async fn unlink(&self, instance: &Arc<Instance>) -> Result<bool, EngineError> {
         if !self.context.channels.is_device(instance) {
             return Ok(true);

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use zajil_actors_runtime::shard_router::{READ_TIMEOUT, owner_request};
 use zajil_model::fault::FaultCause;
 use zajil_model::first_contacts::UNLIMITED;
 use zajil_model::hold::Holds;
@@ -9,11 +10,10 @@ use zajil_model::instance::{Instance, SessionState};
 use zajil_model::verdict::{MessageFacts, NumberFacts, explain};
 use zajil_model::wait::WaitStatus;
 use zajil_storage::DiskPressure;
+use zajil_tasks::boxed;
 
-use crate::instance::actor::InstanceMsg;
-use crate::instance::{InstanceView, SessionStatus};
-use crate::instance::{Instances, call_actor};
-use crate::runtime::shard_router::{READ_TIMEOUT, owner_request};
+use crate::actor::InstanceMsg;
+use crate::{InstanceView, Instances, SessionStatus, call_actor};
 
 owner_request!(
     pub struct GetInstanceView(pub Arc<Instance>);
@@ -52,6 +52,7 @@ owner_request!(
 
 impl Instances {
     /// Returns the state of an instance, with the number of its unsettled messages by lane.
+    #[boxed]
     pub async fn instance_view(&self, instance: &Arc<Instance>) -> InstanceView {
         match self
             .ask_owner(instance.id, GetInstanceView(instance.clone()))

@@ -1,13 +1,14 @@
 //! Returns why an unsettled message was not sent yet.
 
+use zajil_actors_runtime::shard_router::{READ_TIMEOUT, owner_request};
 use zajil_model::lifecycle::Status;
 use zajil_model::verdict::{MessageFacts, NumberFacts, Position, explain};
 use zajil_model::wait::WaitStatus;
 use zajil_storage::MessageRecord;
+use zajil_tasks::boxed;
 
-use crate::instance::actor::InstanceMsg;
-use crate::instance::{Instances, call_actor};
-use crate::runtime::shard_router::{READ_TIMEOUT, owner_request};
+use crate::actor::InstanceMsg;
+use crate::{Instances, call_actor};
 
 owner_request!(
     pub struct GetWaitReason(pub MessageRecord);
@@ -29,6 +30,7 @@ owner_request!(
 impl Instances {
     /// Returns why an unsettled message was not sent yet. `None` if it is settled or being sent, or
     /// if its owner does not respond.
+    #[boxed]
     pub async fn waiting_for(&self, record: &MessageRecord) -> Option<WaitStatus> {
         if record.state.status.is_settled() {
             return None;

@@ -17,7 +17,7 @@ impl Devices {
         self.slot(id, |slot| slot.transport = Some(Arc::downgrade(transport)));
     }
 
-    pub(crate) async fn erase(
+    pub async fn erase(
         self: Arc<Self>,
         instance: Arc<Instance>,
         person: Vec<Address>,

@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use tokio::sync::oneshot;
+use zajil_actors_records::directory::DirectoryError;
+use zajil_actors_runtime::rows::RowGroup;
 use zajil_model::inbound::{InboundMessage, Sender};
 use zajil_model::instance::Instance;
 use zajil_model::message::{MediaFile, Purpose};
@@ -18,8 +20,6 @@ use zajil_transport::{MediaBytes, MediaIdError, TransportEvent};
 use super::record::{self, DeviceRecord, Opening};
 use super::rows::DeviceRows;
 use super::{DeviceOwner, Devices, failed};
-use crate::directory::DirectoryError;
-use crate::rows::RowGroup;
 
 /// No event reports the renewal of a lease.
 const LEASE_POLL_INTERVAL: Duration = Duration::from_millis(250);

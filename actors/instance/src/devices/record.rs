@@ -8,6 +8,7 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::rows::{Kept, Personal, TypedRow, TypedTable};
 use zajil_model::id::{Epoch, InstanceId, Shard};
 use zajil_model::instance::Instance;
 use zajil_model::phone::Phone;
@@ -22,9 +23,8 @@ use super::open_device::OpenDevice;
 use super::rows::{DeviceRows, delete_lasting};
 use super::writer::RowWriter;
 use super::{DeviceOwner, Devices, failed};
-use crate::rows::{Kept, Personal, TypedRow, TypedTable};
 
-pub(crate) const RECORDS: TypedTable<Shard, InstanceId, DeviceRecord> = TypedTable::new(
+pub const RECORDS: TypedTable<Shard, InstanceId, DeviceRecord> = TypedTable::new(
     Table::Checkpoints,
     "device",
     Kept::Until("the instance is deleted"),
@@ -35,14 +35,14 @@ pub(crate) const RECORDS: TypedTable<Shard, InstanceId, DeviceRecord> = TypedTab
 const DISCARD_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Opening {
+pub enum Opening {
     Paired,
     /// With the number that the phone must have, if the user named one.
     ToPair(Option<Phone>),
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct DeviceRecord {
+pub struct DeviceRecord {
     /// Random number in the keys of its rows. `None` if it has no rows.
     pairing: Option<u64>,
     /// Sealed with the key of the node that has the id `sealed_with`.
@@ -79,7 +79,7 @@ impl Devices {
     }
 
     /// Call it [in turn](Self::in_turn). A device that is paired already keeps its keys.
-    pub(crate) async fn open(
+    pub async fn open(
         self: Arc<Self>,
         instance: Arc<Instance>,
         epoch: Epoch,

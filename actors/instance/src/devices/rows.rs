@@ -4,6 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use zajil_actors_runtime::context::NodeContext;
+use zajil_actors_runtime::rows::{
+    Age, ExpiringTable, Export, FromBytes, Kept, OnErasure, Personal, RowGroup, TypedRow,
+    TypedTable, bucket_of, read_all,
+};
 use zajil_model::time::Day;
 use zajil_storage::{RowStore, StoreError, Table};
 use zajil_transport::device::{DeviceError, DeviceWrite, RowKind};
@@ -11,17 +16,12 @@ use zajil_transport::device::{DeviceError, DeviceWrite, RowKind};
 use super::cipher::{DeviceCipher, RowName};
 use super::failed;
 use super::writer::RowWriter;
-use crate::rows::{
-    Age, ExpiringTable, Export, FromBytes, Kept, OnErasure, Personal, RowGroup, TypedRow,
-    TypedTable, bucket_of, read_all,
-};
-use crate::runtime::context::NodeContext;
 
 /// By the random number of a pairing and a bucket, so that no pairing finds rows of an earlier one.
 ///
 /// Both tables hold the tables of the channel, which declares and erases its own: see `Table` in
 /// the crate `zajil-web`. What an erasure leaves of them is declared here.
-pub(crate) const LASTING: TypedTable<(u64, u16), (u16, RowName), Vec<u8>> = TypedTable::plain(
+pub const LASTING: TypedTable<(u64, u16), (u16, RowName), Vec<u8>> = TypedTable::plain(
     Table::DeviceRows,
     "row of a device",
     Kept::Until("the pairing ends, or the channel deletes the row"),
@@ -34,7 +34,7 @@ pub(crate) const LASTING: TypedTable<(u64, u16), (u16, RowName), Vec<u8>> = Type
 
 /// A read looks at the current period and the one before. So a deletion is stored as an empty
 /// value, which hides the older row.
-pub(crate) const EXPIRING: ExpiringTable<RowName, Vec<u8>> = ExpiringTable::new(
+pub const EXPIRING: ExpiringTable<RowName, Vec<u8>> = ExpiringTable::new(
     Table::DeviceRows,
     "expiring",
     KEPT_DAYS,
@@ -177,8 +177,9 @@ const fn hash(name: &RowName) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, assert_key};
+
     use super::*;
-    use crate::rows::testing::{ONE, assert_key};
 
     #[test]
     fn keys_keep_their_stored_form() {

@@ -7,16 +7,16 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
+use zajil_actors_runtime::context::NodeContext;
+use zajil_actors_runtime::group_queues::{GroupQueues, Grouped, Groups};
+use zajil_actors_runtime::retry::retry;
+use zajil_actors_runtime::rows::{Period, RowGroup};
 use zajil_model::id::{Epoch, Shard};
 use zajil_model::problem;
 use zajil_storage::{Entry, RowKey, RowWrite};
 use zajil_transport::device::DeviceError;
 
 use super::failed;
-use crate::rows::{Period, RowGroup};
-use crate::runtime::context::NodeContext;
-use crate::runtime::group_queues::{GroupQueues, Grouped, Groups};
-use crate::runtime::retry::retry;
 
 /// Time that rows wait for others, unless somebody waits for them.
 const GATHER_TIME: Duration = Duration::from_millis(50);

@@ -3,12 +3,12 @@
 use zajil_model::id::MessageId;
 use zajil_model::time::Timestamp;
 
-use crate::instance::context::InstanceContext;
+use crate::context::InstanceContext;
 
 impl InstanceContext {
     /// `at` is the time at which the message was delivered. The message is no longer in memory, so
     /// this reads the store, but only for a sample of the messages.
-    pub(in crate::instance) fn measure_delivery(&self, id: MessageId, at: Timestamp) {
+    pub(crate) fn measure_delivery(&self, id: MessageId, at: Timestamp) {
         if !self
             .node
             .metrics
@@ -17,7 +17,7 @@ impl InstanceContext {
         {
             return;
         }
-        let (node, batches) = (self.node.clone(), self.context.batches.clone());
+        let (node, batches) = (self.node.clone(), self.batches.clone());
         self.node.tasks.spawn(async move {
             let store = node.store.as_ref();
             let Ok(Some(record)) = store.message(id).await else {

@@ -9,16 +9,16 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use tokio::sync::SetOnce;
+use zajil_actors_runtime::timer::Wake;
 use zajil_model::id::{Epoch, Shard};
 use zajil_model::lifecycle::Outcome;
 use zajil_model::pace::align_append;
 use zajil_model::time::Mono;
 use zajil_storage::{Append, Entry};
 
-use crate::instance::actor::handle::InstanceHandle;
-use crate::instance::actor::pending_reports::Report;
-use crate::instance::context::InstanceContext;
-use crate::runtime::timer::Wake;
+use crate::actor::handle::InstanceHandle;
+use crate::actor::pending_reports::Report;
+use crate::context::InstanceContext;
 
 /// Longest time for which a group stays open. A busy actor appends a little more often, so in a
 /// cluster the group of its shard mostly shares that append. Meta allows 250 ms for a response.
@@ -29,13 +29,13 @@ pub(super) type GroupResult = SetOnce<bool>;
 
 /// The callbacks in progress limit the size of a group, and the shards limit their number.
 #[derive(Debug, Default)]
-pub(in crate::instance) struct StatusGroups(Mutex<FxHashMap<Log, Group>>);
+pub(crate) struct StatusGroups(Mutex<FxHashMap<Log, Group>>);
 
 /// The log that a group is for. The shard is `None` if all shards share the log.
 type Log = (Option<Shard>, Epoch);
 
 #[derive(Debug)]
-pub(in crate::instance) struct Group {
+pub(crate) struct Group {
     /// The shard of the first status. It stands for all shards that share the log.
     shard: Shard,
     due: Mono,
@@ -48,7 +48,7 @@ pub(in crate::instance) struct Group {
 impl Group {
     /// Wakes the actors that have reports. Returns the entry for the log, unless the group has no
     /// statuses, and a function that the caller must call with the success of the append.
-    pub(in crate::instance) fn close(self) -> Option<(Entry, impl FnOnce(bool) + Send + use<>)> {
+    pub(crate) fn close(self) -> Option<(Entry, impl FnOnce(bool) + Send + use<>)> {
         for handle in &self.reporting {
             handle.wake_for_reports();
         }
@@ -61,17 +61,13 @@ impl Group {
 impl InstanceContext {
     /// Removes the open group of a shard that has a log of its own, so that the group can share an
     /// append of an actor. That saves a request to the database.
-    pub(in crate::instance) fn take_statuses(&self, shard: Shard, epoch: Epoch) -> Option<Group> {
+    pub(crate) fn take_statuses(&self, shard: Shard, epoch: Epoch) -> Option<Group> {
         self.status_groups.0.lock().remove(&(Some(shard), epoch))
     }
 
     /// Leaves events to the actor of their instance. It takes them in its next turn, and is woken for
     /// them when the open group is due.
-    pub(in crate::instance) fn add_report(
-        self: &Arc<Self>,
-        handle: &Arc<InstanceHandle>,
-        report: Report,
-    ) {
+    pub(crate) fn add_report(self: &Arc<Self>, handle: &Arc<InstanceHandle>, report: Report) {
         let epoch = self.node.clocks.epoch(handle.shard()).unwrap_or_default();
         self.with_group(handle.shard(), epoch, |group| {
             if handle.reports.add(report, group.due) {
@@ -80,7 +76,7 @@ impl InstanceContext {
         });
     }
 
-    pub(in crate::instance) fn append_all_statuses(&self) {
+    pub(crate) fn append_all_statuses(&self) {
         let open = std::mem::take(&mut *self.status_groups.0.lock());
         for ((_, epoch), group) in open {
             self.append_group(group, epoch);

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use zajil_actors_runtime::EngineError;
 use zajil_model::first_contacts::block::BlockId;
 use zajil_model::lease::NodeId;
 use zajil_tasks::join_all;
@@ -11,7 +12,6 @@ use super::change::{BlockChange, Change, CountPeople, LoadedCount};
 use super::holdings::RecallBlocks;
 use super::stored::Changed;
 use super::{Business, DailyLimits, journal};
-use crate::runtime::EngineError;
 
 /// Time limit of a recall. The called node only changes its memory, and messages wait meanwhile.
 const RECALL_TIMEOUT: Duration = Duration::from_millis(500);

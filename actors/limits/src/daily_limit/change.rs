@@ -3,6 +3,9 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::rows::Period;
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::first_contacts::block::{Block, BlockId};
 use zajil_model::first_contacts::business::{BusinessCount, Contact};
 use zajil_model::first_contacts::{COUNTED_FOR, FirstContactUsage, UNLIMITED};
@@ -12,16 +15,13 @@ use zajil_storage::Entry;
 
 use super::stored::{self, Changed};
 use super::{Business, DailyLimits};
-use crate::rows::Period;
-use crate::runtime::EngineError;
-use crate::runtime::shard_router::owner_request;
 
 /// Maximum number of rows in one append: more than a group has, and about 150 kB.
 const APPEND_ROWS: usize = 2_000;
 
 /// Each change has the hash of a person, a message, and the time by which the message must be sent.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) enum Change {
+pub enum Change {
     /// The last value is the percentage of the limit that this message must leave to other
     /// messages.
     Take(u64, MessageId, Timestamp, u8),
@@ -29,7 +29,7 @@ pub(crate) enum Change {
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) enum BlockChange {
+pub enum BlockChange {
     /// The last value is the percentage of the limit that the block must leave to single messages.
     Reserve(BlockId, u8),
     /// The node spends this block no more.
@@ -39,13 +39,13 @@ pub(crate) enum BlockChange {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Counted {
     /// For each change, whether it was made.
-    pub(crate) made: Vec<bool>,
-    pub(crate) usage: Option<FirstContactUsage>,
+    pub made: Vec<bool>,
+    pub usage: Option<FirstContactUsage>,
     /// Whether a refused message may still get a place, because a node has not returned its block.
     #[serde(default)]
-    pub(crate) awaits_blocks: bool,
+    pub awaits_blocks: bool,
     #[serde(default)]
-    pub(crate) block: Option<Block>,
+    pub block: Option<Block>,
 }
 
 #[derive(Debug)]
@@ -61,14 +61,14 @@ pub(super) struct LoadedCount {
 owner_request!(
     /// Counts people toward the daily limit of a business, or frees their places.
     pub struct CountPeople {
-        pub(crate) business: Business,
+        pub business: Business,
         /// The limit, if the channel has stated it to the present actor of the asking instance.
-        pub(crate) stated: Option<u32>,
+        pub stated: Option<u32>,
         /// The limit or share of an earlier actor. It applies if no other is known.
-        pub(crate) saved: Option<u32>,
-        pub(crate) changes: Vec<Change>,
+        pub saved: Option<u32>,
+        pub changes: Vec<Change>,
         #[serde(default)]
-        pub(crate) block: Option<BlockChange>,
+        pub block: Option<BlockChange>,
     }
 
     #[number(87)]
@@ -86,7 +86,7 @@ owner_request!(
 
 impl DailyLimits {
     /// Frees the memory of counts that are empty by now, or have another owner.
-    pub(crate) fn forget_unused(&self, now: Timestamp) {
+    pub fn forget_unused(&self, now: Timestamp) {
         self.counts.lock().retain(|business, loaded| {
             now < loaded.used_at + COUNTED_FOR
                 && self.node.clocks.epoch(business.account.shard()) == Some(loaded.epoch)
@@ -177,7 +177,7 @@ impl DailyLimits {
 
 impl CountPeople {
     /// Returns a request that only reads the count.
-    pub(crate) const fn of(business: Business) -> Self {
+    pub const fn of(business: Business) -> Self {
         Self {
             business,
             stated: None,

@@ -1,15 +1,15 @@
 //! The people who count towards the budget or share of an instance, stored for its next actor.
 
+use zajil_actors_runtime::rows::{Age, ExpiringTable, Export, OnErasure, Personal, RowGroup};
 use zajil_model::first_contacts::COUNTED_FOR;
 use zajil_model::id::InstanceId;
 use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{RowStore, StoreError, Table};
-
-use crate::rows::{Age, ExpiringTable, Export, OnErasure, Personal, RowGroup};
+use zajil_tasks::boxed;
 
 /// Since when a person counts, by the hash of their address. An instance adds at most its limit to
 /// one partition a day, and as many again whose messages fail.
-pub(crate) const PEOPLE: ExpiringTable<(InstanceId, u64), Timestamp> = ExpiringTable::new(
+pub const PEOPLE: ExpiringTable<(InstanceId, u64), Timestamp> = ExpiringTable::new(
     Table::Conversations,
     "first contacts",
     1,
@@ -23,15 +23,16 @@ pub(crate) const PEOPLE: ExpiringTable<(InstanceId, u64), Timestamp> = ExpiringT
 /// Replaces the time of a person who no longer counts. A deletion would slow down the next scan.
 pub(super) const NEVER: Timestamp = Timestamp::from_micros(0);
 
-pub(crate) fn add(instance: InstanceId, person: u64, at: Timestamp) -> RowGroup {
+pub fn add(instance: InstanceId, person: u64, at: Timestamp) -> RowGroup {
     put((instance, person), at.day(), at)
 }
 
-pub(crate) fn remove(instance: InstanceId, person: u64, added_at: Timestamp) -> RowGroup {
+pub fn remove(instance: InstanceId, person: u64, added_at: Timestamp) -> RowGroup {
     put((instance, person), added_at.day(), NEVER)
 }
 
-pub(crate) async fn read(
+#[boxed]
+pub async fn read(
     store: &dyn RowStore,
     instance: InstanceId,
     now: Timestamp,

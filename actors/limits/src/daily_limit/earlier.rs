@@ -2,6 +2,10 @@
 //!
 //! Before format 4, each number counted by itself in an equal share of the limit.
 
+use zajil_actors_records::directory::stored_instances;
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::rows::read_all;
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::first_contacts::business::{BusinessCount, Contact};
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::time::Timestamp;
@@ -9,10 +13,6 @@ use zajil_storage::StoreError;
 
 use super::stored::Changed;
 use super::{Business, DailyLimits, Numbers, counted_people};
-use crate::directory::stored_instances;
-use crate::rows::read_all;
-use crate::runtime::EngineError;
-use crate::runtime::shard_router::owner_request;
 
 owner_request!(
     /// A node of version 0.5 asks this before it begins a count: whether no node counts in shares.

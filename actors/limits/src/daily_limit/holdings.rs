@@ -7,17 +7,18 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::group_queues::{GroupQueues, Request};
+use zajil_actors_runtime::rows::{KnownPeriods, RowGroup};
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::first_contacts::block::{BlockId, Holding, Needs, Spent};
 use zajil_model::marketing_cap::USE_WITHIN;
 use zajil_model::time::Mono;
+use zajil_tasks::boxed;
 
 use super::change::{BlockChange, CountPeople};
 use super::journal::{self, JournalEntry};
 use super::{Business, DailyLimits};
-use crate::rows::{KnownPeriods, RowGroup};
-use crate::runtime::EngineError;
-use crate::runtime::group_queues::{GroupQueues, Request};
-use crate::runtime::shard_router::owner_request;
 
 #[derive(Debug, Default)]
 pub(super) struct Holdings {
@@ -53,7 +54,8 @@ owner_request!(
 impl DailyLimits {
     /// Takes places from the block of this node. Returns `None` if the owner of the count has to be
     /// asked instead. `request` tells what the asking number knows about the limit.
-    pub(crate) async fn spend(
+    #[boxed]
+    pub async fn spend(
         &self,
         request: &CountPeople,
         kept_percent: u8,
@@ -77,7 +79,7 @@ impl DailyLimits {
     }
 
     /// Call this when the node joins its cluster. The owners may have ended its earlier blocks.
-    pub(crate) fn forget_blocks(&self) {
+    pub fn forget_blocks(&self) {
         self.holdings.by_business.lock().clear();
     }
 

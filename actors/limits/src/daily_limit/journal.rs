@@ -6,6 +6,12 @@
 
 use std::time::Duration;
 
+use zajil_actors_records::identity::Identity;
+use zajil_actors_records::inbound::window::{WindowQuestion, were_open};
+use zajil_actors_runtime::context::NodeContext;
+use zajil_actors_runtime::rows::{
+    Age, ExpiringTable, Export, FromBytes, OnErasure, Personal, RowGroup, SCAN_ROWS, ToBytes,
+};
 use zajil_model::address::Address;
 use zajil_model::first_contacts::COUNTED_FOR;
 use zajil_model::first_contacts::block::{Block, LIFETIME, Spent};
@@ -17,16 +23,9 @@ use zajil_model::phone::Phone;
 use zajil_model::time::Timestamp;
 use zajil_storage::{StoreError, Table};
 
-use crate::identity::Identity;
-use crate::inbound::window::{WindowQuestion, were_open};
-use crate::rows::{
-    Age, ExpiringTable, Export, FromBytes, OnErasure, Personal, RowGroup, SCAN_ROWS, ToBytes,
-};
-use crate::runtime::context::NodeContext;
-
 /// By the id of the block and a position, in the period of the block's grant. An entry may be
 /// written at the end of the block's lifetime, and then counts for a day.
-pub(crate) const JOURNAL: ExpiringTable<((NodeId, u64), u32), JournalEntry> = ExpiringTable::new(
+pub const JOURNAL: ExpiringTable<((NodeId, u64), u32), JournalEntry> = ExpiringTable::new(
     Table::Conversations,
     "spent places",
     1,
@@ -42,14 +41,14 @@ pub(crate) const JOURNAL: ExpiringTable<((NodeId, u64), u32), JournalEntry> = Ex
 );
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct JournalEntry {
+pub struct JournalEntry {
     /// The hash of the recipient, which for a phone number is the number itself.
-    pub(crate) person: u64,
-    pub(crate) message: MessageId,
-    pub(crate) use_by: Timestamp,
-    pub(crate) instance: InstanceId,
+    pub person: u64,
+    pub message: MessageId,
+    pub use_by: Timestamp,
+    pub instance: InstanceId,
     /// Length of the recipient's window in seconds, or 0 if the window is known to be closed.
-    pub(crate) window_seconds: u32,
+    pub window_seconds: u32,
 }
 
 pub(super) fn add(rows: &mut RowGroup, spent: &Spent, entries: &[JournalEntry]) {
@@ -150,10 +149,10 @@ impl FromBytes for JournalEntry {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, THREE, TWO, assert_key, id};
     use zajil_model::time::Day;
 
     use super::*;
-    use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_and_values_stay_the_same() {

@@ -2,6 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use zajil_actors_runtime::rows::{
+    Age, ExpiringTable, Export, Kept, OnErasure, Personal, RowGroup, TypedTable,
+};
 use zajil_model::first_contacts::COUNTED_FOR;
 use zajil_model::first_contacts::block::Block;
 use zajil_model::first_contacts::business::{BusinessCount, Contact};
@@ -12,14 +15,13 @@ use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
 use super::Business;
 use super::counted_people::NEVER;
-use crate::rows::{Age, ExpiringTable, Export, Kept, OnErasure, Personal, RowGroup, TypedTable};
 
 type BusinessKey = (AccountId, u64);
 
 /// The fields of a [`Contact`], with `u64::MAX` for no message.
 type StoredContact = (Timestamp, u64);
 
-pub(crate) const LIMITS: TypedTable<BusinessKey, (), Option<u32>> = TypedTable::new(
+pub const LIMITS: TypedTable<BusinessKey, (), Option<u32>> = TypedTable::new(
     Table::Conversations,
     "daily limit",
     Kept::Forever("each business has one small row"),
@@ -27,7 +29,7 @@ pub(crate) const LIMITS: TypedTable<BusinessKey, (), Option<u32>> = TypedTable::
 )
 .prefixed("daily limit");
 
-pub(crate) const BLOCKS: TypedTable<BusinessKey, (), Vec<Block>> = TypedTable::new(
+pub const BLOCKS: TypedTable<BusinessKey, (), Vec<Block>> = TypedTable::new(
     Table::Conversations,
     "blocks of the daily limit",
     Kept::Forever("each business has one small row"),
@@ -40,7 +42,7 @@ pub(crate) const BLOCKS: TypedTable<BusinessKey, (), Vec<Block>> = TypedTable::n
 const PARTS: u64 = 4;
 
 /// By the hash of their address.
-pub(crate) const PEOPLE: ExpiringTable<(BusinessKey, u64), StoredContact> = ExpiringTable::new(
+pub const PEOPLE: ExpiringTable<(BusinessKey, u64), StoredContact> = ExpiringTable::new(
     Table::Conversations,
     "business people",
     1,
@@ -122,8 +124,9 @@ pub(super) async fn read(
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, THREE, TWO, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -8,6 +8,12 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::context::NodeContext;
+use zajil_actors_runtime::group_queues::{GroupQueues, Request};
+use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
+use zajil_actors_runtime::rows::{Kept, Personal, Sweep, Swept, TypedTable, read_all};
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::marketing_cap::{Candidate, MarketingCap, USE_WITHIN};
 use zajil_model::time::Timestamp;
@@ -15,16 +21,10 @@ use zajil_storage::{Entry, StoreError, Table};
 
 use super::people::{CACHED_ACCOUNTS, Person};
 use super::{Claim, MarketingCaps};
-use crate::rows::{Kept, Personal, Sweep, Swept, TypedTable, read_all};
-use crate::runtime::EngineError;
-use crate::runtime::context::NodeContext;
-use crate::runtime::group_queues::{GroupQueues, Request};
-use crate::runtime::read_cache::{Lifetime, ReadCache};
-use crate::runtime::shard_router::owner_request;
 
-pub(crate) mod pages;
+pub mod pages;
 
-pub(crate) const CLOSED: TypedTable<AccountId, (), Closed> = TypedTable::new(
+pub const CLOSED: TypedTable<AccountId, (), Closed> = TypedTable::new(
     Table::People,
     "mark of closed pages",
     Kept::Forever("each account with a marketing cap has one small row"),
@@ -33,7 +33,7 @@ pub(crate) const CLOSED: TypedTable<AccountId, (), Closed> = TypedTable::new(
 .prefixed("closed pages");
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct Closed {
+pub struct Closed {
     /// No place in the pages has a later time. `None` if the account has no pages.
     latest: Option<Timestamp>,
 }

@@ -6,6 +6,10 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use zajil_actors_records::identity::Identity;
+use zajil_actors_records::identity::lasting::JoinedRanges;
+use zajil_actors_runtime::context::NodeContext;
+use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::marketing_cap::MarketingCap;
@@ -13,10 +17,6 @@ use zajil_storage::StoreError;
 
 use super::earlier::pages::{self, PageId};
 use super::{MarketingCaps, places};
-use crate::identity::Identity;
-use crate::identity::lasting::JoinedRanges;
-use crate::runtime::context::NodeContext;
-use crate::runtime::read_cache::{Lifetime, ReadCache};
 
 /// Enough for 5,000 numbers that each have an account of their own.
 pub(super) const CACHED_ACCOUNTS: usize = 20_000;

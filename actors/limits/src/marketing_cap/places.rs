@@ -6,6 +6,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use zajil_actors_runtime::rows::{
+    Age, Export, FromBytes as _, Kept, OnErasure, Personal, Sweep, Sweeper, Swept, TypedTable,
+};
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::marketing_cap::Place;
 use zajil_model::time::Timestamp;
@@ -14,9 +17,6 @@ use zajil_storage::{Contents, DiskPressure, Row, RowStore, RowWrite, StoreError,
 use super::MarketingCaps;
 use super::earlier::pages::Pages;
 use super::people::Person;
-use crate::rows::{
-    Age, Export, FromBytes as _, Kept, OnErasure, Personal, Sweep, Sweeper, Swept, TypedTable,
-};
 
 /// A sweep of the embedded store reads all places, so only one sweep a week does it.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(7 * 86_400);
@@ -30,7 +30,7 @@ const MAX_READ: usize = 4_096;
 const ANY_USER_ID: u64 = 0;
 
 /// By the hash of an address, then by [`Place::use_by`] and the id of the message.
-pub(crate) const PLACES: TypedTable<(AccountId, u64), (Timestamp, u64), ()> = TypedTable::plain(
+pub const PLACES: TypedTable<(AccountId, u64), (Timestamp, u64), ()> = TypedTable::plain(
     Table::Places,
     "place in the marketing cap",
     Kept::For(
@@ -129,8 +129,9 @@ fn delete_expired<'a>(sweep: Sweep<'a>, contents: &'a dyn Contents) -> Swept<'a>
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, THREE, TWO, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

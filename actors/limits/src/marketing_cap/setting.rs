@@ -4,17 +4,17 @@
 use parking_lot::RwLock;
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
+use zajil_actors_records::directory::DirectoryError;
+use zajil_actors_runtime::rows::{Kept, Personal, TypedTable};
+use zajil_actors_runtime::shard_router::{READ_TIMEOUT, owner_request};
 use zajil_model::id::AccountId;
 use zajil_model::marketing_cap::MarketingCap;
 use zajil_storage::{StoreError, Table};
-use zajil_tasks::join_all;
+use zajil_tasks::{boxed, join_all};
 
 use super::MarketingCaps;
-use crate::directory::DirectoryError;
-use crate::rows::{Kept, Personal, TypedTable};
-use crate::runtime::shard_router::{READ_TIMEOUT, owner_request};
 
-pub(crate) const SETTINGS: TypedTable<(), AccountId, Setting> = TypedTable::new(
+pub const SETTINGS: TypedTable<(), AccountId, Setting> = TypedTable::new(
     Table::Meta,
     "marketing cap",
     Kept::Forever("each account has one small row"),
@@ -26,7 +26,7 @@ pub(crate) const SETTINGS: TypedTable<(), AccountId, Setting> = TypedTable::new(
 pub(super) struct KnownCaps(RwLock<FxHashMap<AccountId, Setting>>);
 
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Setting {
+pub struct Setting {
     /// Rises with each change, so that a slow read cannot bring an old cap back.
     version: u64,
     /// Stays when the cap is turned off: its places are deleted after its days.
@@ -57,6 +57,7 @@ impl MarketingCaps {
 
     /// Sets or removes a cap. Returns whether every node has confirmed it. The others read it within
     /// seconds.
+    #[boxed]
     pub async fn set(
         &self,
         account: AccountId,
@@ -94,7 +95,8 @@ impl MarketingCaps {
         Ok(join_all(told).await.iter().all(Result::is_ok))
     }
 
-    pub(crate) async fn read_settings(&self) -> Result<(), StoreError> {
+    #[boxed]
+    pub async fn read_settings(&self) -> Result<(), StoreError> {
         for (account, setting) in SETTINGS.scan(()).entries(&*self.node.store).await? {
             self.caps.merge(account, setting);
         }
@@ -119,8 +121,9 @@ impl KnownCaps {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

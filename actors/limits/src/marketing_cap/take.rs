@@ -6,14 +6,14 @@
 
 use std::collections::BTreeSet;
 
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::rows::run_all;
 use zajil_model::id::AccountId;
 use zajil_model::marketing_cap::{MarketingCap, Place, decide};
 use zajil_model::problem;
 use zajil_storage::{RowWrite, StoreError};
 
 use super::{Claim, MarketingCaps, places};
-use crate::rows::run_all;
-use crate::runtime::EngineError;
 
 /// Number of rounds after which a group fails, so that its messages ask again later. Nodes that
 /// have met pause for random times, so a third round is already rare.

@@ -9,6 +9,10 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::sleep;
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::duties::{self, Duty as _, Job};
+use zajil_actors_runtime::group_queues::{GroupQueues, Grouped, Groups, Queue};
+use zajil_actors_runtime::rows::read_all;
 use zajil_model::id::{AccountId, MessageId, Shard};
 use zajil_model::lease::NodeId;
 use zajil_model::suppression::OptOutRequest;
@@ -16,10 +20,6 @@ use zajil_storage::RowWrite;
 
 use super::unconfirmed::Unconfirmed;
 use super::{OptOuts, pending};
-use crate::rows::read_all;
-use crate::runtime::EngineError;
-use crate::runtime::duties::{self, Duty as _, Job};
-use crate::runtime::group_queues::{GroupQueues, Grouped, Groups, Queue};
 
 /// Maximum number of requests in memory that some node has not confirmed: about 40 MiB. Further ones
 /// are read from their pending rows later.

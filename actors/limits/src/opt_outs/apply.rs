@@ -1,5 +1,7 @@
 //! Tells other nodes of requests, with or without a barrier.
 
+use zajil_actors_runtime::shard_router::{CONFIRM_TIMEOUT, OwnerError, owner_request};
+use zajil_actors_runtime::{Barrier, EngineError};
 use zajil_model::address::Address;
 use zajil_model::barrier::{BarrierStatus, Confirmations};
 use zajil_model::id::AccountId;
@@ -8,8 +10,6 @@ use zajil_model::suppression::{Consent, OptOutRequest};
 use zajil_tasks::join_all;
 
 use crate::opt_outs::OptOuts;
-use crate::runtime::shard_router::{CONFIRM_TIMEOUT, OwnerError, owner_request};
-use crate::runtime::{Barrier, EngineError};
 
 owner_request!(
     /// Applies requests. The called node reads nothing from the store.

@@ -3,22 +3,23 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use zajil_actors_records::feed::events::AccountEvent;
+use zajil_actors_records::identity::lasting;
+use zajil_actors_runtime::rows::read_all;
+use zajil_actors_runtime::{EngineError, duties};
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::identity::AddressLink;
 use zajil_model::suppression::{Consent, OptOutRequest, Wish};
 use zajil_storage::{RowWrite, StoreError};
+use zajil_tasks::boxed;
 
 use super::announcer::Announcement;
 use super::{OptOuts, SuppressionSet, pending, requests};
-use crate::feed::events::AccountEvent;
-use crate::identity::lasting;
-use crate::rows::read_all;
-use crate::runtime::{EngineError, duties};
 
 /// Requests that are about to be appended.
 #[derive(Debug)]
-pub(crate) struct PlannedRequests {
+pub struct PlannedRequests {
     account: AccountId,
     id: MessageId,
     requests: Vec<OptOutRequest>,
@@ -27,7 +28,7 @@ pub(crate) struct PlannedRequests {
 impl OptOuts {
     /// Applies the stops among some requests on this node, before they are stored. If storing fails,
     /// the channel repeats them.
-    pub(crate) fn hold_back(&self, account: AccountId, requests: &[OptOutRequest]) {
+    pub fn hold_back(&self, account: AccountId, requests: &[OptOutRequest]) {
         for stop in requests
             .iter()
             .filter(|request| matches!(request.wish, Wish::Stop(_)))
@@ -38,7 +39,8 @@ impl OptOuts {
 
     /// Adds the rows and events of requests and links to those of an append. `id` is an id that the
     /// shard has issued for this append. Call [`Self::finish_plan`] with its result.
-    pub(crate) async fn plan(
+    #[boxed]
+    pub async fn plan(
         &self,
         account: AccountId,
         id: MessageId,
@@ -66,7 +68,7 @@ impl OptOuts {
     }
 
     /// Applies planned requests, and begins to tell the other nodes, if their append has succeeded.
-    pub(crate) fn finish_plan(
+    pub fn finish_plan(
         &self,
         planned: PlannedRequests,
         appended: Result<(), EngineError>,
@@ -90,7 +92,8 @@ impl OptOuts {
 
     /// Returns the earlier requests that stored links carry to addresses that lack them. For nearly
     /// all links, the opt-outs in memory show that there are none.
-    pub(crate) async fn carried_by(
+    #[boxed]
+    pub async fn carried_by(
         &self,
         account: AccountId,
         links: &[AddressLink],

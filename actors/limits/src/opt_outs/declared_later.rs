@@ -2,20 +2,22 @@
 
 use std::collections::BTreeMap;
 
+use zajil_actors_records::feed::events::AccountEvent;
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::rows::read_all;
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::suppression::{OptOutRequest, OptOutScope, PersonRequests, Wish};
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
 use super::OptOuts;
-use crate::feed::events::AccountEvent;
-use crate::rows::read_all;
-use crate::runtime::EngineError;
 
 impl OptOuts {
     /// Leaves out what is known, and what a later START overrides. Returns the people who are now
     /// opted out of more than before, or have a new possible opt-out.
-    pub(crate) async fn enter_declared_later(
+    #[boxed]
+    pub async fn enter_declared_later(
         &self,
         account: AccountId,
         mut requests: Vec<OptOutRequest>,

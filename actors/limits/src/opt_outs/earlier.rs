@@ -2,16 +2,17 @@
 //!
 //! They count as requests until they are converted.
 
+use zajil_actors_runtime::rows::{Export, Kept, OnErasure, Personal, SCAN_ROWS, TypedTable};
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::suppression::OptOutRequest;
 use zajil_storage::{DiskPressure, RowStore, StoreError, Table};
+use zajil_tasks::boxed;
 
 use super::load::Progress;
 use super::{OptOuts, Suppression, requests};
-use crate::rows::{Export, Kept, OnErasure, Personal, SCAN_ROWS, TypedTable};
 
-pub(crate) const OPT_OUTS: TypedTable<AccountId, Address, Suppression> = TypedTable::new(
+pub const OPT_OUTS: TypedTable<AccountId, Address, Suppression> = TypedTable::new(
     Table::Suppressions,
     "suppression",
     Kept::Forever("an opt-out never expires"),
@@ -22,7 +23,7 @@ pub(crate) const OPT_OUTS: TypedTable<AccountId, Address, Suppression> = TypedTa
 );
 
 /// Accounts whose rows are all stored as requests.
-pub(crate) const CONVERTED: TypedTable<AccountId, (), ()> = TypedTable::plain(
+pub const CONVERTED: TypedTable<AccountId, (), ()> = TypedTable::plain(
     Table::People,
     "mark of converted opt-outs",
     Kept::Forever("one row says that a step was done"),
@@ -32,7 +33,8 @@ pub(crate) const CONVERTED: TypedTable<AccountId, (), ()> = TypedTable::plain(
 
 impl OptOuts {
     /// Stores the rows of an account as requests, unless that is done. It can be repeated.
-    pub(crate) async fn convert_earlier(&self, account: AccountId) -> Result<(), StoreError> {
+    #[boxed]
+    pub async fn convert_earlier(&self, account: AccountId) -> Result<(), StoreError> {
         let (store, mark) = (self.list.store(), CONVERTED.row(account, ()));
         if mark.get(store).await?.is_some() {
             return Ok(());
@@ -78,8 +80,9 @@ pub(super) async fn load(
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

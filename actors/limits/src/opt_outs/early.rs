@@ -7,13 +7,14 @@ use zajil_model::id::AccountId;
 use zajil_model::identity::AddressLink;
 use zajil_model::suppression::{OptOutRequest, Wish};
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
 use super::announcer::Announcement;
 use super::{OptOuts, requests};
 
 impl OptOuts {
     /// Applies the stops among some requests on this node, and begins to tell the others.
-    pub(crate) fn spread_early(&self, account: AccountId, mut requests: Vec<OptOutRequest>) {
+    pub fn spread_early(&self, account: AccountId, mut requests: Vec<OptOutRequest>) {
         requests.retain(holds_back);
         if !requests.is_empty() {
             self.apply_and_announce(Announcement {
@@ -24,7 +25,8 @@ impl OptOuts {
     }
 
     /// Like [`Self::spread_early`], for all addresses of the people. Then stores the requests.
-    pub(crate) async fn store_early(
+    #[boxed]
+    pub async fn store_early(
         &self,
         account: AccountId,
         mut requests: Vec<OptOutRequest>,

@@ -6,15 +6,16 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use tokio::sync::OnceCell;
+use zajil_actors_records::directory::{PageRequest, sends_while_undecided};
+use zajil_actors_runtime::rows::read_all;
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::suppression::{Consent, OptOutRequest};
 use zajil_storage::{RowStore, StoreError};
+use zajil_tasks::boxed;
 
 use super::load::Progress;
 use super::{Suppression, SuppressionSet, earlier, requests};
-use crate::directory::{PageRequest, sends_while_undecided};
-use crate::rows::read_all;
 
 /// Number of sets in memory above which small and unused ones are dropped.
 const KEPT_ACCOUNTS: usize = 10_000;
@@ -71,6 +72,7 @@ impl OptOutList {
     ///
     /// # Errors
     /// The opt-outs cannot be read. Nothing may be sent then.
+    #[boxed]
     pub async fn suppressions(
         &self,
         account: AccountId,
@@ -91,6 +93,7 @@ impl OptOutList {
     }
 
     /// Passes every stored request of an account to `visit`, in no order.
+    #[boxed]
     pub async fn visit_stored(
         &self,
         account: AccountId,
@@ -111,6 +114,7 @@ impl OptOutList {
     }
 
     /// Returns all requests about an address, also those that later ones have replaced.
+    #[boxed]
     pub async fn history(
         &self,
         account: AccountId,
@@ -128,6 +132,7 @@ impl OptOutList {
     }
 
     /// Stores requests, which apply to every later check on this node.
+    #[boxed]
     pub async fn store_requests(
         &self,
         account: AccountId,
@@ -142,6 +147,7 @@ impl OptOutList {
 
     /// Returns the opt-outs of an address that are in force: that of the person, that of the
     /// account, or both. The wider one comes first.
+    #[boxed]
     pub async fn entries(
         &self,
         account: AccountId,
@@ -153,6 +159,7 @@ impl OptOutList {
 
     /// Returns a page of the opt-outs of an account. User ids come first, then phone numbers in
     /// descending order.
+    #[boxed]
     pub async fn page(
         &self,
         account: AccountId,
@@ -179,7 +186,8 @@ impl OptOutList {
     }
 
     /// Returns the stored requests about an address, and what they and the set amount to.
-    pub(crate) async fn read(
+    #[boxed]
+    pub async fn read(
         &self,
         account: AccountId,
         recipient: &Address,
@@ -199,7 +207,8 @@ impl OptOutList {
 
     /// Returns what the durable requests for an address say, without early ones. The opt-outs in
     /// memory also have stops whose replies are not stored yet.
-    pub(crate) async fn stored_consent(
+    #[boxed]
+    pub async fn stored_consent(
         &self,
         account: AccountId,
         address: &Address,
@@ -219,7 +228,7 @@ impl OptOutList {
     }
 
     /// Returns what this node has of the set of an account, without a read.
-    pub(crate) fn in_memory(&self, account: AccountId) -> Option<Arc<SuppressionSet>> {
+    pub fn in_memory(&self, account: AccountId) -> Option<Arc<SuppressionSet>> {
         let slots = self.slots.lock();
         slots.get(&account).map(|slot| Arc::clone(&slot.set))
     }

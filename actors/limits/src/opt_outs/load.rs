@@ -8,13 +8,13 @@ use std::time::Duration;
 use futures_util::stream::{self, StreamExt as _};
 use parking_lot::Mutex;
 use tokio::time::sleep;
+use zajil_actors_records::directory::{Directory, DirectoryError};
+use zajil_actors_runtime::retry::retry;
+use zajil_actors_runtime::rows::SCAN_ROWS;
 use zajil_model::id::AccountId;
 use zajil_storage::{RowKey, RowStore, StoreError};
 
 use super::OptOuts;
-use crate::directory::{Directory, DirectoryError};
-use crate::rows::SCAN_ROWS;
-use crate::runtime::retry::retry;
 
 /// Number of accounts that are read at a time, so that a large one delays no other.
 const LOADED_AT_ONCE: usize = 8;
@@ -78,7 +78,7 @@ impl Progress {
 impl OptOuts {
     /// Reads the opt-outs of all accounts, so that no message waits for them. An account that
     /// cannot be read sends nothing, and is tried again whenever it is needed.
-    pub(crate) async fn load_all(self, directory: Directory) {
+    pub async fn load_all(self, directory: Directory) {
         self.list.loading.store(true, Ordering::Release);
         let accounts = stream::iter(self.wait_for_accounts(&directory).await);
         accounts

@@ -2,21 +2,23 @@
 
 use std::collections::BTreeSet;
 
+use zajil_actors_records::inbound::{self, InboundRecord};
+use zajil_actors_runtime::rows::read_all;
 use zajil_model::id::AccountId;
 use zajil_model::inbound::InboundMessage;
 use zajil_model::instance::Instance;
 use zajil_model::opt_out::StopWords;
 use zajil_model::suppression::{Consent, OptOutRequest, PersonRequests, REPLY, Wish};
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
 use super::{OptOutList, OptOuts};
-use crate::inbound::{self, InboundRecord};
-use crate::rows::read_all;
 
 impl OptOuts {
     /// Keeps new possible opt-outs from being ended by the texts of other replies. Those of a device
     /// each need a time of their own.
-    pub(crate) async fn separate_possible(
+    #[boxed]
+    pub async fn separate_possible(
         &self,
         account: AccountId,
         requests: &mut Vec<OptOutRequest>,
@@ -42,7 +44,8 @@ impl OptOuts {
 
     /// Adds the requests that follow if a new message has the text that an earlier one lacks. Reads
     /// nothing unless its sender has a possible opt-out.
-    pub(crate) async fn on_text(
+    #[boxed]
+    pub async fn on_text(
         &self,
         account: AccountId,
         text: &InboundRecord,
@@ -79,7 +82,8 @@ impl OptOuts {
 
 impl OptOutList {
     /// Whether a message asks for something that the stored requests of its sender do not cover.
-    pub(crate) async fn is_changed_by_reply(
+    #[boxed]
+    pub async fn is_changed_by_reply(
         &self,
         account: AccountId,
         message: &InboundMessage,
@@ -99,7 +103,8 @@ impl OptOutList {
     }
 
     /// Whether a possible opt-out waits for this text. Reads nothing unless its sender has one.
-    pub(crate) async fn awaits_text(
+    #[boxed]
+    pub async fn awaits_text(
         &self,
         instance: &Instance,
         text: &InboundMessage,

@@ -9,6 +9,8 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::duties::{Driver, Duty, DutyError, Next};
+use zajil_actors_runtime::rows::{Export, Kept, OnErasure, Personal, TypedTable};
 use zajil_model::backoff::Backoff;
 use zajil_model::id::{AccountId, MessageId, Shard};
 use zajil_model::suppression::OptOutRequest;
@@ -16,12 +18,11 @@ use zajil_storage::{RowWrite, Table};
 
 use super::OptOuts;
 use super::announcer::Announcement;
-use crate::rows::{Export, Kept, OnErasure, Personal, TypedTable};
-use crate::runtime::duties::{Driver, Duty, DutyError, Next};
 
 /// The requests in one group of replies.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct Pending {
+#[derive(Serialize, Deserialize, derive_more::Debug)]
+#[debug("Pending")]
+pub struct Pending {
     account: AccountId,
     requests: Vec<OptOutRequest>,
 }
@@ -87,8 +88,9 @@ impl OptOuts {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{THREE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{THREE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

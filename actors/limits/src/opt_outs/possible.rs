@@ -2,19 +2,20 @@
 //!
 //! They and the decisions are requests like any other, so they reach all nodes and linked addresses.
 
+use zajil_actors_records::directory::{Account, Directory, PageRequest};
+use zajil_actors_records::feed::events::AccountEvent;
+use zajil_actors_records::inbound::{self, InboundRecord};
+use zajil_actors_runtime::rows::read_all;
+use zajil_actors_runtime::{Barrier, EngineError};
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::message::Purpose;
 use zajil_model::suppression::{Decision, OptOutRequest, PersonRequests, Wish};
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
 use super::{OptOutPage, OptOuts};
-use crate::directory::{Account, Directory, PageRequest};
-use crate::feed::events::AccountEvent;
-use crate::inbound::{self, InboundRecord};
-use crate::rows::read_all;
-use crate::runtime::{Barrier, EngineError};
 
 #[derive(Debug)]
 pub struct PossibleOptOut {
@@ -26,6 +27,7 @@ pub struct PossibleOptOut {
 }
 
 impl OptOuts {
+    #[boxed]
     pub async fn possible(
         &self,
         account: AccountId,
@@ -58,6 +60,7 @@ impl OptOuts {
     }
 
     /// Returns a page in the order of the opt-outs.
+    #[boxed]
     pub async fn possible_page(
         &self,
         account: AccountId,
@@ -83,6 +86,7 @@ impl OptOuts {
     }
 
     /// Decides for all addresses of a person. Returns `None` if nothing waits for a decision.
+    #[boxed]
     pub async fn decide(
         &self,
         account: AccountId,
@@ -127,7 +131,8 @@ impl OptOuts {
     }
 
     /// Reads again whether possible opt-outs stop marketing, unless no account could be affected.
-    pub(crate) async fn read_choices(&self, directory: &Directory) {
+    #[boxed]
+    pub async fn read_choices(&self, directory: &Directory) {
         if self
             .list
             .all_in_memory()
@@ -143,7 +148,7 @@ impl OptOuts {
         }
     }
 
-    pub(crate) fn observe_gauges(&self) {
+    pub fn observe_gauges(&self) {
         let count = self
             .list
             .all_in_memory()

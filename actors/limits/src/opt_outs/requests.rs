@@ -2,6 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use zajil_actors_runtime::rows::{
+    Export, Kept, OnErasure, PersonKey, Personal, TypedTable, bucket_of, run_all,
+};
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::phone::Phone;
@@ -10,7 +13,6 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
 use super::load::Progress;
-use crate::rows::{Export, Kept, OnErasure, PersonKey, Personal, TypedTable, bucket_of, run_all};
 
 /// Number of partitions of an account. With 10 million requests, each has 39,000 rows. ScyllaDB
 /// warns from 100,000.
@@ -25,7 +27,7 @@ const EARLY: u16 = 1 << 8;
 /// Person, time and [`kind_of`].
 type SortKey = (PersonKey, (Timestamp, u16));
 
-pub(crate) const REQUESTS: TypedTable<(AccountId, u16), SortKey, OptOutRequest> = TypedTable::new(
+pub const REQUESTS: TypedTable<(AccountId, u16), SortKey, OptOutRequest> = TypedTable::new(
     Table::People,
     "opt-out",
     Kept::Forever("an opt-out never expires, and a restore must repeat an erasure"),
@@ -37,7 +39,7 @@ pub(crate) const REQUESTS: TypedTable<(AccountId, u16), SortKey, OptOutRequest> 
 .prefixed("requests");
 
 /// Buckets with requests, so that a small account is read with few database requests.
-pub(crate) const USED_BUCKETS: TypedTable<AccountId, u16, ()> = TypedTable::plain(
+pub const USED_BUCKETS: TypedTable<AccountId, u16, ()> = TypedTable::plain(
     Table::People,
     "bucket of opt-outs",
     Kept::With(&REQUESTS.declaration),
@@ -140,8 +142,9 @@ fn kind_of(request: &OptOutRequest) -> u16 {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, THREE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, THREE, assert_key, id};
 
     #[test]
     fn requests_of_five_million_people_fit_their_partitions() {

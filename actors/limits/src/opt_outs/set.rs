@@ -44,7 +44,7 @@ impl SuppressionSet {
 
     /// Returns the first time that the erasure of an address does not cover. New messages count as
     /// stored then, because the clock may not have reached it.
-    pub(crate) fn after_erasure(&self, address: &Address) -> Option<Timestamp> {
+    pub fn after_erasure(&self, address: &Address) -> Option<Timestamp> {
         Some(self.consent(address).erased_at()? + Duration::from_micros(1))
     }
 
@@ -70,19 +70,19 @@ impl SuppressionSet {
         self.len() == 0
     }
 
-    pub(crate) fn consent(&self, recipient: &Address) -> Consent {
+    pub fn consent(&self, recipient: &Address) -> Consent {
         self.0.read().consent(recipient)
     }
 
     /// Whether one of the addresses has a request that another lacks.
-    pub(crate) fn tells_apart(&self, addresses: &[Address]) -> bool {
+    pub fn tells_apart(&self, addresses: &[Address]) -> bool {
         addresses
             .windows(2)
             .any(|pair| self.consent(&pair[0]) != self.consent(&pair[1]))
     }
 
     /// Whether a request would add anything to the set.
-    pub(crate) fn is_changed_by(&self, request: &OptOutRequest) -> bool {
+    pub fn is_changed_by(&self, request: &OptOutRequest) -> bool {
         let known = self.consent(&request.recipient);
         known.merged(Consent::of(request)) != known
     }
@@ -100,7 +100,7 @@ impl SuppressionSet {
     }
 
     /// Number of people with a possible opt-out.
-    pub(crate) fn undecided(&self) -> usize {
+    pub fn undecided(&self) -> usize {
         self.0.read().undecided().len()
     }
 

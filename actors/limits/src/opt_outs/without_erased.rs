@@ -13,13 +13,13 @@ use zajil_storage::{
 use super::OptOutList;
 
 #[derive(Clone, Debug)]
-pub(crate) struct WithoutErased {
+pub struct WithoutErased {
     all: Arc<dyn MessageQueries>,
-    pub(crate) opt_outs: OptOutList,
+    pub opt_outs: OptOutList,
 }
 
 impl WithoutErased {
-    pub(crate) fn new(all: &Arc<dyn MessageQueries>, opt_outs: &OptOutList) -> Self {
+    pub fn new(all: &Arc<dyn MessageQueries>, opt_outs: &OptOutList) -> Self {
         Self {
             all: Arc::clone(all),
             opt_outs: opt_outs.clone(),

@@ -5,6 +5,7 @@
 
 use zajil_model::id::AccountId;
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
 use super::{AuditLine, AuditLog, LINES, Position, hour_of, rows_of};
 
@@ -19,6 +20,7 @@ pub struct Unconfirmed(Position);
 
 impl AuditLog {
     /// Stores that a change is about to be made, in place of the `earlier` line about it.
+    #[boxed]
     pub async fn begin(
         &self,
         account: AccountId,
@@ -38,6 +40,7 @@ impl AuditLog {
 
     /// Replaces the line that was `begun` by `lines`, which have the same time. Without any,
     /// nothing was changed.
+    #[boxed]
     pub async fn conclude(
         &self,
         account: AccountId,

@@ -1,25 +1,27 @@
 //! Channel ids in format 2, which has one partition for each instance and day. They are read until
 //! they expire.
 
+use zajil_actors_runtime::cache::Cache;
+use zajil_actors_runtime::rows::{
+    Export, Kept, OnErasure, Personal, Sweeper, TypedRow, TypedTable, read_all,
+};
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::time::Day;
 use zajil_storage::{RowStore, StoreError, Table};
 
 use super::ids::{ChannelId, Hash};
-use crate::rows::{Export, Kept, OnErasure, Personal, Sweeper, TypedRow, TypedTable, read_all};
-use crate::runtime::cache::Cache;
 
 /// Number of days of instances for which a node remembers whether they have rows.
 const CACHED_DAYS: usize = 100_000;
 
 /// Both directions share their partitions.
-pub(crate) const MESSAGE_IDS: TypedTable<(InstanceId, Day), Hash, MessageId> = TypedTable::plain(
+pub const MESSAGE_IDS: TypedTable<(InstanceId, Day), Hash, MessageId> = TypedTable::plain(
     Table::ChannelIds,
     "id of a message",
     Kept::For(super::ids::KEPT, Sweeper::Days),
     Personal::No,
 );
-pub(crate) const CHANNEL_IDS: TypedTable<(InstanceId, Day), MessageId, String> = TypedTable::plain(
+pub const CHANNEL_IDS: TypedTable<(InstanceId, Day), MessageId, String> = TypedTable::plain(
     Table::ChannelIds,
     "channel's id of a message",
     Kept::With(&MESSAGE_IDS.declaration),
@@ -28,7 +30,7 @@ pub(crate) const CHANNEL_IDS: TypedTable<(InstanceId, Day), MessageId, String> =
 
 /// Remembers which days have rows, so that the replies of all other days need no second read.
 #[derive(Debug)]
-pub(crate) struct EarlierIds(Cache<(InstanceId, Day), bool>);
+pub struct EarlierIds(Cache<(InstanceId, Day), bool>);
 
 impl Default for EarlierIds {
     fn default() -> Self {
@@ -72,11 +74,11 @@ pub(super) fn channel_id_row(instance: InstanceId, day: Day, id: MessageId) -> T
 
 #[cfg(test)]
 mod tests {
-    use zajil_storage::MemoryStore;
+    use zajil_actors_runtime::rows::testing::{ONE, THREE, assert_key, id};
+    use zajil_storage_engines::MemoryStore;
 
     use super::*;
     use crate::channel::ids::{channel_id_of, our_ids};
-    use crate::rows::testing::{ONE, THREE, assert_key, id};
 
     #[tokio::test]
     async fn ids_of_format_2_are_found() {

@@ -1,16 +1,19 @@
 //! What a channel said about the last refusal of a message. The rows live as long as messages do.
 
+use zajil_actors_runtime::rows::{
+    Age, ExpiringTable, Export, OnErasure, Personal, RowGroup, decode, encode,
+};
 use zajil_model::id::MessageId;
 use zajil_model::refusal::{ChannelError, Failure};
 use zajil_model::time::Day;
 use zajil_storage::{RowStore, StoreError, Table};
+use zajil_tasks::boxed;
 
 use super::ids::NEIGHBOUR_BITS;
-use crate::rows::{Age, ExpiringTable, Export, OnErasure, Personal, RowGroup, decode, encode};
 
 /// By the day on which the message was accepted. If a tenth of 1,000 messages a second fail, a
 /// period of a week adds 15,000 rows to each partition.
-pub(crate) const ERRORS: ExpiringTable<MessageId, Vec<u8>> = ExpiringTable::new(
+pub const ERRORS: ExpiringTable<MessageId, Vec<u8>> = ExpiringTable::new(
     Table::ChannelIds,
     "errors",
     7,
@@ -18,13 +21,14 @@ pub(crate) const ERRORS: ExpiringTable<MessageId, Vec<u8>> = ExpiringTable::new(
     Personal::Yes(Export::Includes, OnErasure::Hidden),
 );
 
-pub(crate) fn put(id: MessageId, error: &ChannelError, group: &mut RowGroup) {
+pub fn put(id: MessageId, error: &ChannelError, group: &mut RowGroup) {
     let (day, hash) = place(id);
     group.put(&ERRORS, day, hash, id, &encode(error));
 }
 
 /// Returns the channel's words, if it had any for this failure of the message.
-pub(crate) async fn of(
+#[boxed]
+pub async fn of(
     store: &dyn RowStore,
     id: MessageId,
     failure: Failure,

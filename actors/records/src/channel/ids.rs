@@ -5,12 +5,15 @@
 use std::time::Duration;
 
 use sha2::{Digest, Sha256};
+use zajil_actors_runtime::rows::{
+    Age, ExpiringTable, Export, OnErasure, Personal, RowGroup, read_all,
+};
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::time::Day;
 use zajil_storage::{RowStore, StoreError, Table};
+use zajil_tasks::boxed;
 
 use super::earlier::{self, EarlierIds};
-use crate::rows::{Age, ExpiringTable, Export, OnErasure, Personal, RowGroup, read_all};
 
 /// Number of days for which the rows are stored. Meta repeats an event for up to 7 days, and most
 /// replies arrive within that time.
@@ -28,12 +31,12 @@ pub(super) const NEIGHBOUR_BITS: u32 = 22;
 pub(super) type Hash = [u8; HASH_BYTES];
 
 /// Our ids by the hash of the channel's id.
-pub(crate) const MESSAGE_IDS: ExpiringTable<(InstanceId, Hash), MessageId> =
+pub const MESSAGE_IDS: ExpiringTable<(InstanceId, Hash), MessageId> =
     ExpiringTable::new(Table::ChannelIds, "ours", 1, KEPT, Personal::No);
 
 /// The channel's ids by ours. They are personal data, because Meta encodes the number of the
 /// recipient in them. They are only found through their message, so an erasure hides both.
-pub(crate) const CHANNEL_IDS: ExpiringTable<(InstanceId, MessageId), String> = ExpiringTable::new(
+pub const CHANNEL_IDS: ExpiringTable<(InstanceId, MessageId), String> = ExpiringTable::new(
     Table::ChannelIds,
     "theirs",
     1,
@@ -43,21 +46,21 @@ pub(crate) const CHANNEL_IDS: ExpiringTable<(InstanceId, MessageId), String> = E
 
 /// The id that the channel gave a message of an instance, and the day on which it was sent.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct ChannelId<'a> {
-    pub(crate) instance: InstanceId,
-    pub(crate) day: Day,
-    pub(crate) text: &'a str,
+pub struct ChannelId<'a> {
+    pub instance: InstanceId,
+    pub day: Day,
+    pub text: &'a str,
 }
 
 impl ChannelId<'_> {
     /// Adds the writes that store our id under this one.
-    pub(crate) fn put_ours(self, id: MessageId, group: &mut RowGroup) {
+    pub fn put_ours(self, id: MessageId, group: &mut RowGroup) {
         let (hash, sort) = self.key();
         group.put(&MESSAGE_IDS, self.day, hash, sort, &id);
     }
 
     /// Adds the writes that store this id under ours.
-    pub(crate) fn put_theirs(self, id: MessageId, group: &mut RowGroup) {
+    pub fn put_theirs(self, id: MessageId, group: &mut RowGroup) {
         let text = self.text.to_owned();
         let hash = neighbours_hash(self.instance, id);
         group.put(&CHANNEL_IDS, self.day, hash, (self.instance, id), &text);
@@ -80,7 +83,7 @@ const fn neighbours_hash(instance: InstanceId, id: MessageId) -> u64 {
 }
 
 /// Returns our id for each id of the channel, if it was stored for that day.
-pub(crate) async fn our_ids(
+pub async fn our_ids(
     store: &dyn RowStore,
     earlier: &EarlierIds,
     ids: &[ChannelId<'_>],
@@ -97,7 +100,8 @@ pub(crate) async fn our_ids(
 }
 
 /// Returns the channel's id of a message that was sent in the last [`RETENTION_DAYS`] days.
-pub(crate) async fn channel_id_of(
+#[boxed]
+pub async fn channel_id_of(
     store: &dyn RowStore,
     instance: InstanceId,
     newest: Day,
@@ -116,14 +120,15 @@ pub(crate) async fn channel_id_of(
 }
 
 /// Returns the days whose ids are still stored on a day, beginning with that one.
-pub(crate) fn kept_days(newest: Day) -> impl Iterator<Item = Day> {
+pub fn kept_days(newest: Day) -> impl Iterator<Item = Day> {
     (0..RETENTION_DAYS).map(move |ago| Day(newest.0 - ago))
 }
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, THREE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, THREE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -2,15 +2,16 @@
 
 use std::sync::Arc;
 
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::shard_router::{READ_TIMEOUT, owner_request};
 use zajil_model::instance::Instance;
 use zajil_model::phone::Phone;
 use zajil_model::problem;
+use zajil_tasks::boxed;
 use zajil_transport::ManagementError;
 use zajil_transport::proof::{Observation, Probe, ProbeOutcome, ProofRun};
 
 use super::{ChannelError, ChannelManagement};
-use crate::runtime::EngineError;
-use crate::runtime::shard_router::{READ_TIMEOUT, owner_request};
 
 type Collected = Result<Vec<Observation>, ChannelError>;
 
@@ -31,6 +32,7 @@ owner_request!(
 
 impl ChannelManagement {
     /// Returns what all nodes have recorded for a proof since the last call.
+    #[boxed]
     pub async fn collect(&self, instance: Arc<Instance>, run: ProofRun) -> Collected {
         let mut all = self.collect_here(&instance, run)?;
         let request = CollectObservations { instance, run };
@@ -44,6 +46,7 @@ impl ChannelManagement {
     }
 
     /// Makes a probe. The caller has checked that `phone` has not opted out.
+    #[boxed]
     pub async fn probe(
         &self,
         instance: &Instance,

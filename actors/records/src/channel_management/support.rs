@@ -1,14 +1,15 @@
 //! Checks that all nodes support a channel, before an instance of this channel is created.
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::shard_router::{CarriesProblem, OwnerError, READ_TIMEOUT, owner_request};
 use zajil_model::barrier::Confirmations;
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::lease::NodeId;
 use zajil_model::problem::{self, Problem};
+use zajil_tasks::boxed;
 use zajil_transport::SecretsError;
 
 use crate::channel_management::ChannelManagement;
-use crate::runtime::shard_router::{CarriesProblem, OwnerError, READ_TIMEOUT, owner_request};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Support {
@@ -41,6 +42,7 @@ impl ChannelManagement {
     ///
     /// # Errors
     /// A node lacks the channel or the key, or does not respond.
+    #[boxed]
     pub async fn supported_everywhere(
         &self,
         kind: TransportKind,

@@ -2,23 +2,24 @@
 
 use std::time::Duration;
 
+use zajil_actors_runtime::rows::{Change, Kept, Personal, TypedTable};
 use zajil_model::id::AccountId;
 use zajil_model::opt_out::StopWords;
 use zajil_model::suppression::OptOutScope;
 use zajil_storage::{RowStore, RowWrite, StoreError, Table, WriteResult};
+use zajil_tasks::boxed;
 
 use super::records::{Account, AccountDefaults};
 use super::{Directory, DirectoryError, check_length};
 use crate::directory::already_taken;
-use crate::rows::{Change, Kept, Personal, TypedTable};
 
-pub(crate) const ACCOUNTS: TypedTable<(), AccountId, Account> = TypedTable::new(
+pub const ACCOUNTS: TypedTable<(), AccountId, Account> = TypedTable::new(
     Table::Accounts,
     "account",
     Kept::Forever("an account cannot be deleted"),
     Personal::No,
 );
-pub(crate) const NAMES: TypedTable<String, (), AccountId> = TypedTable::plain(
+pub const NAMES: TypedTable<String, (), AccountId> = TypedTable::plain(
     Table::UniqueNames,
     "account name",
     Kept::With(&ACCOUNTS.declaration),
@@ -45,12 +46,14 @@ pub(super) fn account_rows(account: &Account) -> [RowWrite; 2] {
 }
 
 /// Reads the accounts of a store on which no node runs.
+#[boxed]
 pub async fn stored_accounts(store: &dyn RowStore) -> Result<Vec<Account>, StoreError> {
     ACCOUNTS.scan(()).all(store).await
 }
 
 /// Whether an account sends marketing to people with a possible opt-out.
-pub(crate) async fn sends_while_undecided(
+#[boxed]
+pub async fn sends_while_undecided(
     store: &dyn RowStore,
     id: AccountId,
 ) -> Result<bool, StoreError> {
@@ -63,12 +66,14 @@ impl Directory {
     ///
     /// # Errors
     /// `Field` if the name is empty, too long or taken.
+    #[boxed]
     pub async fn create_account(&self, name: &str) -> Result<Account, DirectoryError> {
         let account = self.new_account(name, AccountDefaults::default()).await?;
         self.add_account(account).await
     }
 
     /// Returns an account that has an id, and is not stored yet.
+    #[boxed]
     pub async fn new_account(
         &self,
         name: &str,
@@ -93,6 +98,7 @@ impl Directory {
     }
 
     /// Stores a [new account](Self::new_account), unless its name is taken.
+    #[boxed]
     pub async fn add_account(&self, account: Account) -> Result<Account, DirectoryError> {
         match self.store().write(account_rows(&account).into()).await? {
             WriteResult::Applied => Ok(account),
@@ -100,6 +106,7 @@ impl Directory {
         }
     }
 
+    #[boxed]
     pub async fn account(&self, id: AccountId) -> Result<Option<Account>, DirectoryError> {
         Ok(ACCOUNTS.row((), id).get(self.store()).await?)
     }
@@ -124,6 +131,7 @@ impl Directory {
         Ok(account)
     }
 
+    #[boxed]
     pub async fn defaults(&self, id: AccountId) -> Result<AccountDefaults, DirectoryError> {
         let keep =
             |row: Option<Account>| row.as_ref().map(AccountDefaults::from).unwrap_or_default();
@@ -132,7 +140,8 @@ impl Directory {
     }
 
     /// Returns how an account reads replies, and the text with which it confirms an opt-out.
-    pub(crate) async fn opt_out_rules(&self, id: AccountId) -> Result<OptOutRules, StoreError> {
+    #[boxed]
+    pub async fn opt_out_rules(&self, id: AccountId) -> Result<OptOutRules, StoreError> {
         let keep = |row: Option<Account>| {
             row.map_or_else(Default::default, |account| {
                 let words = StopWords::new(&account.stop_words, account.ambiguous_scope());
@@ -143,6 +152,7 @@ impl Directory {
         self.inner.opt_out_rules.get(&id, read).await
     }
 
+    #[boxed]
     pub async fn is_suspended(&self, id: AccountId) -> Result<bool, DirectoryError> {
         Ok(self
             .account(id)
@@ -151,6 +161,7 @@ impl Directory {
     }
 
     /// Returns all accounts, oldest first.
+    #[boxed]
     pub async fn accounts(&self) -> Result<Vec<Account>, DirectoryError> {
         Ok(stored_accounts(self.store()).await?)
     }
@@ -158,9 +169,10 @@ impl Directory {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, TWO, assert_key, id};
+
     use super::*;
     use crate::directory::users::{EMAILS, USERS};
-    use crate::rows::testing::{ONE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -6,25 +6,25 @@ use std::time::Duration;
 
 use rustc_hash::FxHashSet;
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::cache::Cache;
+use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
+use zajil_actors_runtime::rows::read_all;
 use zajil_model::id::AccountId;
 use zajil_model::instance::{Instance, TransportKind};
 use zajil_model::time::{Clock, Mono};
 use zajil_storage::StoreError;
-use zajil_tasks::Tasks;
+use zajil_tasks::{Tasks, boxed};
 use zajil_transport::Verifier;
 
 use super::instances::INSTANCES;
 use super::routes::{Route, SignerId, signer_id};
 use super::{Directory, stored_accounts, stored_instances};
-use crate::rows::read_all;
-use crate::runtime::cache::Cache;
-use crate::runtime::read_cache::{Lifetime, ReadCache};
 
 /// For requests that anybody can make: a new secret soon counts, and a flood costs one read.
-pub(crate) const FOR_STRANGERS: Lifetime = Lifetime::of(Duration::from_secs(1));
+pub const FOR_STRANGERS: Lifetime = Lifetime::of(Duration::from_secs(1));
 
 /// Interval at which a node of a cluster looks for new apps. That takes a read for each account.
-pub(crate) const SEARCH_INTERVAL: Duration = Duration::from_secs(300);
+pub const SEARCH_INTERVAL: Duration = Duration::from_secs(300);
 
 /// How long a node keeps an app of which it gets no callbacks, before it reads the app again.
 const WITHOUT_CALLBACKS: Lifetime = Lifetime::of(Duration::from_secs(3_600));
@@ -51,16 +51,16 @@ pub struct AppKey {
 }
 
 #[derive(Debug)]
-pub(crate) struct App {
-    pub(crate) read_at: Mono,
+pub struct App {
+    pub read_at: Mono,
     /// Sorted by number.
-    pub(crate) routes: Vec<Route>,
+    pub routes: Vec<Route>,
     /// One for each signing secret, so that no post has to decrypt one.
-    pub(crate) verifiers: Vec<(SignerId, Box<dyn Verifier>)>,
+    pub verifiers: Vec<(SignerId, Box<dyn Verifier>)>,
 }
 
 impl App {
-    pub(crate) fn routes_of(&self, number: &str) -> &[Route] {
+    pub fn routes_of(&self, number: &str) -> &[Route] {
         let rest = &self.routes[self.routes.partition_point(|route| *route.number < *number)..];
         &rest[..rest.partition_point(|route| *route.number == *number)]
     }
@@ -94,7 +94,8 @@ impl AppCache {
 
 impl Directory {
     /// Returns `None` if no instance has this app.
-    pub(crate) async fn app(
+    #[boxed]
+    pub async fn app(
         &self,
         key: &AppKey,
         lifetime: Lifetime,
@@ -116,7 +117,8 @@ impl Directory {
 
     /// Reads the apps of all instances, so that this node can verify a STOP while the database is
     /// down. A load balancer may have sent all earlier callbacks of an app to other nodes.
-    pub(crate) async fn read_all_apps(&self) -> Result<(), StoreError> {
+    #[boxed]
+    pub async fn read_all_apps(&self) -> Result<(), StoreError> {
         let (mut keys, mut result) = (FxHashSet::default(), Ok(()));
         // One damaged account must not keep the apps of the others from being read.
         for account in stored_accounts(self.store()).await? {
@@ -139,17 +141,18 @@ impl Directory {
     }
 
     /// Returns the app as this node has last read it, however long ago that was.
-    pub(crate) fn last_known_app(&self, key: &AppKey) -> Option<Arc<App>> {
+    pub fn last_known_app(&self, key: &AppKey) -> Option<Arc<App>> {
         self.inner.apps.apps.peek(key)
     }
 
     /// Returns the app if this node has read it within the last seconds.
-    pub(crate) fn fresh_app(&self, key: &AppKey) -> Option<Arc<App>> {
+    pub fn fresh_app(&self, key: &AppKey) -> Option<Arc<App>> {
         self.inner.apps.apps.fresh(key)
     }
 
     /// Returns the routes of one number, without waiting for those of the others.
-    pub(crate) async fn number_routes(
+    #[boxed]
+    pub async fn number_routes(
         &self,
         app: &AppKey,
         number: &str,
@@ -162,7 +165,8 @@ impl Directory {
         self.inner.apps.numbers.get(&key, read).await
     }
 
-    pub(crate) async fn app_instances(&self, key: &AppKey) -> Result<Arc<[Instance]>, StoreError> {
+    #[boxed]
+    pub async fn app_instances(&self, key: &AppKey) -> Result<Arc<[Instance]>, StoreError> {
         if self.app(key, Lifetime::FOREVER).await?.is_none() {
             return Ok(Arc::default());
         }

@@ -3,14 +3,15 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use zajil_actors_runtime::rows::{Kept, Personal, TypedTable};
 use zajil_model::id::AccountId;
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::message::OnAmbiguous;
 use zajil_model::pace::PaceSpec;
 use zajil_model::suppression::OptOutScope;
 use zajil_storage::{Table, WriteResult};
-use zajil_transport::DEFAULT_RATE;
-use zajil_transport::Secrets;
+use zajil_tasks::boxed;
+use zajil_transport::{DEFAULT_RATE, Secrets};
 
 use super::accounts::{ACCOUNTS, account_rows};
 use super::instances::put_instance;
@@ -19,10 +20,9 @@ use super::records::{Account, DEFAULT_RATE_LIMIT, Permission, User};
 use super::requests::{Bootstrap, NewInstance, NewKey};
 use super::users::user_rows;
 use super::{Directory, DirectoryError, Role, secret};
-use crate::rows::{Kept, Personal, TypedTable};
 
 /// Only one node can insert this row, so only one creates a first account.
-pub(crate) const FIRST_START: TypedTable<(), (), AccountId> = TypedTable::new(
+pub const FIRST_START: TypedTable<(), (), AccountId> = TypedTable::new(
     Table::Meta,
     "first start",
     Kept::Forever("one row says that a step was done"),
@@ -42,6 +42,7 @@ impl Directory {
     /// Creates the first account, user, key and instance in memory only, so that the caller can
     /// write their secrets to a file before the store contains them. Returns `None` if the store
     /// already has an account.
+    #[boxed]
     pub async fn plan_bootstrap(&self) -> Result<Option<Bootstrap>, DirectoryError> {
         if ACCOUNTS.scan(()).next(self.store(), 1).await?.is_none() {
             self.generate_bootstrap().await.map(Some)
@@ -52,6 +53,7 @@ impl Directory {
 
     /// Stores the planned rows, completely or not at all. Returns `false` if another node was
     /// faster and has already stored a first account.
+    #[boxed]
     pub async fn apply_bootstrap(&self, planned: &Bootstrap) -> Result<bool, DirectoryError> {
         let mut writes = vec![FIRST_START.row((), ()).insert(&planned.account.id)];
         writes.extend(account_rows(&planned.account));
@@ -131,8 +133,9 @@ impl Directory {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::assert_key;
+
     use super::*;
-    use crate::rows::testing::assert_key;
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -2,17 +2,18 @@
 
 use std::time::Duration;
 
+use zajil_actors_runtime::rows::{Kept, Personal, TypedRow, TypedTable};
 use zajil_model::clock_watch::is_ahead;
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::id::InstanceId;
 use zajil_model::time::Timestamp;
 use zajil_storage::{StoreError, Table};
+use zajil_tasks::boxed;
 use zajil_transport::{SessionEvent, TransportEvent};
 
 use super::Directory;
-use crate::rows::{Kept, Personal, TypedRow, TypedTable};
 
-pub(crate) const ARRIVED: TypedTable<InstanceId, (), Timestamp> = TypedTable::plain(
+pub const ARRIVED: TypedTable<InstanceId, (), Timestamp> = TypedTable::plain(
     Table::Checkpoints,
     "time of the last callback",
     Kept::Forever("each instance has one small row, which also outlasts the instance"),
@@ -20,7 +21,7 @@ pub(crate) const ARRIVED: TypedTable<InstanceId, (), Timestamp> = TypedTable::pl
 )
 .named("callback");
 
-pub(crate) const BAN_STATED: TypedTable<InstanceId, (), Timestamp> = TypedTable::plain(
+pub const BAN_STATED: TypedTable<InstanceId, (), Timestamp> = TypedTable::plain(
     Table::Checkpoints,
     "time of a ban or its end",
     Kept::Forever("each instance has one small row, which also outlasts the instance"),
@@ -28,7 +29,7 @@ pub(crate) const BAN_STATED: TypedTable<InstanceId, (), Timestamp> = TypedTable:
 )
 .named("ban");
 
-pub(crate) const RESTRICTION_STATED: TypedTable<InstanceId, (), Timestamp> = TypedTable::plain(
+pub const RESTRICTION_STATED: TypedTable<InstanceId, (), Timestamp> = TypedTable::plain(
     Table::Checkpoints,
     "time of a restriction or its end",
     Kept::Forever("each instance has one small row, which also outlasts the instance"),
@@ -36,7 +37,7 @@ pub(crate) const RESTRICTION_STATED: TypedTable<InstanceId, (), Timestamp> = Typ
 )
 .named("restriction");
 
-pub(crate) const LIMIT_STATED: TypedTable<InstanceId, (), Timestamp> = TypedTable::plain(
+pub const LIMIT_STATED: TypedTable<InstanceId, (), Timestamp> = TypedTable::plain(
     Table::Checkpoints,
     "time of a messaging limit",
     Kept::Forever("each instance has one small row, which also outlasts the instance"),
@@ -54,20 +55,23 @@ fn stated_row(instance: InstanceId, scope: HoldScope) -> Option<TypedRow<Timesta
 }
 
 impl Directory {
-    pub(crate) async fn last_callback(
+    #[boxed]
+    pub async fn last_callback(
         &self,
         instance: InstanceId,
     ) -> Result<Option<Timestamp>, super::DirectoryError> {
         Ok(ARRIVED.row(instance, ()).get(self.store()).await?)
     }
 
-    pub(crate) async fn set_last_callback(&self, instance: InstanceId) -> Result<(), StoreError> {
+    #[boxed]
+    pub async fn set_last_callback(&self, instance: InstanceId) -> Result<(), StoreError> {
         let now = self.now();
         ARRIVED.row(instance, ()).set(self.store(), &now).await
     }
 
     /// Records that the last statement about a scope no longer applies, so that its repeats are old.
-    pub(crate) async fn outdate_statements(
+    #[boxed]
+    pub async fn outdate_statements(
         &self,
         instance: InstanceId,
         scope: HoldScope,
@@ -82,7 +86,8 @@ impl Directory {
 
     /// Records when the channel stated a hold, its end or a limit. Returns `false` if a later
     /// statement is known.
-    pub(crate) async fn advance_statement(
+    #[boxed]
+    pub async fn advance_statement(
         &self,
         instance: InstanceId,
         event: &TransportEvent,
@@ -110,8 +115,9 @@ impl Directory {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

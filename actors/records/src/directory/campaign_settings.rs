@@ -2,15 +2,16 @@
 //! take 100 kB, and the row of the account is read often.
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::rows::{Kept, Personal, TypedTable};
 use zajil_model::batch::BatchRules;
 use zajil_model::id::AccountId;
 use zajil_model::results::Prices;
 use zajil_storage::{StoreError, Table};
+use zajil_tasks::boxed;
 
 use super::{Directory, DirectoryError};
-use crate::rows::{Kept, Personal, TypedTable};
 
-pub(crate) const SETTINGS: TypedTable<AccountId, (), CampaignSettings> = TypedTable::new(
+pub const SETTINGS: TypedTable<AccountId, (), CampaignSettings> = TypedTable::new(
     Table::Meta,
     "settings for batches",
     Kept::Forever("each account has one row"),
@@ -29,6 +30,7 @@ pub struct CampaignSettings {
 }
 
 impl Directory {
+    #[boxed]
     pub async fn campaign_settings(
         &self,
         account: AccountId,

@@ -3,19 +3,20 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use zajil_actors_runtime::read_cache::Lifetime;
+use zajil_actors_runtime::rows::{Kept, Personal, Terminated, TypedRow, TypedTable};
 use zajil_model::channel_template::{ChannelTemplate, MAX_NAME, MovedToMarketing, TemplateChanges};
 use zajil_model::channel_warning::Rejection;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
 use zajil_model::opt_out::keyword::OfferedKeywords;
 use zajil_storage::{RowWrite, StoreError, Table};
+use zajil_tasks::boxed;
 
 use super::Directory;
-use crate::rows::{Kept, Personal, Terminated, TypedRow, TypedTable};
-use crate::runtime::read_cache::Lifetime;
 
 /// Templates by name and language.
-pub(crate) const TEMPLATES: TypedTable<InstanceId, (Terminated, String), ChannelTemplate> =
+pub const TEMPLATES: TypedTable<InstanceId, (Terminated, String), ChannelTemplate> =
     TypedTable::new(
         Table::ChannelTemplates,
         "channel template",
@@ -23,7 +24,7 @@ pub(crate) const TEMPLATES: TypedTable<InstanceId, (Terminated, String), Channel
         Personal::No,
     );
 
-pub(crate) const MOVED: TypedTable<InstanceId, (), MovedToMarketing> = TypedTable::new(
+pub const MOVED: TypedTable<InstanceId, (), MovedToMarketing> = TypedTable::new(
     Table::Checkpoints,
     "templates that became marketing",
     Kept::Forever("each instance has one small row, which also outlasts the instance"),
@@ -32,14 +33,13 @@ pub(crate) const MOVED: TypedTable<InstanceId, (), MovedToMarketing> = TypedTabl
 .named("marketing");
 
 /// The latest rejection of each template, by name and language.
-pub(crate) const REJECTIONS: TypedTable<InstanceId, (Terminated, String), Rejection> =
-    TypedTable::new(
-        Table::Checkpoints,
-        "rejection of a template",
-        Kept::With(&TEMPLATES.declaration),
-        Personal::No,
-    )
-    .prefixed("rejections");
+pub const REJECTIONS: TypedTable<InstanceId, (Terminated, String), Rejection> = TypedTable::new(
+    Table::Checkpoints,
+    "rejection of a template",
+    Kept::With(&TEMPLATES.declaration),
+    Personal::No,
+)
+.prefixed("rejections");
 
 /// Number of rows per write. A business account has up to 6,000 templates of several kilobytes
 /// each, which is too much for one write.
@@ -66,6 +66,7 @@ fn rejection_row(instance: InstanceId, name: &str, language: &str) -> TypedRow<R
 impl Directory {
     /// Returns the stored templates of an instance, whatever their status: all, or those with this
     /// name. Reading by name does not depend on the number of templates.
+    #[boxed]
     pub async fn channel_templates(
         &self,
         instance: InstanceId,
@@ -88,7 +89,8 @@ impl Directory {
     }
 
     /// Returns the keywords that any template of an instance offers for unsubscribing.
-    pub(crate) async fn offered_keywords(
+    #[boxed]
+    pub async fn offered_keywords(
         &self,
         instance: InstanceId,
     ) -> Result<Arc<OfferedKeywords>, StoreError> {
@@ -102,7 +104,7 @@ impl Directory {
         self.inner.keywords.get(&instance, read).await
     }
 
-    pub(crate) async fn change_channel_templates(
+    pub async fn change_channel_templates(
         &self,
         instance: InstanceId,
         changes: &TemplateChanges<'_>,
@@ -128,14 +130,13 @@ impl Directory {
         Ok(())
     }
 
-    pub(crate) async fn rejections(
-        &self,
-        instance: InstanceId,
-    ) -> Result<Vec<Rejection>, StoreError> {
+    #[boxed]
+    pub async fn rejections(&self, instance: InstanceId) -> Result<Vec<Rejection>, StoreError> {
         REJECTIONS.scan(instance).all(self.store()).await
     }
 
-    pub(crate) async fn set_rejection(
+    #[boxed]
+    pub async fn set_rejection(
         &self,
         instance: InstanceId,
         rejection: &Rejection,
@@ -145,7 +146,8 @@ impl Directory {
     }
 
     /// Reads nothing if the channel of the instance has no templates.
-    pub(crate) async fn moved_to_marketing(
+    #[boxed]
+    pub async fn moved_to_marketing(
         &self,
         instance: &Instance,
     ) -> Result<MovedToMarketing, StoreError> {
@@ -157,7 +159,8 @@ impl Directory {
         Ok(stored.unwrap_or_default())
     }
 
-    pub(crate) async fn set_moved_to_marketing(
+    #[boxed]
+    pub async fn set_moved_to_marketing(
         &self,
         instance: InstanceId,
         moved: &MovedToMarketing,
@@ -168,8 +171,9 @@ impl Directory {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

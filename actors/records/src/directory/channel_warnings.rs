@@ -4,29 +4,30 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use zajil_actors_runtime::rows::{Kept, Personal, SCAN_ROWS, TypedTable};
 use zajil_model::channel_warning::{ChannelWarning, RecentWarnings, WarningKind};
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::Instance;
 use zajil_storage::{RowWrite, StoreError, Table};
+use zajil_tasks::boxed;
 
 use super::Directory;
-use crate::rows::{Kept, Personal, SCAN_ROWS, TypedTable};
 
 /// Each kind has its own row, because a violation and its ban may arrive at the same time.
-pub(crate) const WARNINGS: TypedTable<AccountId, (InstanceId, String), RecentWarnings> =
-    TypedTable::new(
-        Table::Checkpoints,
-        "warnings of a channel",
-        Kept::Forever("a row has only the latest warnings of its kind"),
-        Personal::No,
-    )
-    .prefixed("warnings");
+pub const WARNINGS: TypedTable<AccountId, (InstanceId, String), RecentWarnings> = TypedTable::new(
+    Table::Checkpoints,
+    "warnings of a channel",
+    Kept::Forever("a row has only the latest warnings of its kind"),
+    Personal::No,
+)
+.prefixed("warnings");
 
 impl Directory {
     /// Returns the warnings of an instance, newest first.
     ///
     /// # Errors
     /// The store cannot be read.
+    #[boxed]
     pub async fn channel_warnings(
         &self,
         instance: &Instance,
@@ -50,6 +51,7 @@ impl Directory {
     ///
     /// # Errors
     /// The store cannot be read.
+    #[boxed]
     pub async fn warned_instances(
         &self,
         account: AccountId,
@@ -67,7 +69,8 @@ impl Directory {
     }
 
     /// Returns the write that adds a warning, if it is news.
-    pub(crate) async fn plan_warning(
+    #[boxed]
+    pub async fn plan_warning(
         &self,
         instance: &Instance,
         warning: &ChannelWarning,
@@ -81,8 +84,9 @@ impl Directory {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, TWO, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -5,32 +5,35 @@
 //! rarely conflict.
 
 use tokio::sync::{MutexGuard, Semaphore};
+use zajil_actors_runtime::rows::{
+    Export, Kept, MAX_UPDATE_ATTEMPTS, OnErasure, Personal, TypedRow, TypedTable,
+};
 use zajil_model::id::{AccountId, ContactId, Shard};
 use zajil_model::phone::Phone;
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowWrite, StoreError, Table, WriteResult};
+use zajil_tasks::boxed;
 
 use super::{Contact, Directory, DirectoryError, NewContact, check_at_most};
 use crate::directory::already_taken;
-use crate::rows::{Export, Kept, MAX_UPDATE_ATTEMPTS, OnErasure, Personal, TypedRow, TypedTable};
 
 mod change;
-pub(crate) mod earlier;
+pub mod earlier;
 mod find;
-pub(crate) mod generations;
-pub(crate) mod groups;
+pub mod generations;
+pub mod groups;
 pub(super) mod import;
-pub(crate) mod index;
+pub mod index;
 mod list;
 pub(super) mod members;
 pub(super) mod membership;
 mod newest_first;
-pub(crate) mod partitions;
+pub mod partitions;
 
 use partitions::{SPREAD, SPREAD_FROM};
 
 /// Keeps the phone numbers of an account's contacts unique.
-pub(crate) const PHONES: TypedTable<(AccountId, u64), (), ContactId> = TypedTable::plain(
+pub const PHONES: TypedTable<(AccountId, u64), (), ContactId> = TypedTable::plain(
     Table::UniqueNames,
     "phone of a contact",
     Kept::With(&partitions::FIRST.declaration),
@@ -39,7 +42,7 @@ pub(crate) const PHONES: TypedTable<(AccountId, u64), (), ContactId> = TypedTabl
 .prefixed("contact\0");
 
 /// Numbers of contacts by [`part_of`]. A damaged number counts as 0, so that it blocks no change.
-pub(crate) const COUNTS: TypedTable<AccountId, u64, u64> = TypedTable::plain(
+pub const COUNTS: TypedTable<AccountId, u64, u64> = TypedTable::plain(
     Table::Meta,
     "number of contacts",
     Kept::Forever("each account has a fixed number of rows"),
@@ -116,6 +119,7 @@ impl Directory {
     ///
     /// # Errors
     /// `Field` if a text is too long or the phone number exists already.
+    #[boxed]
     pub async fn create_contact(
         &self,
         account: AccountId,
@@ -153,6 +157,7 @@ impl Directory {
     }
 
     /// Spreads the further contacts of an account over many partitions, if it has many.
+    #[boxed]
     pub async fn spread_contacts(&self, account: AccountId) -> Result<(), StoreError> {
         let (store, mark) = (self.store(), SPREAD.row(account, ()));
         let count = self.contact_count(account).await?;
@@ -168,6 +173,7 @@ impl Directory {
 
     /// # Errors
     /// `NotFound` if the account has no such contact.
+    #[boxed]
     pub async fn delete_contact(
         &self,
         account: AccountId,
@@ -247,8 +253,9 @@ impl NewContact {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, TWO, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -5,11 +5,11 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use zajil_actors_runtime::rows::{SCAN_ROWS, ScannedRow};
 use zajil_model::id::Shard;
 
 use super::instances::INSTANCES;
 use super::{Directory, DirectoryError};
-use crate::rows::{SCAN_ROWS, ScannedRow};
 
 #[derive(Debug, Default)]
 pub(super) struct InstanceCount {

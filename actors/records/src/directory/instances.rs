@@ -6,21 +6,23 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use tokio::sync::MutexGuard;
+use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
+use zajil_actors_runtime::rows::{
+    Change, Kept, Personal, SCAN_ROWS, TypedRow, TypedTable, UpdateError,
+};
+use zajil_actors_runtime::shard_locks::ShardLocks;
 use zajil_model::id::{AccountId, InstanceId, Shard};
 use zajil_model::instance::{DesiredSession, Instance, PhoneLink, SealedSecrets, TransportKind};
 use zajil_model::problem;
 use zajil_model::time::Clock;
 use zajil_storage::{RowKey, RowStore, RowWrite, StoreError, Table, WriteResult};
-use zajil_tasks::Tasks;
+use zajil_tasks::{Tasks, boxed};
 use zajil_transport::{Secrets, SecretsError};
 
 use super::instance_count::InstanceCount;
 use super::requests::NewInstance;
 use super::{Directory, DirectoryError, check_length};
 use crate::directory::already_taken;
-use crate::rows::{Change, Kept, Personal, SCAN_ROWS, TypedRow, TypedTable, UpdateError};
-use crate::runtime::read_cache::{Lifetime, ReadCache};
-use crate::runtime::shard_locks::ShardLocks;
 
 /// Maximum number of cached instances, of about 500 bytes each.
 const CACHE_CAPACITY: usize = 200_000;
@@ -34,27 +36,27 @@ const RECENT: Lifetime = Lifetime {
 /// Maximum length of a name, in characters.
 const MAX_NAME: usize = 100;
 
-pub(crate) const INSTANCES: TypedTable<AccountId, InstanceId, Instance> = TypedTable::new(
+pub const INSTANCES: TypedTable<AccountId, InstanceId, Instance> = TypedTable::new(
     Table::Instances,
     "instance",
     Kept::Until("the account deletes the instance"),
     Personal::No,
 );
 /// Without secrets and pairing. Events in Meta's format still need the ids of the number.
-pub(crate) const DELETED: TypedTable<AccountId, InstanceId, Instance> = TypedTable::new(
+pub const DELETED: TypedTable<AccountId, InstanceId, Instance> = TypedTable::new(
     Table::Instances,
     "deleted instance",
     Kept::Forever("later events still name the deleted instance"),
     Personal::No,
 )
 .prefixed("deleted\0");
-pub(crate) const ACCOUNTS: TypedTable<InstanceId, (), AccountId> = TypedTable::plain(
+pub const ACCOUNTS: TypedTable<InstanceId, (), AccountId> = TypedTable::plain(
     Table::InstanceOwners,
     "instance account",
     Kept::With(&INSTANCES.declaration),
     Personal::No,
 );
-pub(crate) const NAMES: TypedTable<(AccountId, String), (), InstanceId> = TypedTable::plain(
+pub const NAMES: TypedTable<(AccountId, String), (), InstanceId> = TypedTable::plain(
     Table::UniqueNames,
     "instance name",
     Kept::With(&INSTANCES.declaration),
@@ -149,6 +151,7 @@ pub fn check_instance_name(name: &str) -> Result<(), DirectoryError> {
 }
 
 /// Reads the instances of an account from a store on which no node runs.
+#[boxed]
 pub async fn stored_instances(
     store: &dyn RowStore,
     account: AccountId,
@@ -157,7 +160,8 @@ pub async fn stored_instances(
 }
 
 impl Directory {
-    pub(crate) async fn instance_ids(
+    #[boxed]
+    pub async fn instance_ids(
         &self,
         account: AccountId,
     ) -> Result<Vec<InstanceId>, DirectoryError> {
@@ -169,7 +173,8 @@ impl Directory {
     }
 
     /// Makes the change feed read the instances that a carry-over after a restore has added.
-    pub(crate) async fn add_feed_shards(&self, account: AccountId) -> Result<(), StoreError> {
+    #[boxed]
+    pub async fn add_feed_shards(&self, account: AccountId) -> Result<(), StoreError> {
         if let Some(feeds) = &self.inner.feeds {
             for shard in instance_shards(self.store(), account).await? {
                 feeds.add_shard(account, shard).await?;
@@ -183,6 +188,7 @@ impl Directory {
     /// # Errors
     /// `Field` if the name is invalid or taken, the number is taken, or the secrets cannot be
     /// encrypted.
+    #[boxed]
     pub async fn create_instance(
         &self,
         account: AccountId,
@@ -212,6 +218,7 @@ impl Directory {
     }
 
     /// Returns an instance by its id (only digits) or its name.
+    #[boxed]
     pub async fn instance(
         &self,
         account: AccountId,
@@ -247,6 +254,7 @@ impl Directory {
     }
 
     /// Returns an instance by its id, if it belongs to the account.
+    #[boxed]
     pub async fn instance_of(
         &self,
         account: AccountId,
@@ -262,7 +270,8 @@ impl Directory {
     }
 
     /// For callers that depend on no setting: another node may have changed them minutes ago.
-    pub(crate) async fn recent_instance(
+    #[boxed]
+    pub async fn recent_instance(
         &self,
         account: AccountId,
         id: InstanceId,
@@ -273,6 +282,7 @@ impl Directory {
     }
 
     /// Returns an instance of any account by its id.
+    #[boxed]
     pub async fn instance_by_id(
         &self,
         id: InstanceId,
@@ -285,6 +295,7 @@ impl Directory {
     }
 
     /// Returns the instances of an account with ids above `after`, in order of their ids.
+    #[boxed]
     pub async fn instances(
         &self,
         account: AccountId,
@@ -299,7 +310,8 @@ impl Directory {
     }
 
     /// Whether an account has an instance that is not simulated.
-    pub(crate) async fn has_real_instance(&self, account: AccountId) -> Result<bool, StoreError> {
+    #[boxed]
+    pub async fn has_real_instance(&self, account: AccountId) -> Result<bool, StoreError> {
         let mut scan = INSTANCES.scan(account);
         while let Some(page) = scan.next(self.store(), SCAN_ROWS).await? {
             let mut instances = page.into_iter().filter_map(|row| row.value().ok());
@@ -311,7 +323,8 @@ impl Directory {
     }
 
     /// Reads those of some instances that exist, in the order of `ids`: 100 with one request.
-    pub(crate) async fn instances_at(
+    #[boxed]
+    pub async fn instances_at(
         &self,
         account: AccountId,
         ids: &[InstanceId],
@@ -404,6 +417,7 @@ impl Directory {
     ///
     /// # Errors
     /// `NotFound` if the account has no such instance.
+    #[boxed]
     pub async fn delete_instance(
         &self,
         account: AccountId,
@@ -428,7 +442,8 @@ impl Directory {
         Ok(Arc::new(instance))
     }
 
-    pub(crate) async fn deleted_instance(
+    #[boxed]
+    pub async fn deleted_instance(
         &self,
         account: AccountId,
         id: InstanceId,
@@ -439,14 +454,15 @@ impl Directory {
 
     /// Locks an instance. Hold the lock from the read of its settings until they are applied.
     /// Otherwise, an older change could be applied after a newer one.
-    pub(crate) async fn lock_instance(&self, id: InstanceId) -> MutexGuard<'_, ()> {
+    pub async fn lock_instance(&self, id: InstanceId) -> MutexGuard<'_, ()> {
         self.inner.instances.update_locks.lock(id.shard()).await
     }
 
     /// Reads the current settings after another node has changed an instance, because the settings
     /// in the notification may be outdated. If the instance was deleted, returns the settings from
     /// the notification, with the session set to `Disconnected`.
-    pub(crate) async fn reload_instance(
+    #[boxed]
+    pub async fn reload_instance(
         &self,
         changed: &Instance,
     ) -> Result<Arc<Instance>, DirectoryError> {
@@ -483,8 +499,9 @@ impl Directory {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, TWO, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -3,27 +3,28 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use zajil_actors_runtime::rows::{Change, Kept, Personal, TypedTable};
 use zajil_model::id::{AccountId, KeyId, UserId};
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowWrite, StoreError, Table, WriteResult};
+use zajil_tasks::boxed;
 
 use super::records::{ApiKey, FormerHash, MAX_RATE_LIMIT};
 use super::requests::{KeySecret, NewKey};
 use super::{Directory, DirectoryError, check_length, secret};
-use crate::rows::{Change, Kept, Personal, TypedTable};
 
 mod authenticate;
 
 pub(super) use authenticate::KeyCache;
 
-pub(crate) const KEYS: TypedTable<AccountId, KeyId, ApiKey> = TypedTable::new(
+pub const KEYS: TypedTable<AccountId, KeyId, ApiKey> = TypedTable::new(
     Table::Keys,
     "key",
     Kept::Forever("a revoked key stays in the list of its account"),
     Personal::No,
 );
-pub(crate) const HASHES: TypedTable<[u8; 32], (), (AccountId, KeyId)> = TypedTable::plain(
+pub const HASHES: TypedTable<[u8; 32], (), (AccountId, KeyId)> = TypedTable::plain(
     Table::KeyHashes,
     "key hash",
     Kept::Until("a change of the key ends this secret"),
@@ -104,6 +105,7 @@ impl Directory {
     ///
     /// # Errors
     /// `Field` if a field is invalid.
+    #[boxed]
     pub async fn create_key(
         &self,
         account: AccountId,
@@ -128,6 +130,7 @@ impl Directory {
     }
 
     /// Returns the keys of an account, oldest first, including revoked ones.
+    #[boxed]
     pub async fn keys(&self, account: AccountId) -> Result<Vec<ApiKey>, DirectoryError> {
         Ok(KEYS.scan(account).all(self.store()).await?)
     }
@@ -137,6 +140,7 @@ impl Directory {
     ///
     /// # Errors
     /// `NotFound` if the account has no such key.
+    #[boxed]
     pub async fn revoke_key(
         &self,
         account: AccountId,
@@ -159,6 +163,7 @@ impl Directory {
     /// # Errors
     /// `NotFound` if the account has no such key or it is revoked, `Field` for an overlap of more
     /// than 90 days.
+    #[boxed]
     pub async fn rotate_key(
         &self,
         account: AccountId,
@@ -221,8 +226,9 @@ impl Directory {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, TWO, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -12,14 +12,15 @@ use argon2::password_hash::phc::PasswordHash;
 use argon2::password_hash::{PasswordHasher, PasswordVerifier};
 use parking_lot::Mutex;
 use tokio::sync::{OnceCell, Semaphore};
+use zajil_actors_runtime::cache::Cache;
+use zajil_actors_runtime::rows::Change;
 use zajil_model::access::login::{ClientFailures, EmailFailures, client_of};
 use zajil_model::access::password::MAX_PASSWORD;
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
 use super::users::{MAX_EMAIL, USERS, normal_email};
 use super::{Directory, DirectoryError, Login, LoginError, User, secret};
-use crate::rows::Change;
-use crate::runtime::cache::Cache;
 
 /// Maximum number of passwords that are hashed at once. Each takes 30 ms of a core and 19 MiB.
 const MAX_CONCURRENT_HASHES: usize = 2;
@@ -65,6 +66,7 @@ impl LoginLimiter {
 
 impl Directory {
     /// Signs a user in, and remembers their client.
+    #[boxed]
     pub async fn login(
         &self,
         email: &str,
@@ -92,6 +94,7 @@ impl Directory {
     }
 
     /// Like [`Self::login`], without a new session.
+    #[boxed]
     pub async fn check_password(
         &self,
         email: &str,

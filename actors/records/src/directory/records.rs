@@ -65,7 +65,7 @@ impl Account {
     }
 
     /// Whether the account has `all` from an earlier version, which may or may not be a choice.
-    pub(crate) fn has_earlier_ambiguous_default(&self) -> bool {
+    pub fn has_earlier_ambiguous_default(&self) -> bool {
         self.ambiguous_words_stop == OptOutScope::All && !self.has_chosen_ambiguous_scope
     }
 }

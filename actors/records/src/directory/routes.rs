@@ -4,16 +4,17 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use zajil_actors_runtime::rows::{Kept, Personal, Terminated, TypedRow, TypedTable};
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::{Instance, TransportKind};
 use zajil_storage::{RowWrite, StoreError, Table};
+use zajil_tasks::boxed;
 
 use super::apps::AppKey;
 use super::{Directory, DirectoryError};
-use crate::rows::{Kept, Personal, Terminated, TypedRow, TypedTable};
 
 /// Routes by transport and app, sorted by number and instance.
-pub(crate) const ROUTES: TypedTable<(Terminated, String), (Terminated, InstanceId), Route> =
+pub const ROUTES: TypedTable<(Terminated, String), (Terminated, InstanceId), Route> =
     TypedTable::new(
         Table::WebhookRoutes,
         "webhook route",
@@ -25,13 +26,12 @@ pub(crate) const ROUTES: TypedTable<(Terminated, String), (Terminated, InstanceI
 ///
 /// The name of the transport takes the place of a prefix. So no transport may be named like the
 /// prefix of another table in `UniqueNames`, such as `account` or `email`.
-pub(crate) const NUMBERS: TypedTable<(Terminated, AccountId, String), (), InstanceId> =
-    TypedTable::plain(
-        Table::UniqueNames,
-        "number of an instance",
-        Kept::With(&super::instances::INSTANCES.declaration),
-        Personal::No,
-    );
+pub const NUMBERS: TypedTable<(Terminated, AccountId, String), (), InstanceId> = TypedTable::plain(
+    Table::UniqueNames,
+    "number of an instance",
+    Kept::With(&super::instances::INSTANCES.declaration),
+    Personal::No,
+);
 
 /// A longer text is not looked up as the id of a number. Meta's have up to 17 digits.
 const MAX_NUMBER_ID: usize = 32;
@@ -73,6 +73,7 @@ pub fn signer_id(secret: &str) -> SignerId {
 
 impl Directory {
     /// Like [`Self::instance`], and also finds an instance by the id of its number in a channel.
+    #[boxed]
     pub async fn instance_or_number(
         &self,
         account: AccountId,
@@ -196,8 +197,9 @@ impl Directory {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, TWO, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

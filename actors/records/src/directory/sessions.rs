@@ -4,16 +4,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::rows::{Kept, Personal, TypedTable};
 use zajil_model::id::{AccountId, UserId};
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowWrite, Table};
+use zajil_tasks::boxed;
 
 use super::requests::{Login, SessionUser};
 use super::{Directory, DirectoryError, secret};
-use crate::rows::{Kept, Personal, TypedTable};
 
 /// Sessions by the hash of their token.
-pub(crate) const SESSIONS: TypedTable<[u8; 32], (), SessionRow> = TypedTable::new(
+pub const SESSIONS: TypedTable<[u8; 32], (), SessionRow> = TypedTable::new(
     Table::Sessions,
     "session",
     Kept::Until("the user signs out, or a later sign-in finds the session ended"),
@@ -21,7 +22,7 @@ pub(crate) const SESSIONS: TypedTable<[u8; 32], (), SessionRow> = TypedTable::ne
 );
 
 /// Hashes of the sessions of a user, sorted by the end of the session.
-pub(crate) const LISTED: TypedTable<UserId, (Timestamp, [u8; 32]), [u8; 32]> = TypedTable::plain(
+pub const LISTED: TypedTable<UserId, (Timestamp, [u8; 32]), [u8; 32]> = TypedTable::plain(
     Table::Sessions,
     "session of a user",
     Kept::With(&SESSIONS.declaration),
@@ -36,7 +37,7 @@ const SESSION_LENGTH: Duration = Duration::from_secs(12 * 3_600);
 const SESSIONS_PER_USER: usize = 100;
 
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct SessionRow {
+pub struct SessionRow {
     account: AccountId,
     user: UserId,
     expires_at: Timestamp,
@@ -46,6 +47,7 @@ pub(crate) struct SessionRow {
 
 impl Directory {
     /// Ends a session, if it exists.
+    #[boxed]
     pub async fn logout(&self, token: &str) -> Result<(), DirectoryError> {
         let hash = secret::hash(token);
         let row = SESSIONS.row(hash, ());
@@ -58,6 +60,7 @@ impl Directory {
     }
 
     /// Returns the user of a session token, or `None` if the session is unknown or has ended.
+    #[boxed]
     pub async fn session(&self, token: &str) -> Result<Option<SessionUser>, DirectoryError> {
         let row = SESSIONS.row(secret::hash(token), ());
         let session = row.get(self.store()).await?;
@@ -72,6 +75,7 @@ impl Directory {
         }))
     }
 
+    #[boxed]
     pub async fn begin_session(&self, user: super::User) -> Result<Login, DirectoryError> {
         let token = secret::new_token()?;
         let expires_at = self.now() + SESSION_LENGTH;
@@ -117,8 +121,9 @@ impl Directory {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, TWO, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

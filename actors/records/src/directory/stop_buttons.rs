@@ -1,32 +1,33 @@
 //! Declared stop buttons. They belong to the account and are stored apart from the templates, because
 //! people tap messages whose template has long been edited or deleted.
 
+use zajil_actors_runtime::rows::{Kept, Personal, SCAN_ROWS, Terminated, TypedRow, TypedTable};
 use zajil_model::id::AccountId;
 use zajil_model::opt_out::button::{ButtonRules, DeclaredButton, label_key};
 use zajil_model::problem;
 use zajil_storage::{StoreError, Table};
+use zajil_tasks::boxed;
 
 use super::{Directory, DirectoryError};
-use crate::rows::{Kept, Personal, SCAN_ROWS, Terminated, TypedRow, TypedTable};
 
 /// Two for each of the 6,000 templates that Meta allows. A list of templates reads all: about 1 MB.
 const MAX_BUTTONS: usize = 12_000;
 
 /// By [`label_key`] and the name of the template.
-pub(crate) const BUTTONS: TypedTable<AccountId, (Terminated, String), DeclaredButton> =
-    TypedTable::new(
-        Table::People,
-        "stop button",
-        Kept::Until("the account removes the button"),
-        Personal::No,
-    )
-    .prefixed("stop buttons");
+pub const BUTTONS: TypedTable<AccountId, (Terminated, String), DeclaredButton> = TypedTable::new(
+    Table::People,
+    "stop button",
+    Kept::Until("the account removes the button"),
+    Personal::No,
+)
+.prefixed("stop buttons");
 
 impl Directory {
     /// Makes later taps on a button opt out, on all nodes. The template need not be stored.
     ///
     /// # Errors
     /// `Field` if the account has too many.
+    #[boxed]
     pub async fn declare_stop_button(
         &self,
         account: AccountId,
@@ -47,6 +48,7 @@ impl Directory {
     }
 
     /// Returns whether the button was declared.
+    #[boxed]
     pub async fn remove_stop_button(
         &self,
         account: AccountId,
@@ -61,6 +63,7 @@ impl Directory {
         Ok(is_declared)
     }
 
+    #[boxed]
     pub async fn button_rules(&self, account: AccountId) -> Result<ButtonRules, StoreError> {
         Ok(ButtonRules {
             words: self.opt_out_rules(account).await?.0,
@@ -69,7 +72,8 @@ impl Directory {
     }
 
     /// Returns the declarations of a label in all templates.
-    pub(crate) async fn stop_buttons_with(
+    #[boxed]
+    pub async fn stop_buttons_with(
         &self,
         account: AccountId,
         label: &str,
@@ -86,8 +90,9 @@ fn row_of(account: AccountId, template: &str, label: &str) -> TypedRow<DeclaredB
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
+use zajil_actors_runtime::rows::SCAN_ROWS;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::Instance;
 use zajil_storage::{StoreError, WriteResult};
+use zajil_tasks::boxed;
 
 use super::Directory;
 use super::instances::INSTANCES;
-use crate::rows::SCAN_ROWS;
 
 /// Instances in one write: about 100 KiB with their old values. A database makes the conditional
 /// writes of an account one after the other, whatever their size.
@@ -16,7 +17,8 @@ const WRITE_ROWS: usize = 50;
 
 impl Directory {
     /// Returns each instance as stored, or only its id if it has to be changed on its own.
-    pub(crate) async fn set_held(
+    #[boxed]
+    pub async fn set_held(
         &self,
         account: AccountId,
         held: bool,

@@ -5,15 +5,16 @@
 
 use std::sync::Arc;
 
+use zajil_actors_runtime::rows::{Kept, Personal, SCAN_ROWS, TypedTable};
 use zajil_model::id::{AccountId, TemplateId};
 use zajil_model::message::limits::MAX_CONTENT;
 use zajil_model::problem;
 use zajil_storage::{Table, WriteResult};
+use zajil_tasks::boxed;
 
 use super::records::{Page, PageRequest, StoredTemplate};
 use super::{Directory, DirectoryError, check_length};
 use crate::directory::already_taken;
-use crate::rows::{Kept, Personal, SCAN_ROWS, TypedTable};
 
 /// Maximum number of cached templates. With texts of usual length, they take a few megabytes.
 pub(super) const CACHE_CAPACITY: usize = 5_000;
@@ -24,13 +25,13 @@ const MAX_TEMPLATES: u64 = 10_000;
 /// Maximum length of a name, in characters.
 const MAX_NAME: usize = 255;
 
-pub(crate) const TEMPLATES: TypedTable<AccountId, TemplateId, StoredTemplate> = TypedTable::new(
+pub const TEMPLATES: TypedTable<AccountId, TemplateId, StoredTemplate> = TypedTable::new(
     Table::Templates,
     "template",
     Kept::Forever("a template cannot be changed or deleted"),
     Personal::No,
 );
-pub(crate) const NAMES: TypedTable<(AccountId, String), (), TemplateId> = TypedTable::plain(
+pub const NAMES: TypedTable<(AccountId, String), (), TemplateId> = TypedTable::plain(
     Table::UniqueNames,
     "template name",
     Kept::With(&TEMPLATES.declaration),
@@ -43,6 +44,7 @@ impl Directory {
     ///
     /// # Errors
     /// `Field` if the name or content is invalid, or the name is taken.
+    #[boxed]
     pub async fn create_template(
         &self,
         account: AccountId,
@@ -74,6 +76,7 @@ impl Directory {
         }
     }
 
+    #[boxed]
     pub async fn template(
         &self,
         account: AccountId,
@@ -85,6 +88,7 @@ impl Directory {
 
     /// Returns a page of the templates of an account, newest first, and how many there are in
     /// total.
+    #[boxed]
     pub async fn templates(
         &self,
         account: AccountId,
@@ -106,8 +110,9 @@ impl Directory {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, TWO, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

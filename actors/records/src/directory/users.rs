@@ -1,23 +1,24 @@
 //! Users of an account: creation, changes and removal.
 
+use zajil_actors_runtime::rows::{Change, Kept, Personal, TypedTable};
 use zajil_model::access::password::{MAX_PASSWORD, MIN_PASSWORD};
 use zajil_model::id::{AccountId, UserId};
 use zajil_model::problem;
 use zajil_storage::{RowWrite, Table, WriteResult};
+use zajil_tasks::boxed;
 
 use super::accounts::MAX_NAME;
 use super::records::User;
 use super::{Directory, DirectoryError, Role, check_length};
 use crate::directory::already_taken;
-use crate::rows::{Change, Kept, Personal, TypedTable};
 
-pub(crate) const USERS: TypedTable<AccountId, UserId, User> = TypedTable::new(
+pub const USERS: TypedTable<AccountId, UserId, User> = TypedTable::new(
     Table::Users,
     "user",
     Kept::Until("the user is removed"),
     Personal::OnlyOfUsers,
 );
-pub(crate) const EMAILS: TypedTable<String, (), (AccountId, UserId)> = TypedTable::plain(
+pub const EMAILS: TypedTable<String, (), (AccountId, UserId)> = TypedTable::plain(
     Table::UniqueNames,
     "email",
     Kept::With(&USERS.declaration),
@@ -80,6 +81,7 @@ impl Directory {
     /// # Errors
     /// `Field` if a value is invalid or the email is taken, `NotFound` if the account does not
     /// exist.
+    #[boxed]
     pub async fn create_user(
         &self,
         account: AccountId,
@@ -116,6 +118,7 @@ impl Directory {
         }
     }
 
+    #[boxed]
     pub async fn user(
         &self,
         account: AccountId,
@@ -125,6 +128,7 @@ impl Directory {
     }
 
     /// Returns the users of an account, oldest first.
+    #[boxed]
     pub async fn users(&self, account: AccountId) -> Result<Vec<User>, DirectoryError> {
         Ok(USERS.scan(account).all(self.store()).await?)
     }
@@ -162,6 +166,7 @@ impl Directory {
     }
 
     /// Removes a user with their sessions, and frees their email address.
+    #[boxed]
     pub async fn remove_user(
         &self,
         account: AccountId,
@@ -180,6 +185,7 @@ impl Directory {
         Ok(user)
     }
 
+    #[boxed]
     pub async fn user_of_email(&self, email: &str) -> Result<Option<User>, DirectoryError> {
         let row = EMAILS.row(normal_email(email), ());
         match row.get(self.store()).await? {

@@ -2,9 +2,9 @@
 
 use std::fmt::Write as _;
 
-use zajil_model::webhook::FeedPosition;
 use serde::{Deserialize, Serialize};
 use zajil_model::time::Timestamp;
+use zajil_model::webhook::FeedPosition;
 use zajil_storage::Cursor;
 
 use crate::feed::events::EventCursor;

@@ -5,29 +5,30 @@
 
 use std::time::Duration;
 
+use zajil_actors_runtime::context::NodeContext;
+use zajil_actors_runtime::rows::{
+    Age, Export, Kept, OnErasure, Personal, SCAN_ROWS, Sweeper, TypedTable,
+};
 use zajil_model::id::AccountId;
 use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{Cursor, FEED_RETENTION, StoreError, Table};
 
 use super::FeedRequest;
 use super::events::{AccountEvent, EventCursor, EventPage};
-use crate::rows::{Age, Export, Kept, OnErasure, Personal, SCAN_ROWS, Sweeper, TypedTable};
-use crate::runtime::context::NodeContext;
 
 /// How far into the future rows are read, because the clock of their writer may have been ahead.
 const AHEAD: Duration = Duration::from_secs(86_400);
 
 /// Events by the time and serial of their [`EventCursor`].
-pub(crate) const EVENTS: TypedTable<(AccountId, Day), (Timestamp, u64), AccountEvent> =
-    TypedTable::new(
-        Table::Events,
-        "event",
-        Kept::For(Age::Fixed(FEED_RETENTION), Sweeper::Days),
-        Personal::Yes(
-            Export::HasTheOriginal,
-            OnErasure::Stays("stored events are not rewritten"),
-        ),
-    );
+pub const EVENTS: TypedTable<(AccountId, Day), (Timestamp, u64), AccountEvent> = TypedTable::new(
+    Table::Events,
+    "event",
+    Kept::For(Age::Fixed(FEED_RETENTION), Sweeper::Days),
+    Personal::Yes(
+        Export::HasTheOriginal,
+        OnErasure::Stays("stored events are not rewritten"),
+    ),
+);
 
 /// Adds rows to a page. Behind the last row, moves the page to the start of the logs.
 pub(super) async fn read(
@@ -61,8 +62,9 @@ pub(super) async fn read(
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, THREE, TWO, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -7,6 +7,9 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::context::NodeContext;
+use zajil_actors_runtime::shard_router::owner_request;
+use zajil_actors_runtime::{EngineError, rows};
 use zajil_model::address::Address;
 use zajil_model::batch::BatchState;
 use zajil_model::batch::auto_pause::PauseCause;
@@ -20,12 +23,9 @@ use zajil_model::suppression::OptOutScope;
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{DisabledReason, EventKind, Gap};
 use zajil_storage::{Blob, Cursor, Entry, LoggedEvent, StatusCounts, StoreError};
+use zajil_tasks::boxed;
 
 use super::FeedType;
-use crate::rows;
-use crate::runtime::EngineError;
-use crate::runtime::context::NodeContext;
-use crate::runtime::shard_router::owner_request;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -192,7 +192,8 @@ impl EventPage {
 ///
 /// # Errors
 /// The entries or the events may not be stored.
-pub(crate) async fn append_with(
+#[boxed]
+pub async fn append_with(
     node: &NodeContext,
     shard: Shard,
     epoch: Epoch,
@@ -212,7 +213,8 @@ pub(crate) async fn append_with(
 
 /// Appends an event to the shard of its account.
 #[cfg(feature = "test-util")]
-pub(crate) async fn write(
+#[boxed]
+pub async fn write(
     node: &NodeContext,
     account: AccountId,
     event: &AccountEvent,

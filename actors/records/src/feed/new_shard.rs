@@ -6,6 +6,8 @@
 //! its node says.
 
 use async_trait::async_trait;
+use zajil_actors_runtime::retry::retry_at_most;
+use zajil_actors_runtime::shard_router::{OwnerRequest, owner_request};
 use zajil_model::id::{AccountId, Shard};
 use zajil_storage::{Cursor, FeedQuery, FeedStream, StoreError};
 
@@ -14,8 +16,6 @@ use super::events::home_shard;
 use super::owned_shards::OwnedShards;
 use super::owners::{MAX_ATTEMPTS, RETRY_DELAY};
 use crate::directory::InstanceFeeds;
-use crate::runtime::retry::retry_at_most;
-use crate::runtime::shard_router::{OwnerRequest, owner_request};
 
 #[async_trait]
 impl InstanceFeeds for Feed {

@@ -1,10 +1,9 @@
 //! Checks that a node has owned its shards during a whole read of the feed.
 
+use zajil_actors_runtime::context::NodeContext;
 use zajil_cluster::ShardLocation;
 use zajil_model::id::{Epoch, Shard};
 use zajil_storage::StoreError;
-
-use crate::runtime::context::NodeContext;
 
 /// Shards that this node owned when a read began, with their epochs. What it read of a shard counts
 /// only if it still owns the shard afterwards, under a valid lease.

@@ -11,6 +11,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
+use zajil_actors_runtime::retry::retry;
+use zajil_actors_runtime::shard_router::{CALL_TIMEOUT, OwnerRequest, READ_TIMEOUT, owner_request};
 use zajil_cluster::ShardLocation;
 use zajil_model::id::Shard;
 use zajil_model::lease::NodeId;
@@ -21,8 +23,6 @@ use super::Feed;
 use super::events::home_shard;
 use super::owned_shards::OwnedShards;
 use super::quiet::Freshness;
-use crate::runtime::retry::retry;
-use crate::runtime::shard_router::{CALL_TIMEOUT, OwnerRequest, READ_TIMEOUT, owner_request};
 
 /// Maximum number of attempts to read all shards. All attempts together take as long as a planned
 /// handover.

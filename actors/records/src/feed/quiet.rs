@@ -9,6 +9,9 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::sleep;
+use zajil_actors_runtime::cache::{Cache, CacheVersion};
+use zajil_actors_runtime::retry::retry;
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_cluster::ShardLocation;
 use zajil_model::id::Shard;
 use zajil_model::lease::NodeId;
@@ -17,9 +20,6 @@ use zajil_storage::{ChangePage, Cursor, FeedItem, FeedKey, FeedQuery, StoreError
 
 use super::Feed;
 use super::owners::{RETRY_DELAY, ask_node};
-use crate::runtime::cache::{Cache, CacheVersion};
-use crate::runtime::retry::retry;
-use crate::runtime::shard_router::owner_request;
 
 /// Time after which a reader asks the owners again, and they forget it. It limits the delay if an
 /// owner cannot reach the node of the reader.

@@ -4,6 +4,7 @@ use zajil_model::id::AccountId;
 use zajil_storage::{
     ChangePage, Cursor, FeedItem, FeedQuery, FeedStream, StatusChange, StoreError,
 };
+use zajil_tasks::boxed;
 
 use super::events::{self, AccountEvent, EventCursor, EventPage};
 use super::quiet::Freshness;
@@ -32,6 +33,7 @@ impl Feed {
     ///
     /// # Errors
     /// `NotOpen` if a shard of the account has no owner for longer than a takeover.
+    #[boxed]
     pub async fn end(&self, account: AccountId) -> Result<FeedCursor, StoreError> {
         let [statuses, events] = FeedStream::ALL.map(|stream| self.stream_end(stream.of(account)));
         let (statuses, events) = tokio::try_join!(statuses, events)?;
@@ -42,6 +44,7 @@ impl Feed {
     }
 
     /// Returns a page of only the statuses.
+    #[boxed]
     pub async fn statuses(
         &self,
         account: AccountId,

@@ -9,6 +9,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use zajil_actors_runtime::cache::Cache;
+use zajil_actors_runtime::context::NodeContext;
+use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
+use zajil_actors_runtime::rows::{Kept, Personal, SCAN_ROWS, TypedTable};
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::id::{AccountId, Epoch, Shard};
 use zajil_model::lease::NodeId;
 use zajil_storage::transfer::FEED_SHARDS;
@@ -20,11 +25,6 @@ use super::events::home_shard;
 use super::owned_shards::OwnedShards;
 use super::owners::{RETRY_DELAY, ask_node};
 use crate::directory::instance_shards;
-use crate::rows::{Kept, Personal, SCAN_ROWS, TypedTable};
-use crate::runtime::cache::Cache;
-use crate::runtime::context::NodeContext;
-use crate::runtime::read_cache::{Lifetime, ReadCache};
-use crate::runtime::shard_router::owner_request;
 
 /// Maximum number of cached lists. Most have a few shards, and none has more than 2 KiB.
 const CACHE_CAPACITY: usize = 20_000;
@@ -33,7 +33,7 @@ const CACHE_CAPACITY: usize = 20_000;
 const SEARCH_ROUNDS: usize = 3;
 
 /// Shards that were added for a new instance.
-pub(crate) const ADDED: TypedTable<AccountId, Shard, Vec<Shard>> = TypedTable::new(
+pub const ADDED: TypedTable<AccountId, Shard, Vec<Shard>> = TypedTable::new(
     Table::Meta,
     "shard of a feed",
     Kept::Forever("an account has at most one row for each shard"),
@@ -43,7 +43,7 @@ pub(crate) const ADDED: TypedTable<AccountId, Shard, Vec<Shard>> = TypedTable::n
 
 /// Shards that a search has found. Without this row, the list lacks those that the account used
 /// under version 0.2, or before an import.
-pub(crate) const FOUND: TypedTable<AccountId, (), Vec<Shard>> = TypedTable::new(
+pub const FOUND: TypedTable<AccountId, (), Vec<Shard>> = TypedTable::new(
     Table::Meta,
     "shards of a feed",
     Kept::Forever("each account has one small row"),
@@ -197,8 +197,9 @@ owner_request!(
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

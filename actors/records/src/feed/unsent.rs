@@ -13,19 +13,20 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::duties::{self, Driver, Duties, Duty, DutyError, Job, Next};
+use zajil_actors_runtime::group_queues::{GroupQueues, Grouped, Groups, Queue};
+use zajil_actors_runtime::retry::retry;
+use zajil_actors_runtime::rows::{Kept, Personal, TypedTable};
 use zajil_model::backoff::Backoff;
 use zajil_model::id::{AccountId, Epoch, Shard};
 use zajil_model::lease::NodeId;
 use zajil_model::time::Timestamp;
 use zajil_storage::{LoggedEvent, RowWrite, StoreError, Table, WriteResult};
+use zajil_tasks::boxed;
 
 use super::Feed;
 use super::events::{AccountEvent, AppendEvents, encode_all};
-use crate::rows::{Kept, Personal, TypedTable};
-use crate::runtime::EngineError;
-use crate::runtime::duties::{self, Driver, Duties, Duty, DutyError, Job, Next};
-use crate::runtime::group_queues::{GroupQueues, Grouped, Groups, Queue};
-use crate::runtime::retry::retry;
 
 /// Maximum number of events of an account that wait in memory. That is the progress of a hundred
 /// batches while the account's shard has no owner for a minute and a half.
@@ -121,7 +122,8 @@ impl Duty for Feed {
 impl Feed {
     /// Writes rows together with the event that reports them. If a condition fails, writes neither.
     /// `shard` is the one whose owner makes the change.
-    pub(crate) async fn write_with(
+    #[boxed]
+    pub async fn write_with(
         &self,
         (shard, account): (Shard, AccountId),
         event: &AccountEvent,
@@ -144,7 +146,7 @@ impl Feed {
     }
 
     /// Appends an event in the background. It is lost if the node ends first, or if too many wait.
-    pub(crate) fn write_soon(&self, account: AccountId, event: &AccountEvent) {
+    pub fn write_soon(&self, account: AccountId, event: &AccountEvent) {
         self.enqueue(account, self.encode(event), None);
     }
 
@@ -245,8 +247,9 @@ impl Feed {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{THREE, TWO, assert_key};
+
     use super::*;
-    use crate::rows::testing::{THREE, TWO, assert_key};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -6,13 +6,13 @@ use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use tokio::sync::MutexGuard;
 use tokio::time::timeout;
+use zajil_actors_runtime::shard_router::{CALL_TIMEOUT, OwnerError, OwnerRequest};
 use zajil_cluster::ShardLocation;
 use zajil_model::id::{Epoch, Shard};
 use zajil_storage::idempotency::KeyHash;
 use zajil_storage::{Row, StoreError, Table};
 
 use super::{Idempotency, IdempotencyError};
-use crate::runtime::shard_router::{CALL_TIMEOUT, OwnerError, OwnerRequest};
 
 /// Number of locks that all keys share: enough that requests in flight rarely collide.
 const LOCKS: usize = 4_096;

@@ -1,10 +1,10 @@
 //! Reads the stored responses of an idempotency key.
 
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_storage::StoreError;
 use zajil_storage::idempotency::KeyHash;
 
 use super::{Idempotency, IdempotencyError};
-use crate::runtime::shard_router::owner_request;
 
 owner_request!(
     /// Reads the responses under a key, newest first. An empty response means that the key was

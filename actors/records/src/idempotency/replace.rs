@@ -4,11 +4,11 @@
 //! epoch has its own row, so that a late write of a former owner never hides a newer response. A
 //! single node has no epochs, and writes by compare-and-set.
 
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_storage::idempotency::{KeyHash, day_entry, owner_row_key, shared_row_key};
 use zajil_storage::{Condition, Row, RowWrite, StoreError, WriteResult};
 
 use super::Idempotency;
-use crate::runtime::shard_router::owner_request;
 
 owner_request!(
     /// Stores a response under a key if `before` is still the newest response.

@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
+use zajil_actors_runtime::ids::ReservedIds;
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::id::{Epoch, MessageId, Shard};
 use zajil_model::id_reservation::ReservationState;
 use zajil_model::time::Mono;
 use zajil_storage::{Append, Entry, StoreError};
 
 use super::{DUPLICATE_WAIT, Idempotency, IdempotencyError};
-use crate::runtime::ids::ReservedIds;
-use crate::runtime::shard_router::owner_request;
 
 /// Time limit for pending appends to be written. It equals the time for which a duplicate request
 /// waits for the first one.

@@ -4,22 +4,22 @@
 //! Each key is listed under the day on which it was used. A sweep reads the lists of old days, and
 //! deletes the responses of their keys.
 
+use zajil_actors_runtime::rows::{
+    Age, Export, FromBytes, Kept, OnErasure, Personal, Scan, ScannedRow, Sweep, Sweeper, Swept,
+    TypedTable, decode,
+};
 use zajil_model::time::{Day, Timestamp};
 use zajil_storage::idempotency::{KeyHash, RESPONSE_TTL};
 use zajil_storage::{Condition, DatedPartition, RowWrite, StoreError, Table};
 
 use super::{Idempotency, StoredResponse};
-use crate::rows::{
-    Age, Export, FromBytes, Kept, OnErasure, Personal, Scan, ScannedRow, Sweep, Sweeper, Swept,
-    TypedTable, decode,
-};
 
 /// Number of list entries that are read and deleted together.
 const SWEEP_ROWS: usize = 200;
 
 /// The keys that were used on a day, in several partitions. The store builds the keys of all three
 /// tables, in [`zajil_storage::idempotency`], because its import and its expiry depend on them.
-pub(crate) const LISTS: TypedTable<(Day, [u8; 1]), Vec<u8>, ()> = TypedTable::plain(
+pub const LISTS: TypedTable<(Day, [u8; 1]), Vec<u8>, ()> = TypedTable::plain(
     Table::IdempotencyDays,
     "listed idempotency key",
     Kept::For(Age::Fixed(RESPONSE_TTL), Sweeper::EachDay(sweep_list)),
@@ -27,7 +27,7 @@ pub(crate) const LISTS: TypedTable<(Day, [u8; 1]), Vec<u8>, ()> = TypedTable::pl
 );
 
 /// The lists of version 0.1.
-pub(crate) const EARLIER_LISTS: TypedTable<Day, Vec<u8>, ()> = TypedTable::plain(
+pub const EARLIER_LISTS: TypedTable<Day, Vec<u8>, ()> = TypedTable::plain(
     Table::Idempotency,
     "listed idempotency key",
     Kept::For(
@@ -39,7 +39,7 @@ pub(crate) const EARLIER_LISTS: TypedTable<Day, Vec<u8>, ()> = TypedTable::plain
 .prefixed("day");
 
 /// By the hash of their key. In a cluster, the database itself deletes them after the same time.
-pub(crate) const RESPONSES: TypedTable<KeyHash, Vec<u8>, Vec<u8>> = TypedTable::plain(
+pub const RESPONSES: TypedTable<KeyHash, Vec<u8>, Vec<u8>> = TypedTable::plain(
     Table::Idempotency,
     "idempotency key",
     Kept::With(&LISTS.declaration),

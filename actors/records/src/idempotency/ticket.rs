@@ -1,12 +1,13 @@
 //! Permission to execute a request with an idempotency key.
 
+use zajil_actors_runtime::ids::ReservedIds;
+use zajil_actors_runtime::rows::encode;
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
 use super::replace::ReplaceStoredResponse;
 use super::reservation::CheckReservation;
 use super::{Idempotency, IdempotencyError, KeyLock, StoredResponse};
-use crate::rows::encode;
-use crate::runtime::ids::ReservedIds;
 
 /// Unlocks the key when dropped. If no response was stored until then, because the request failed
 /// or its client disconnected, the next request with the key is executed.
@@ -28,6 +29,7 @@ impl Ticket {
     /// # Errors
     /// `Lost` if another node was faster. After any error, the messages must not be
     /// appended then.
+    #[boxed]
     pub async fn store_pending(
         &mut self,
         reserved: &ReservedIds,

@@ -1,13 +1,12 @@
 //! Links in format 2: one row for each address, which also has its opt-ins.
 
 use serde::Deserialize;
+use zajil_actors_runtime::rows;
 use zajil_model::address::Address;
 use zajil_model::identity::AddressLink;
 use zajil_model::suppression::{OptOutRequest, OptOutScope, REPLY, Wish};
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
-
-use crate::rows;
 
 /// What format 2 stores about an address besides its opt-out.
 #[derive(Debug, Deserialize)]

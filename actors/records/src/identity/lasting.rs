@@ -2,22 +2,23 @@
 
 use std::collections::BTreeSet;
 
+use zajil_actors_runtime::rows::{Export, Kept, OnErasure, PersonKey, Personal, TypedTable};
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::identity::AddressLink;
 use zajil_model::phone::Phone;
 use zajil_model::time::Timestamp;
 use zajil_storage::{Row, RowKey, RowStore, RowWrite, StoreError, Table};
+use zajil_tasks::boxed;
 
 use super::{Links, earlier, moves};
-use crate::rows::{Export, Kept, OnErasure, PersonKey, Personal, TypedTable};
 
 /// Leading digits that make a range of numbers: about a country and its carrier.
 const RANGE_DIGITS: u32 = 5;
 
 /// By the address that they lead from, then the one that they lead to and the time of a move. The
 /// row with an empty sort key is that of format 2.
-pub(crate) const LINKS: TypedTable<(AccountId, Address), (PersonKey, Timestamp), AddressLink> =
+pub const LINKS: TypedTable<(AccountId, Address), (PersonKey, Timestamp), AddressLink> =
     TypedTable::new(
         Table::People,
         "link between addresses",
@@ -25,7 +26,7 @@ pub(crate) const LINKS: TypedTable<(AccountId, Address), (PersonKey, Timestamp),
         Personal::Yes(Export::Includes, OnErasure::Deleted),
     );
 
-pub(crate) const JOINED_RANGES: TypedTable<AccountId, u64, ()> = TypedTable::plain(
+pub const JOINED_RANGES: TypedTable<AccountId, u64, ()> = TypedTable::plain(
     Table::People,
     "range with linked numbers",
     Kept::Forever("there are few ranges, and each has millions of numbers"),
@@ -36,10 +37,11 @@ pub(crate) const JOINED_RANGES: TypedTable<AccountId, u64, ()> = TypedTable::pla
 /// The ranges in which a number is linked to another number. That happens where a country has
 /// changed its numbers, so most rows of a list need no lookup.
 #[derive(Debug, Default)]
-pub(crate) struct JoinedRanges(BTreeSet<u64>);
+pub struct JoinedRanges(BTreeSet<u64>);
 
 impl JoinedRanges {
-    pub(crate) async fn read(store: &dyn RowStore, account: AccountId) -> Result<Self, StoreError> {
+    #[boxed]
+    pub async fn read(store: &dyn RowStore, account: AccountId) -> Result<Self, StoreError> {
         let rows = JOINED_RANGES.scan(account).entries(store).await?;
         Ok(Self(rows.into_iter().map(|(range, ())| range).collect()))
     }
@@ -49,7 +51,7 @@ impl JoinedRanges {
     }
 }
 
-pub(crate) fn rows_of(account: AccountId, links: &[AddressLink]) -> Vec<RowWrite> {
+pub fn rows_of(account: AccountId, links: &[AddressLink]) -> Vec<RowWrite> {
     let mut rows = Vec::new();
     for link in links {
         let sort = (PersonKey::of(&link.to), link.moved_at.unwrap_or_default());
@@ -106,8 +108,9 @@ fn range_of(phone: Phone) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, THREE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, THREE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

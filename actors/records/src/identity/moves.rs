@@ -4,15 +4,16 @@
 //! of the numbers that people have left, and only rows with such digits are looked up.
 
 use rustc_hash::FxHashSet;
+use zajil_actors_runtime::rows::{Kept, Personal, TypedTable};
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::identity::AddressLink;
 use zajil_model::phone::Phone;
 use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{RowWrite, StoreError, Table};
+use zajil_tasks::boxed;
 
 use super::Identity;
-use crate::rows::{Kept, Personal, TypedTable};
 
 /// Six digits name nobody: in one country alone, a hundred numbers or more end with them.
 const ENDINGS: u64 = 1_000_000;
@@ -22,7 +23,7 @@ const ENDINGS: u64 = 1_000_000;
 const MAX_MOVES: usize = 20_000;
 
 /// The endings of the numbers that people have left, by the day of the move.
-pub(crate) const LEFT_NUMBERS: TypedTable<AccountId, (Day, u64), u64> = TypedTable::new(
+pub const LEFT_NUMBERS: TypedTable<AccountId, (Day, u64), u64> = TypedTable::new(
     Table::People,
     "ending of a number that was left",
     Kept::Forever("a list can have the old number for years, and few people move"),
@@ -32,10 +33,10 @@ pub(crate) const LEFT_NUMBERS: TypedTable<AccountId, (Day, u64), u64> = TypedTab
 
 /// The numbers that people of an account may have left.
 #[derive(Debug)]
-pub(crate) struct LeftNumbers(FxHashSet<u64>);
+pub struct LeftNumbers(FxHashSet<u64>);
 
 impl LeftNumbers {
-    pub(crate) fn may_have(&self, address: &Address) -> bool {
+    pub fn may_have(&self, address: &Address) -> bool {
         let has = |phone| self.0.contains(&ending(phone));
         address.phone().is_some_and(has)
     }
@@ -44,6 +45,7 @@ impl LeftNumbers {
 impl Identity {
     /// Returns the address that a person has today, and when they moved there, if the channel has
     /// announced that they left `address`.
+    #[boxed]
     pub async fn moved_to(
         &self,
         account: AccountId,
@@ -71,7 +73,8 @@ impl Identity {
         }
     }
 
-    pub(crate) async fn left_numbers(&self, account: AccountId) -> Result<LeftNumbers, StoreError> {
+    #[boxed]
+    pub async fn left_numbers(&self, account: AccountId) -> Result<LeftNumbers, StoreError> {
         let latest = LEFT_NUMBERS.scan(account).reversed();
         let endings = latest.page_at(&*self.store, 0, MAX_MOVES).await?;
         Ok(LeftNumbers(endings.into_iter().collect()))
@@ -90,8 +93,9 @@ const fn ending(phone: Phone) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, TWO, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -4,6 +4,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use zajil_actors_runtime::rows::{
+    Age, ExpiringTable, Export, FromBytes as _, OnErasure, PersonKey, Personal, RowGroup,
+};
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::identity::AddressLink;
@@ -11,9 +14,6 @@ use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{Row, RowKey, RowStore, RowWrite, StoreError, Table};
 
 use super::MAX_LINKS;
-use crate::rows::{
-    Age, ExpiringTable, Export, FromBytes as _, OnErasure, PersonKey, Personal, RowGroup,
-};
 
 /// Time for which a link is kept at least, unless the retention is shorter. Meta may hide the number
 /// of a person from 30 days after the last message.
@@ -23,7 +23,7 @@ const KEPT: Duration = Duration::from_secs(90 * 86_400);
 const PERIOD_DAYS: i32 = 45;
 
 /// By the address that they lead from, then the one that they lead to.
-pub(crate) const LINKS: ExpiringTable<((AccountId, PersonKey), String), ()> = ExpiringTable::new(
+pub const LINKS: ExpiringTable<((AccountId, PersonKey), String), ()> = ExpiringTable::new(
     Table::People,
     "named",
     PERIOD_DAYS,
@@ -31,7 +31,7 @@ pub(crate) const LINKS: ExpiringTable<((AccountId, PersonKey), String), ()> = Ex
     Personal::Yes(Export::Includes, OnErasure::Deleted),
 );
 
-pub(crate) fn add(group: &mut RowGroup, account: AccountId, link: &AddressLink, today: Day) {
+pub fn add(group: &mut RowGroup, account: AccountId, link: &AddressLink, today: Day) {
     let (hash, first) = key(account, &link.from);
     group.put(&LINKS, today, hash, (first, link.to.to_string()), &());
 }
@@ -97,8 +97,9 @@ fn key(account: AccountId, from: &Address) -> (u64, (AccountId, PersonKey)) {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -4,17 +4,16 @@
 use std::hash::BuildHasher as _;
 
 use rustc_hash::FxBuildHasher;
+use zajil_actors_runtime::cache::Cache;
 use zajil_model::address::Address;
 use zajil_model::wa_id::WaId;
-
-use crate::runtime::cache::Cache;
 
 /// Those of at least half a minute at 1,000 messages a second, in 2 MiB. Later statuses write their
 /// links again.
 const MAX_ADDRESSES: usize = 200_000;
 
 #[derive(Debug)]
-pub(crate) struct RecentLinks(Cache<u64, ()>);
+pub struct RecentLinks(Cache<u64, ()>);
 
 impl Default for RecentLinks {
     fn default() -> Self {
@@ -23,20 +22,20 @@ impl Default for RecentLinks {
 }
 
 impl RecentLinks {
-    pub(crate) fn has(&self, message: WaId, address: &Address) -> bool {
+    pub fn has(&self, message: WaId, address: &Address) -> bool {
         self.0.get(&key(message, address)).is_some()
     }
 
     /// Notes that the recipient of a message is erased, under an address that its statuses may lack.
-    pub(crate) fn erase(&self, message: WaId) {
+    pub fn erase(&self, message: WaId) {
         self.0.insert_written(FxBuildHasher.hash_one(message), ());
     }
 
-    pub(crate) fn is_erased(&self, message: WaId) -> bool {
+    pub fn is_erased(&self, message: WaId) -> bool {
         self.0.get(&FxBuildHasher.hash_one(message)).is_some()
     }
 
-    pub(crate) fn add(&self, message: WaId, address: &Address) {
+    pub fn add(&self, message: WaId, address: &Address) {
         self.0.insert_written(key(message, address), ());
     }
 }

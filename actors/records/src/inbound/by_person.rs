@@ -3,17 +3,20 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use zajil_actors_runtime::rows::{
+    Age, ExpiringTable, Export, OnErasure, PersonKey, Personal, RowGroup,
+};
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, InstanceId, MessageId};
 use zajil_model::time::Day;
 use zajil_storage::{RowStore, RowWrite, StoreError, Table};
+use zajil_tasks::boxed;
 
 use super::tables::{self, day_of};
 use super::{InboundRecord, find_all};
-use crate::rows::{Age, ExpiringTable, Export, OnErasure, PersonKey, Personal, RowGroup};
 
 /// Messages by the main address of their sender, in weeks like sent messages.
-pub(crate) const BY_PERSON: ExpiringTable<((AccountId, PersonKey), MessageId), InstanceId> =
+pub const BY_PERSON: ExpiringTable<((AccountId, PersonKey), MessageId), InstanceId> =
     ExpiringTable::new(
         Table::Inbound,
         "people",
@@ -44,6 +47,7 @@ pub(super) fn delete(account: AccountId, record: &InboundRecord) -> Option<RowWr
 
 /// Returns what a person wrote to some instances or to all, from any of their addresses: at most
 /// `limit` messages with ids below `before`, newest first.
+#[boxed]
 pub async fn of_person(
     store: &dyn RowStore,
     (account, instances): (AccountId, Option<&BTreeSet<InstanceId>>),
@@ -83,8 +87,9 @@ pub async fn of_person(
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, THREE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, THREE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

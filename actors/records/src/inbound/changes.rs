@@ -4,20 +4,21 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::rows::{
+    Age, ExpiringTable, Export, OnErasure, PersonKey, Personal, RowGroup, TypedRow, decode, encode,
+};
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::lifecycle::Status;
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, StoreError, Table};
+use zajil_tasks::boxed;
 
 use super::tables::day_of;
-use crate::rows::{
-    Age, ExpiringTable, Export, OnErasure, PersonKey, Personal, RowGroup, TypedRow, decode, encode,
-};
 
 /// The stored changes, partitioned by the day of their message and a hash. A number that sends 1,000
 /// messages a second all day adds 40 MB to each partition.
-pub(crate) const CHANGES: ExpiringTable<ChangeKey, Vec<u8>> = ExpiringTable::new(
+pub const CHANGES: ExpiringTable<ChangeKey, Vec<u8>> = ExpiringTable::new(
     Table::Inbound,
     "changes",
     1,
@@ -26,14 +27,13 @@ pub(crate) const CHANGES: ExpiringTable<ChangeKey, Vec<u8>> = ExpiringTable::new
 );
 
 /// The changes that name an address.
-pub(crate) const BY_PERSON: ExpiringTable<((AccountId, PersonKey), ChangeKey), ()> =
-    ExpiringTable::new(
-        Table::Inbound,
-        "named",
-        7,
-        Age::Retention,
-        Personal::Yes(Export::Includes, OnErasure::Deleted),
-    );
+pub const BY_PERSON: ExpiringTable<((AccountId, PersonKey), ChangeKey), ()> = ExpiringTable::new(
+    Table::Inbound,
+    "named",
+    7,
+    Age::Retention,
+    Personal::Yes(Export::Includes, OnErasure::Deleted),
+);
 
 /// The id under which a change is stored, and the number of its status. See [`key`].
 pub type ChangeKey = (MessageId, u16);
@@ -52,11 +52,11 @@ pub struct StoredChange {
 
 /// A status is stored under the id of its message and that status. An inbound message or an echo
 /// has its own id, and any other change gets one.
-pub(crate) fn key(id: MessageId, status: Option<Status>) -> ChangeKey {
+pub fn key(id: MessageId, status: Option<Status>) -> ChangeKey {
     (id, status.map_or(u16::MAX, |status| status as u16))
 }
 
-pub(crate) fn put(group: &mut RowGroup, account: AccountId, key: ChangeKey, change: &StoredChange) {
+pub fn put(group: &mut RowGroup, account: AccountId, key: ChangeKey, change: &StoredChange) {
     let day = day_of(key.0);
     group.put(&CHANGES, day, key.0.get(), key, &encode(change));
     for person in change.people.iter().map(PersonKey::of) {
@@ -66,6 +66,7 @@ pub(crate) fn put(group: &mut RowGroup, account: AccountId, key: ChangeKey, chan
 }
 
 /// A damaged change counts as missing.
+#[boxed]
 pub async fn find(
     store: &dyn RowStore,
     key: ChangeKey,
@@ -75,6 +76,7 @@ pub async fn find(
 }
 
 /// Returns the changes that name any of these addresses.
+#[boxed]
 pub async fn of_person(
     store: &dyn RowStore,
     account: AccountId,
@@ -93,7 +95,8 @@ pub async fn of_person(
 }
 
 /// Deletes a change, and its entries in the index under these addresses.
-pub(crate) async fn delete(
+#[boxed]
+pub async fn delete(
     store: &dyn RowStore,
     account: AccountId,
     key: ChangeKey,
@@ -120,10 +123,10 @@ fn row(key: ChangeKey) -> TypedRow<Vec<u8>> {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, THREE, assert_key, id};
     use zajil_model::time::Day;
 
     use super::*;
-    use crate::rows::testing::{ONE, THREE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -2,42 +2,44 @@
 //! deletes them.
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::rows::{
+    Export, Kept, OnErasure, Personal, RowGroup, SCAN_ROWS, TypedRow, TypedTable,
+};
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, InstanceId, MessageId};
 use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{DiskPressure, RowStore, RowWrite, StoreError, Table};
+use zajil_tasks::boxed;
 
 use super::tables::{DAYS, day_of};
 use super::{InboundQuery, InboundRecord, by_person};
 use crate::directory::Account;
-use crate::rows::{Export, Kept, OnErasure, Personal, RowGroup, SCAN_ROWS, TypedRow, TypedTable};
 
 /// Number of days after today that are searched for messages. Their ids are ahead if a clock was.
 const DAYS_AHEAD: i32 = 31;
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct Conversation {
+pub struct Conversation {
     /// By the channel's clock.
     last_inbound_at: Timestamp,
 }
 
-pub(crate) const MESSAGES: TypedTable<(AccountId, Day), MessageId, InboundRecord> = TypedTable::new(
+pub const MESSAGES: TypedTable<(AccountId, Day), MessageId, InboundRecord> = TypedTable::new(
     Table::Inbound,
     "inbound message",
     Kept::With(&DAYS.declaration),
     Personal::Yes(Export::Includes, OnErasure::Deleted),
 );
 
-pub(crate) const CONVERSATIONS: TypedTable<(InstanceId, Address), (), Conversation> =
-    TypedTable::new(
-        Table::Conversations,
-        "conversation",
-        Kept::With(&DAYS.declaration),
-        Personal::Yes(Export::HasTheOriginal, OnErasure::Deleted),
-    );
+pub const CONVERSATIONS: TypedTable<(InstanceId, Address), (), Conversation> = TypedTable::new(
+    Table::Conversations,
+    "conversation",
+    Kept::With(&DAYS.declaration),
+    Personal::Yes(Export::HasTheOriginal, OnErasure::Deleted),
+);
 
 /// Accounts for which [`index_earlier`] has finished.
-pub(crate) const INDEXED: TypedTable<AccountId, (), ()> = TypedTable::plain(
+pub const INDEXED: TypedTable<AccountId, (), ()> = TypedTable::plain(
     Table::Inbound,
     "mark of indexed messages",
     Kept::Forever("one row says that a step was done"),
@@ -100,16 +102,15 @@ pub(super) async fn list(
 }
 
 /// Whether the list of days and the index by person cover the earlier messages of an account.
-pub(crate) async fn is_indexed(
-    store: &dyn RowStore,
-    account: AccountId,
-) -> Result<bool, StoreError> {
+#[boxed]
+pub async fn is_indexed(store: &dyn RowStore, account: AccountId) -> Result<bool, StoreError> {
     Ok(INDEXED.row(account, ()).get(store).await?.is_some())
 }
 
 /// Adds the earlier messages of an account to the list of days and the index by person. It can be
 /// repeated.
-pub(crate) async fn index_earlier(
+#[boxed]
+pub async fn index_earlier(
     store: &dyn RowStore,
     account: &Account,
     today: Day,
@@ -156,8 +157,9 @@ pub(super) async fn delete_day(
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

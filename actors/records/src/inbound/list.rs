@@ -3,13 +3,13 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use zajil_actors_runtime::rows::{SCAN_ROWS, read_all};
 use zajil_model::id::{AccountId, InstanceId, MessageId};
 use zajil_model::time::Day;
 use zajil_storage::{RowStore, StoreError};
 
 use super::tables::{self, ALL_INSTANCES, BY_INSTANCE, MESSAGES, NewestSlots, day_of};
 use super::{InboundRecord, earlier, find_all};
-use crate::rows::{SCAN_ROWS, read_all};
 
 #[derive(Clone, Copy, Debug)]
 pub struct InboundQuery<'a> {

@@ -1,18 +1,20 @@
 //! Reads the latest messages of an account, without knowing its instances.
 
+use zajil_actors_runtime::rows::read_all;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, StoreError};
+use zajil_tasks::boxed;
 
 use super::InboundRecord;
 use super::tables::{self, ALL_INSTANCES, MESSAGES, SLOTS, slot_at, slot_of};
-use crate::rows::read_all;
 
 /// Slots that are read at the same time. Most have one message, but each may have all.
 const CONCURRENT_SLOTS: usize = 8;
 
 /// Returns at most `limit` messages from the minute of `from` on, newest first.
-pub(crate) async fn since(
+#[boxed]
+pub async fn since(
     store: &dyn RowStore,
     account: AccountId,
     from: Timestamp,

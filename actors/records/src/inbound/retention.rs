@@ -1,12 +1,12 @@
 //! Deletes inbound messages and their lists after their retention.
 
+use zajil_actors_runtime::rows::{Sweep, Swept};
 use zajil_model::id::AccountId;
 use zajil_model::time::Day;
 use zajil_storage::{RowStore, StoreError};
 
 use super::earlier;
 use super::tables::{self, ALL_INSTANCES, BY_INSTANCE, COUNTS, DAYS, DISMISSED, MESSAGES, SLOTS};
-use crate::rows::{Sweep, Swept};
 
 /// Deletes all that is filed under the old [days](DAYS) of an account.
 pub(super) fn delete_old_days(sweep: Sweep<'_>, account: AccountId) -> Swept<'_> {

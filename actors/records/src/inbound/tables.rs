@@ -3,14 +3,14 @@
 //! A message is filed under the time of its id, which may be ahead of the clock. So readers follow
 //! these tables instead of the calendar: days, then the slots of a day, then the messages.
 
+use zajil_actors_runtime::rows::{
+    Age, Export, Kept, OnErasure, Personal, SCAN_ROWS, Scan, Sweeper, TypedRow, TypedTable,
+};
 use zajil_model::id::{AccountId, InstanceId, MessageId};
 use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{RowStore, StoreError, Table};
 
 use super::InboundRecord;
-use crate::rows::{
-    Age, Export, Kept, OnErasure, Personal, SCAN_ROWS, Scan, Sweeper, TypedRow, TypedTable,
-};
 
 /// Length of a slot, the time whose messages share a partition: 60,000 rows at 1,000 a second.
 const SLOT_SECONDS: i64 = 60;
@@ -21,17 +21,16 @@ pub(super) type Slot = u64;
 /// In [`SLOTS`], stands for all instances of the account. No instance has this id.
 pub(super) const ALL_INSTANCES: u64 = 0;
 
-pub(crate) const MESSAGES: TypedTable<(AccountId, Slot), MessageId, InboundRecord> =
-    TypedTable::new(
-        Table::Inbound,
-        "inbound message",
-        Kept::With(&DAYS.declaration),
-        Personal::Yes(Export::Includes, OnErasure::Deleted),
-    )
-    .prefixed("messages");
+pub const MESSAGES: TypedTable<(AccountId, Slot), MessageId, InboundRecord> = TypedTable::new(
+    Table::Inbound,
+    "inbound message",
+    Kept::With(&DAYS.declaration),
+    Personal::Yes(Export::Includes, OnErasure::Deleted),
+)
+.prefixed("messages");
 
 /// Ids of the messages of one instance.
-pub(crate) const BY_INSTANCE: TypedTable<(InstanceId, Slot), MessageId, ()> = TypedTable::plain(
+pub const BY_INSTANCE: TypedTable<(InstanceId, Slot), MessageId, ()> = TypedTable::plain(
     Table::Inbound,
     "inbound id",
     Kept::With(&DAYS.declaration),
@@ -40,7 +39,7 @@ pub(crate) const BY_INSTANCE: TypedTable<(InstanceId, Slot), MessageId, ()> = Ty
 .prefixed("instance");
 
 /// Slots with messages, by the number of an instance or [`ALL_INSTANCES`].
-pub(crate) const SLOTS: TypedTable<(AccountId, Day, u64), Slot, ()> = TypedTable::plain(
+pub const SLOTS: TypedTable<(AccountId, Day, u64), Slot, ()> = TypedTable::plain(
     Table::Inbound,
     "slot of inbound messages",
     Kept::With(&DAYS.declaration),
@@ -49,7 +48,7 @@ pub(crate) const SLOTS: TypedTable<(AccountId, Day, u64), Slot, ()> = TypedTable
 .prefixed("slots");
 
 /// Number of messages of each instance.
-pub(crate) const COUNTS: TypedTable<(AccountId, Day), InstanceId, u64> = TypedTable::plain(
+pub const COUNTS: TypedTable<(AccountId, Day), InstanceId, u64> = TypedTable::plain(
     Table::Inbound,
     "count of inbound messages",
     Kept::With(&DAYS.declaration),
@@ -58,7 +57,7 @@ pub(crate) const COUNTS: TypedTable<(AccountId, Day), InstanceId, u64> = TypedTa
 .prefixed("counts");
 
 /// Days with messages.
-pub(crate) const DAYS: TypedTable<AccountId, Day, ()> = TypedTable::plain(
+pub const DAYS: TypedTable<AccountId, Day, ()> = TypedTable::plain(
     Table::Inbound,
     "day of inbound messages",
     Kept::For(
@@ -70,7 +69,7 @@ pub(crate) const DAYS: TypedTable<AccountId, Day, ()> = TypedTable::plain(
 .prefixed("days");
 
 /// Messages that need no answer.
-pub(crate) const DISMISSED: TypedTable<(AccountId, Day), MessageId, ()> = TypedTable::plain(
+pub const DISMISSED: TypedTable<(AccountId, Day), MessageId, ()> = TypedTable::plain(
     Table::Inbound,
     "dismissed reply",
     Kept::With(&DAYS.declaration),
@@ -78,7 +77,7 @@ pub(crate) const DISMISSED: TypedTable<(AccountId, Day), MessageId, ()> = TypedT
 )
 .prefixed("dismissed");
 
-pub(crate) fn dismissal_row(account: AccountId, id: MessageId) -> TypedRow<()> {
+pub fn dismissal_row(account: AccountId, id: MessageId) -> TypedRow<()> {
     DISMISSED.row((account, day_of(id)), id)
 }
 
@@ -156,8 +155,9 @@ impl NewestSlots {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, THREE, TWO, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -1,15 +1,16 @@
 //! Index of votes by their poll.
 
+use zajil_actors_runtime::rows::{Age, ExpiringTable, Export, OnErasure, Personal, RowGroup};
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::inbound::InboundMessage;
 use zajil_storage::{RowStore, RowWrite, StoreError, Table};
+use zajil_tasks::boxed;
 
 use super::tables::day_of;
 use super::{InboundRecord, find_all};
-use crate::rows::{Age, ExpiringTable, Export, OnErasure, Personal, RowGroup};
 
 /// By poll and voter, in the week of the poll. Each voter has one row, however often they vote.
-pub(crate) const VOTES: ExpiringTable<(MessageId, u64), MessageId> = ExpiringTable::new(
+pub const VOTES: ExpiringTable<(MessageId, u64), MessageId> = ExpiringTable::new(
     Table::Inbound,
     "votes",
     7,
@@ -44,6 +45,7 @@ pub(super) fn delete(record: &InboundRecord) -> Option<RowWrite> {
 }
 
 /// Returns the votes that count in a poll, newest first.
+#[boxed]
 pub async fn votes(
     store: &dyn RowStore,
     account: AccountId,

@@ -7,16 +7,17 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use zajil_actors_runtime::rows::{
+    Age, ExpiringTable, Export, FromBytes as _, OnErasure, PersonKey, Personal, RowGroup, read_all,
+};
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{RowStore, RowWrite, StoreError, Table};
+use zajil_tasks::boxed;
 
 use super::{InboundRecord, earlier, of_person};
 use crate::identity::Identity;
-use crate::rows::{
-    Age, ExpiringTable, Export, FromBytes as _, OnErasure, PersonKey, Personal, RowGroup, read_all,
-};
 
 /// Lifetime of the rows: twice the longest window of a channel.
 const KEPT: Duration = Duration::from_secs(2 * 86_400);
@@ -25,14 +26,13 @@ const KEPT: Duration = Duration::from_secs(2 * 86_400);
 const CLOCK_TOLERANCE: Duration = Duration::from_secs(600);
 
 /// Times of messages by the channel's clock.
-pub(crate) const WINDOWS: ExpiringTable<((InstanceId, PersonKey), Timestamp), ()> =
-    ExpiringTable::new(
-        Table::Conversations,
-        "windows",
-        1,
-        Age::Fixed(KEPT),
-        Personal::Yes(Export::HasTheOriginal, OnErasure::Deleted),
-    );
+pub const WINDOWS: ExpiringTable<((InstanceId, PersonKey), Timestamp), ()> = ExpiringTable::new(
+    Table::Conversations,
+    "windows",
+    1,
+    Age::Fixed(KEPT),
+    Personal::Yes(Export::HasTheOriginal, OnErasure::Deleted),
+);
 
 /// Number of a person's messages in which [`were_open`] searches. If the deciding message is not
 /// among them, the window counts as closed, which is the safe side for a limit.
@@ -40,13 +40,13 @@ const SEARCHED_MESSAGES: usize = 64;
 
 /// Asks whether a person had an open window at an earlier moment.
 #[derive(Debug)]
-pub(crate) struct WindowQuestion {
-    pub(crate) instance: InstanceId,
-    pub(crate) addresses: Vec<Address>,
+pub struct WindowQuestion {
+    pub instance: InstanceId,
+    pub addresses: Vec<Address>,
     /// The person must have written after this time.
-    pub(crate) written_after: Timestamp,
+    pub written_after: Timestamp,
     /// Their message must have arrived by this time.
-    pub(crate) asked_at: Timestamp,
+    pub asked_at: Timestamp,
 }
 
 pub(super) fn add(group: &mut RowGroup, record: &InboundRecord) {
@@ -75,6 +75,7 @@ pub(super) fn deletions(record: &InboundRecord) -> impl Iterator<Item = RowWrite
 
 /// Returns when a person last wrote to an instance, if that was within `window` before `now`. Finds
 /// them under every notation of these addresses.
+#[boxed]
 pub async fn last_written(
     store: &dyn RowStore,
     instance: InstanceId,
@@ -90,7 +91,8 @@ pub async fn last_written(
 
 /// Answers many questions. Few people have written, so a database needs a request for dozens of
 /// them.
-pub(crate) async fn were_open(
+#[boxed]
+pub async fn were_open(
     store: &dyn RowStore,
     identity: &Identity,
     account: AccountId,
@@ -177,11 +179,11 @@ async fn last_from(
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, THREE, assert_key, id};
     use zajil_model::inbound::{InboundMessage, Sender};
-    use zajil_storage::MemoryStore;
+    use zajil_storage_engines::MemoryStore;
 
     use super::*;
-    use crate::rows::testing::{ONE, THREE, assert_key, id};
 
     const NOW: Timestamp = Timestamp::from_seconds(1_800_000_000);
     const HOUR: Duration = Duration::from_secs(3_600);

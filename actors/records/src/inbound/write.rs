@@ -1,15 +1,17 @@
 //! Rows that store a group of new messages of one instance.
 
+use zajil_actors_runtime::cache::Cache;
+use zajil_actors_runtime::rows::RowGroup;
 use zajil_model::id::{AccountId, Epoch, InstanceId};
 use zajil_model::instance::Instance;
 use zajil_model::time::Day;
 use zajil_storage::{RowStore, RowWrite, StoreError};
+use zajil_tasks::boxed;
 
-use super::tables::{ALL_INSTANCES, BY_INSTANCE, COUNTS, DAYS, SLOTS};
-use super::tables::{Slot, day_of, message_row, slot_of};
+use super::tables::{
+    ALL_INSTANCES, BY_INSTANCE, COUNTS, DAYS, SLOTS, Slot, day_of, message_row, slot_of,
+};
 use super::{InboundRecord, by_person, votes, window};
-use crate::rows::RowGroup;
-use crate::runtime::cache::Cache;
 
 /// Twice the numbers of the largest sender, in less than a megabyte.
 const MAX_KNOWN: usize = 10_000;
@@ -17,7 +19,7 @@ const MAX_KNOWN: usize = 10_000;
 /// What this node has stored, so that a single reply reads no count, and its rows fit into one
 /// request to a database.
 #[derive(Debug)]
-pub(crate) struct KnownInbound {
+pub struct KnownInbound {
     /// Only the owner of an instance changes its count, so it holds for the whole epoch.
     counts: Cache<(InstanceId, Epoch, Day), u64>,
     /// The last slot that is listed for each account.
@@ -34,17 +36,18 @@ impl Default for KnownInbound {
 }
 
 #[derive(Debug)]
-pub(crate) struct NewMessages<'a> {
-    pub(crate) instance: &'a Instance,
-    pub(crate) epoch: Epoch,
+pub struct NewMessages<'a> {
+    pub instance: &'a Instance,
+    pub epoch: Epoch,
     /// With ids that were issued together, and so are of one day.
-    pub(crate) records: &'a [InboundRecord],
-    pub(crate) known: &'a KnownInbound,
+    pub records: &'a [InboundRecord],
+    pub known: &'a KnownInbound,
 }
 
 impl NewMessages<'_> {
     /// Adds all rows of the messages. Returns the count of their day, for [`Self::on_stored`].
-    pub(crate) async fn add_to(
+    #[boxed]
+    pub async fn add_to(
         &self,
         group: &mut RowGroup,
         store: &dyn RowStore,
@@ -72,7 +75,7 @@ impl NewMessages<'_> {
         Ok(count)
     }
 
-    pub(crate) fn on_stored(&self, count: u64) {
+    pub fn on_stored(&self, count: u64) {
         if let Some(last) = self.records.last() {
             let key = (self.instance.id, self.epoch, day_of(last.id));
             self.known.counts.insert_written(key, count);

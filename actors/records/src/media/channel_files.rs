@@ -9,6 +9,9 @@ use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Semaphore, watch};
+use zajil_actors_runtime::cache::Cache;
+use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
+use zajil_actors_runtime::rows::{Age, Kept, Personal, Sweeper, TypedTable};
 use zajil_model::id::InstanceId;
 use zajil_model::message::MediaFile;
 use zajil_model::problem;
@@ -17,14 +20,11 @@ use zajil_storage::{StoreError, Table};
 use zajil_transport::{MediaIdError, MediaIds};
 
 use super::{MediaLibrary, MediaPorts};
-use crate::rows::{Age, Kept, Personal, Sweeper, TypedTable};
-use crate::runtime::cache::Cache;
-use crate::runtime::read_cache::{Lifetime, ReadCache};
 
 mod upload;
 
 /// Uploaded files by their SHA-256.
-pub(crate) const CHANNEL_FILES: TypedTable<InstanceId, [u8; 32], ChannelFile> = TypedTable::new(
+pub const CHANNEL_FILES: TypedTable<InstanceId, [u8; 32], ChannelFile> = TypedTable::new(
     Table::ChannelMedia,
     "file at the channel",
     Kept::For(
@@ -67,7 +67,7 @@ type FileKey = (InstanceId, [u8; 32]);
 type UploadResult = Result<Box<str>, MediaIdError>;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct ChannelFile {
+pub struct ChannelFile {
     id: Box<str>,
     /// End of the time in which messages can refer to the id.
     until: Timestamp,
@@ -166,7 +166,7 @@ impl MediaIds for MediaLibrary {
 
 impl MediaLibrary {
     /// Lets an instance try its uploads again at once, because the cause of a refusal may be gone.
-    pub(crate) fn forget_failed_uploads(&self, instance: InstanceId) {
+    pub fn forget_failed_uploads(&self, instance: InstanceId) {
         let now = self.0.ports.clock.mono();
         self.0
             .channel_files
@@ -268,8 +268,9 @@ fn temporary(error: &dyn Display) -> MediaIdError {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

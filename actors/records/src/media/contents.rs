@@ -1,15 +1,16 @@
 //! Finds, adds and deletes the files of an account. Files with the same bytes share one stored
 //! content.
 
+use zajil_actors_runtime::rows::{MAX_UPDATE_ATTEMPTS, Version};
 use zajil_model::id::{AccountId, MediaId};
 use zajil_model::message::MediaFile;
 use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{RowWrite, WriteResult};
+use zajil_tasks::boxed;
 
 use super::draft::Draft;
 use super::rows::{CONTENTS, ContentRecord, FILES, FileRecord, SPACE, UsedSpace};
 use super::{MediaError, MediaLibrary, StoredMedia};
-use crate::rows::{MAX_UPDATE_ATTEMPTS, Version};
 
 /// A file and its content, as they were read.
 struct FileRows {
@@ -25,6 +26,7 @@ impl MediaLibrary {
     ///
     /// # Errors
     /// `NotFound` if the file was deleted or has expired.
+    #[boxed]
     pub async fn find(&self, account: AccountId, id: MediaId) -> Result<StoredMedia, MediaError> {
         let rows = self.find_rows(account, id).await?;
         if rows.record.is_list {
@@ -34,6 +36,7 @@ impl MediaLibrary {
     }
 
     /// Returns the file with which the content of a message arrived, if the account still has it.
+    #[boxed]
     pub async fn first_file(
         &self,
         account: AccountId,
@@ -57,6 +60,7 @@ impl MediaLibrary {
     ///
     /// # Errors
     /// `NotFound` if the file was deleted or has expired.
+    #[boxed]
     pub async fn use_until(
         &self,
         account: AccountId,
@@ -89,6 +93,7 @@ impl MediaLibrary {
     ///
     /// # Errors
     /// `NotFound` if the file was deleted or has expired.
+    #[boxed]
     pub async fn delete(&self, account: AccountId, id: MediaId) -> Result<(), MediaError> {
         for _ in 0..MAX_UPDATE_ATTEMPTS {
             let FileRows {

@@ -7,6 +7,8 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::duties::{self, Driver, Duty, DutyError, Next};
+use zajil_actors_runtime::rows::{Kept, Personal, TypedRow, TypedTable};
 use zajil_model::backoff::Backoff;
 use zajil_model::id::{AccountId, InstanceId, MessageId, Shard};
 use zajil_model::instance::Instance;
@@ -19,8 +21,6 @@ use crate::directory::DirectoryError;
 use crate::inbound::{self, InboundRecord};
 use crate::media::save::NewFile;
 use crate::media::{MediaError, MediaLibrary, MediaSource};
-use crate::rows::{Kept, Personal, TypedRow, TypedTable};
-use crate::runtime::duties::{self, Driver, Duty, DutyError, Next};
 
 /// Pauses between the attempts for one file. A file gets about 35 attempts in a week.
 const PAUSES: Backoff = Backoff::doubling(Duration::from_secs(30), Duration::from_secs(6 * 3_600));
@@ -33,7 +33,7 @@ const KEPT_BY_CHANNEL: Duration = Duration::from_secs(7 * 86_400);
 const REFUSAL_PATIENCE: Duration = Duration::from_secs(86_400);
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct PendingDownload {
+pub struct PendingDownload {
     account: AccountId,
     instance: InstanceId,
     failures: u32,
@@ -63,7 +63,7 @@ fn row_of(message: MessageId) -> TypedRow<PendingDownload> {
 }
 
 /// Returns the row that makes the owner of an instance download the file of a message.
-pub(crate) fn download_row(instance: &Instance, message: MessageId) -> RowWrite {
+pub fn download_row(instance: &Instance, message: MessageId) -> RowWrite {
     let pending = PendingDownload {
         account: instance.account,
         instance: instance.id,
@@ -174,7 +174,7 @@ impl MediaLibrary {
     }
 
     /// Downloads the file of a message whose [`download_row`] is stored.
-    pub(crate) fn download_soon(&self, message: MessageId) {
+    pub fn download_soon(&self, message: MessageId) {
         duties::run_soon(self, message.issuing_shard(), message);
     }
 
@@ -233,8 +233,9 @@ impl MediaLibrary {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{THREE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{THREE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -7,13 +7,13 @@
 
 use std::time::Duration;
 
+use zajil_actors_runtime::rows::{MAX_UPDATE_ATTEMPTS, Sweep, Swept};
 use zajil_model::id::{AccountId, MediaId};
 use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{DatedPartition, StoreError, WriteResult};
 
 use super::rows::{CONTENTS, DAY_LISTS, FILES, FileRecord, SPACE, UsedSpace, part_count};
 use super::{MAX_FILE_BYTES, MediaLibrary};
-use crate::rows::{MAX_UPDATE_ATTEMPTS, Sweep, Swept};
 
 /// Time from the expiry of a file to its deletion, and from the end of a day to the search in its
 /// list. Covers messages that are being sent, downloads in progress, and the difference between the

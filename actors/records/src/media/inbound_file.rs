@@ -2,14 +2,15 @@
 
 use std::convert::Infallible;
 
+use zajil_actors_runtime::rows::{Change, UpdateError};
 use zajil_model::id::{AccountId, MediaId};
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
 use super::rows::{CONTENTS, ContentRecord, FILES};
 use super::{MediaError, MediaLibrary, StoredMedia};
 use crate::inbound::{self, InboundRecord};
-use crate::rows::{Change, UpdateError};
 
 /// State of a file that a person sent.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,7 +24,8 @@ pub enum InboundFile {
 
 impl MediaLibrary {
     /// Deletes the file of an erased message, if it has one, even if waiting messages need it.
-    pub(crate) async fn delete_inbound(
+    #[boxed]
+    pub async fn delete_inbound(
         &self,
         account: AccountId,
         record: &InboundRecord,
@@ -67,6 +69,7 @@ impl MediaLibrary {
     }
 
     /// Returns the state of the file of a message. `None` if the message has no file.
+    #[boxed]
     pub async fn inbound_file(
         &self,
         account: AccountId,

@@ -22,7 +22,7 @@ const SOURCES: [&str; 4] = ["upload", "link", "inbound", "list"];
 pub(crate) struct MediaMetrics {
     files: [Counter; SOURCES.len()],
     bytes: [Counter; SOURCES.len()],
-    pub(crate) uploads: Counter,
+    pub uploads: Counter,
     pub(crate) downloads_failed: Counter,
 }
 

@@ -8,6 +8,7 @@ use futures_util::stream::{self, StreamExt as _};
 use zajil_model::id::AccountId;
 use zajil_model::message::MediaFile;
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 use zajil_transport::MediaBytes;
 
 use super::rows::{CONTENTS, part_count, part_row};
@@ -18,6 +19,7 @@ impl MediaLibrary {
     ///
     /// # Errors
     /// `NotFound` if the account no longer has the file, `Busy` if too many are being downloaded.
+    #[boxed]
     pub async fn download(
         &self,
         account: AccountId,
@@ -38,6 +40,7 @@ impl MediaLibrary {
 
     /// Returns the bytes of a file, or `None` if the account no longer has it. If the file is
     /// deleted while it is being read, the bytes end with an error.
+    #[boxed]
     pub async fn read(
         &self,
         account: AccountId,

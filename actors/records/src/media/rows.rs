@@ -11,17 +11,19 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::rows::{
+    Age, Export, Kept, OnErasure, Personal, Sweeper, TypedRow, TypedTable,
+};
 use zajil_model::id::{AccountId, InstanceId, MediaId};
 use zajil_model::message::MediaFile;
 use zajil_model::time::{Day, Timestamp};
 use zajil_storage::Table;
 
 use super::StoredMedia;
-use crate::rows::{Age, Export, Kept, OnErasure, Personal, Sweeper, TypedRow, TypedTable};
 
 /// The row of an inbound file has its name and the addresses of its sender. An erasure marks it as
 /// deleted, and it stays until the day of its list.
-pub(crate) const FILES: TypedTable<AccountId, MediaId, FileRecord> = TypedTable::new(
+pub const FILES: TypedTable<AccountId, MediaId, FileRecord> = TypedTable::new(
     Table::Media,
     "file",
     Kept::With(&DAY_LISTS.declaration),
@@ -29,7 +31,7 @@ pub(crate) const FILES: TypedTable<AccountId, MediaId, FileRecord> = TypedTable:
 );
 
 /// Shares its partition with the files. Its empty sort key is before theirs.
-pub(crate) const SPACE: TypedTable<AccountId, (), UsedSpace> = TypedTable::new(
+pub const SPACE: TypedTable<AccountId, (), UsedSpace> = TypedTable::new(
     Table::Media,
     "space of the files of an account",
     Kept::Forever("each account has one small row"),
@@ -37,7 +39,7 @@ pub(crate) const SPACE: TypedTable<AccountId, (), UsedSpace> = TypedTable::new(
 );
 
 /// Contents by account and SHA-256.
-pub(crate) const CONTENTS: TypedTable<(AccountId, [u8; 32]), (), ContentRecord> = TypedTable::new(
+pub const CONTENTS: TypedTable<(AccountId, [u8; 32]), (), ContentRecord> = TypedTable::new(
     Table::MediaContents,
     "content of a file",
     Kept::With(&DAY_LISTS.declaration),
@@ -45,7 +47,7 @@ pub(crate) const CONTENTS: TypedTable<(AccountId, [u8; 32]), (), ContentRecord> 
 );
 
 /// Parts by their number, in partitions of [`PARTS_PER_PARTITION`].
-pub(crate) const PARTS: TypedTable<(AccountId, MediaId, u32), u32, Vec<u8>> = TypedTable::plain(
+pub const PARTS: TypedTable<(AccountId, MediaId, u32), u32, Vec<u8>> = TypedTable::plain(
     Table::MediaParts,
     "part of a file",
     Kept::With(&DAY_LISTS.declaration),
@@ -56,7 +58,7 @@ pub(crate) const PARTS: TypedTable<(AccountId, MediaId, u32), u32, Vec<u8>> = Ty
 );
 
 /// Files to check after a day.
-pub(crate) const DAY_LISTS: TypedTable<(AccountId, Day), MediaId, ()> = TypedTable::plain(
+pub const DAY_LISTS: TypedTable<(AccountId, Day), MediaId, ()> = TypedTable::plain(
     Table::MediaParts,
     "file in the list of a day",
     Kept::For(
@@ -73,7 +75,7 @@ pub(super) const PART_BYTES: usize = 256 << 10;
 const PARTS_PER_PARTITION: u32 = 64;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct FileRecord {
+pub struct FileRecord {
     pub(super) file: MediaFile,
     /// Id of the file with which the parts arrived: this file, or an earlier one with the same
     /// content.
@@ -94,7 +96,7 @@ pub(crate) struct FileRecord {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct ContentRecord {
+pub struct ContentRecord {
     pub(super) parts: MediaId,
     /// In bytes.
     pub(super) size: u64,
@@ -108,7 +110,7 @@ pub(crate) struct ContentRecord {
 
 /// Space that the contents of an account use.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct UsedSpace {
+pub struct UsedSpace {
     pub(super) bytes: u64,
 }
 
@@ -147,8 +149,9 @@ pub(super) fn part_count(size: u64) -> u32 {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, THREE, TWO, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -5,16 +5,17 @@ use std::sync::atomic::{AtomicI64, Ordering};
 
 use bytes::Bytes;
 use futures_util::stream::{self, TryStreamExt as _};
+use zajil_actors_runtime::ids::{OpenMode, ShardClocks};
+use zajil_actors_runtime::shard_router::{ClusterAccess, ShardRouter};
 use zajil_model::id::AccountId;
 use zajil_model::time::Mono;
-use zajil_storage::{MemoryStore, Row, Store, Table};
+use zajil_storage::{Row, Store, Table};
+use zajil_storage_engines::MemoryStore;
 
 use super::draft::Draft;
 use super::rows::{DAY_LISTS, FILES, PART_BYTES, part_row};
 use super::*;
 use crate::channel::Channels;
-use crate::runtime::ids::{OpenMode, ShardClocks};
-use crate::runtime::shard_router::{ClusterAccess, ShardRouter};
 
 mod containers;
 mod links;

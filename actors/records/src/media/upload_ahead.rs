@@ -1,11 +1,11 @@
 //! Uploads a file to the messaging channel before the first message with the file is due.
 
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::id::InstanceId;
 use zajil_model::message::MediaFile;
 use zajil_transport::MediaIds as _;
 
 use super::MediaLibrary;
-use crate::runtime::shard_router::owner_request;
 
 owner_request!(
     /// Request to upload a file to the channel of an instance. It goes to the node that owns the

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use zajil_model::blob::Blob;
 use zajil_model::time::Timestamp;
 use zajil_storage::{Row, RowWrite, StoreError, Table};
+use zajil_tasks::boxed;
 
 use super::{Duties, Duty};
 use crate::rows::{Export, Kept, OnErasure, Personal, TypedTable};
@@ -27,7 +28,7 @@ const MAX_COUNTED: usize = 1_000;
 const PAGE_ROWS: usize = 100;
 
 /// By the table, the partition and the sort key that the row had.
-pub(crate) const SET_ASIDE: TypedTable<(), Vec<u8>, SetAside> = TypedTable::new(
+pub const SET_ASIDE: TypedTable<(), Vec<u8>, SetAside> = TypedTable::new(
     Table::Checkpoints,
     "damaged row",
     Kept::Until("the duty `damaged_rows` finds the row older than 30 days"),
@@ -45,8 +46,9 @@ pub struct DamagedRow {
     pub set_aside_at: Timestamp,
 }
 
-#[derive(Serialize, Deserialize)]
-pub(crate) struct SetAside {
+#[derive(Serialize, Deserialize, derive_more::Debug)]
+#[debug("SetAside")]
+pub struct SetAside {
     duty: String,
     row: DamagedRow,
     value: Blob,
@@ -56,6 +58,7 @@ impl Duties {
     /// Reads the rows that were set aside, so that the reports also have those of other nodes and
     /// of earlier runs. Deletes the rows that are too old at `now`. Without a time that can be
     /// trusted, deletes nothing.
+    #[boxed]
     pub async fn review_damaged_rows(&self, now: Option<Timestamp>) -> Result<(), StoreError> {
         let is_old = |row: &DamagedRow| now.is_some_and(|now| row.set_aside_at + KEPT_FOR < now);
         let mut scan = SET_ASIDE.scan(());

@@ -35,7 +35,7 @@ const MAX_FAILING_ROWS: usize = 16;
 
 /// The state of one [`Duty`] on this node.
 #[derive(Debug)]
-pub(crate) struct Driver {
+pub struct Driver {
     duties: Duties,
     /// Has a permit for each of [`Duty::AT_ONCE`]. Permits are given out in order, so a new row
     /// waits only for the rows that searches have begun, and not for a whole backlog.
@@ -70,7 +70,7 @@ struct RunningRow<'a>(&'a Driver, &'a RowKey);
 
 impl Driver {
     /// Also adds the duty to the list of the node.
-    pub(crate) fn new<D: Duty>(duties: &Duties) -> Self {
+    pub fn new<D: Duty>(duties: &Duties) -> Self {
         duties
             .shared
             .change(D::NAME, |state| state.if_damaged = D::IF_DAMAGED);
@@ -93,7 +93,7 @@ impl Unfinished {
 }
 
 /// Runs a row that was just stored, in the background.
-pub(crate) fn run_soon<D: Duty>(duty: &D, partition: D::Partition, key: D::Key) {
+pub fn run_soon<D: Duty>(duty: &D, partition: D::Partition, key: D::Key) {
     let driver = duty.driver();
     let Ok(permit) = Arc::clone(&driver.new_rows).try_acquire_owned() else {
         return resume_later(duty, partition);
@@ -116,18 +116,18 @@ pub(crate) fn run_soon<D: Duty>(duty: &D, partition: D::Partition, key: D::Key) 
 }
 
 /// Runs the rows of a partition in the background, until none is left or this node loses the shard.
-pub(crate) fn resume<D: Duty>(duty: &D, partition: D::Partition) {
+pub fn resume<D: Duty>(duty: &D, partition: D::Partition) {
     mark_unfinished(duty, partition).end_pause.notify_one();
 }
 
 /// Like [`resume`], but after a pause. For a row that could not be run just now.
-pub(crate) fn resume_later<D: Duty>(duty: &D, partition: D::Partition) {
+pub fn resume_later<D: Duty>(duty: &D, partition: D::Partition) {
     let unfinished = mark_unfinished(duty, partition);
     unfinished.job.change_backlog(|rows| rows + 1);
 }
 
 /// Like [`resume`], for many partitions of which few have rows. Returns when all are checked.
-pub(crate) async fn resume_all<D: Duty>(duty: D, partitions: Vec<D::Partition>) {
+pub async fn resume_all<D: Duty>(duty: D, partitions: Vec<D::Partition>) {
     for partition in partitions {
         if has_rows(&duty, partition).await != Ok(false) {
             resume(&duty, partition);
@@ -139,7 +139,7 @@ pub(crate) async fn resume_all<D: Duty>(duty: D, partitions: Vec<D::Partition>) 
 ///
 /// # Errors
 /// The partition cannot be read, or a row has failed. A failed row does not stop the others.
-pub(crate) async fn run_now<D: Duty>(duty: &D, partition: D::Partition) -> Result<(), DutyError> {
+pub async fn run_now<D: Duty>(duty: &D, partition: D::Partition) -> Result<(), DutyError> {
     let job = duty.driver().duties.job(D::NAME);
     let left = Box::pin(search(duty, partition, &job)).await;
     if left != Ok(Left::Nothing) {

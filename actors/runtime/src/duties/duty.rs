@@ -14,7 +14,7 @@ use crate::rows::{FromBytes, ToBytes, TypedTable};
 ///
 /// The feature stores a row for each piece of work, in the same write as the change that causes the
 /// work. The owner of the row's shard runs the row until it is done, and then deletes it.
-pub(crate) trait Duty: Clone + Send + Sync + 'static {
+pub trait Duty: Clone + Send + Sync + 'static {
     type Partition: Partition;
     type Key: ToBytes + FromBytes + Copy + Send + Sync + 'static;
     type Row: Send + 'static;
@@ -49,7 +49,7 @@ pub(crate) trait Duty: Clone + Send + Sync + 'static {
 
 /// What happens to a row after it has run.
 #[derive(Debug)]
-pub(crate) enum Next {
+pub enum Next {
     /// The driver deletes the row, together with these other writes.
     Done(Vec<RowWrite>),
     /// The work cannot begin yet, so the row runs again at the next search.
@@ -63,7 +63,7 @@ pub(crate) enum Next {
 }
 
 /// Key of a partition of a duty's table. It decides which node runs the rows.
-pub(crate) trait Partition: ToBytes + Display + Copy + Send + Sync + 'static {
+pub trait Partition: ToBytes + Display + Copy + Send + Sync + 'static {
     /// Word before the key when a row is named.
     const KIND: &'static str;
 

@@ -16,14 +16,14 @@ use zajil_model::time::Timestamp;
 
 use super::report::Failure;
 use super::{Duties, Shared};
-use crate::runtime::retry::retry;
+use crate::retry::retry;
 
 /// Why an attempt of a duty has failed, for an operator to read. `?` converts every error into it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct DutyError(pub(crate) String);
+pub struct DutyError(pub String);
 
 #[derive(Debug)]
-pub(crate) struct Job {
+pub struct Job {
     shared: Arc<Shared>,
     duty: &'static str,
     id: u64,
@@ -33,7 +33,7 @@ pub(crate) struct Job {
 
 impl Duties {
     /// Begins a job of the duty with this name, and adds the duty to the list if it is new.
-    pub(crate) fn job(&self, duty: &'static str) -> Job {
+    pub fn job(&self, duty: &'static str) -> Job {
         let id = self.shared.change(duty, |state| {
             state.last_job += 1;
             state.last_job
@@ -47,7 +47,7 @@ impl Duties {
     }
 
     /// Begins a job that adds one to the backlog. An item of a queue keeps it while the item waits.
-    pub(crate) fn job_of_one(&self, duty: &'static str) -> Job {
+    pub fn job_of_one(&self, duty: &'static str) -> Job {
         let job = self.job(duty);
         job.change_backlog(|_| 1);
         job
@@ -56,7 +56,7 @@ impl Duties {
 
 impl Job {
     /// Repeats `attempt` until it succeeds, and reports each result.
-    pub(crate) async fn retry<T, E: Into<DutyError>, F: Future<Output = Result<T, E>>>(
+    pub async fn retry<T, E: Into<DutyError>, F: Future<Output = Result<T, E>>>(
         &self,
         backoff: impl Into<Backoff>,
         mut attempt: impl FnMut() -> F,
@@ -68,7 +68,7 @@ impl Job {
 
     /// Runs `work`, and reports its error or panic. The job then counts as failing until it has
     /// [succeeded](Self::succeeded) or ends.
-    pub(crate) async fn attempt<T, E: Into<DutyError>>(
+    pub async fn attempt<T, E: Into<DutyError>>(
         &self,
         work: impl Future<Output = Result<T, E>>,
     ) -> Result<T, DutyError> {
@@ -76,7 +76,7 @@ impl Job {
     }
 
     /// Like [`Self::attempt`], and begins the error with a `subject`, such as the name of a row.
-    pub(crate) async fn attempt_on<T, E: Into<DutyError>>(
+    pub async fn attempt_on<T, E: Into<DutyError>>(
         &self,
         subject: impl FnOnce() -> String,
         work: impl Future<Output = Result<T, E>>,
@@ -94,7 +94,7 @@ impl Job {
         Err(DutyError(error))
     }
 
-    pub(crate) fn succeeded(&self) {
+    pub fn succeeded(&self) {
         self.part_succeeded();
         self.end_failure();
     }

@@ -80,7 +80,7 @@ impl Duties {
         reports.collect()
     }
 
-    pub(crate) fn observe_gauges(&self) {
+    pub fn observe_gauges(&self) {
         describe_metrics();
         let seconds = |time: Option<Timestamp>| time.unwrap_or_default().as_seconds() as f64;
         for report in self.reports() {

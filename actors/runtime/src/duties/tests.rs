@@ -4,11 +4,12 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use serde::{Deserialize, Serialize};
 use tokio::time::sleep;
-use zajil_storage::{MemoryStore, StoreError, Table};
+use zajil_storage::{StoreError, Table};
+use zajil_storage_engines::MemoryStore;
 
 use super::*;
+use crate::paused_clock::PausedClock;
 use crate::rows::{Kept, Personal, TypedTable};
-use crate::runtime::paused_clock::PausedClock;
 
 const SECOND: Duration = Duration::from_secs(1);
 const DAY: Duration = Duration::from_secs(86_400);

@@ -10,8 +10,8 @@ use zajil_model::id::{
 use zajil_storage::StoreError;
 
 use super::ShardClocks;
-use crate::runtime::context::NodeContext;
-use crate::runtime::shard_router::{
+use crate::context::NodeContext;
+use crate::shard_router::{
     CALL_RETRY_DELAY, OwnerRequest, READ_TIMEOUT, ShardRouter, owner_request,
 };
 

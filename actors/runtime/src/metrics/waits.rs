@@ -29,11 +29,11 @@ const DELIVERY_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Clone, Debug)]
 pub struct WaitMetrics {
     /// Time from the due time of a message to its first attempt.
-    pub(crate) queue: Histogram,
+    pub queue: Histogram,
     /// Time from submission to ack.
-    pub(crate) server_ack: Histogram,
+    pub server_ack: Histogram,
     /// Delay between the earliest allowed send time and the actual send.
-    pub(crate) excess: Histogram,
+    pub excess: Histogram,
     /// By lane.
     deliveries: [Histogram; Lane::ALL.len()],
     /// Earliest monotonic time at which another delivery is measured, in nanoseconds.

@@ -12,7 +12,7 @@ use zajil_model::id::Shard;
 use super::{OwnedActors, ShardSupervisor};
 
 /// A kind of actor that belongs to a shard.
-pub(crate) trait ActorKind: Send + Sync + Sized + 'static {
+pub trait ActorKind: Send + Sync + Sized + 'static {
     /// Interval between calls of [`on_tick`](Self::on_tick). `None` if it is never called.
     const TICK: Option<Duration> = None;
     type Key: Copy + Eq + Hash + Send + Sync + 'static;
@@ -61,7 +61,8 @@ pub(crate) trait ActorKind: Send + Sync + Sized + 'static {
     fn on_tick(_actors: &OwnedActors<Self>) {}
 }
 
-pub(crate) enum AfterEnd<S> {
+#[derive(Debug)]
+pub enum AfterEnd<S> {
     /// The next request starts another actor, with a new handle.
     Forget,
     /// Another actor starts after a delay. Callers keep their handle until then.
@@ -70,7 +71,9 @@ pub(crate) enum AfterEnd<S> {
     Quarantine,
 }
 
-pub(crate) struct Started<H> {
+#[derive(derive_more::Debug)]
+#[debug("Started")]
+pub struct Started<H> {
     pub(super) handle: H,
     pub(super) actor: ActorCell,
     /// Result of the start. If the actor fails while it starts, the error is only reported here:
@@ -80,7 +83,7 @@ pub(crate) struct Started<H> {
 
 /// Starts an actor, and creates its handle. Messages that are sent before the actor runs wait in
 /// its mailbox.
-pub(crate) fn spawn<A: Actor, H>(
+pub fn spawn<A: Actor, H>(
     actor: A,
     args: A::Arguments,
     supervisor: &ShardSupervisor,

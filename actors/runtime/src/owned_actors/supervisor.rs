@@ -8,11 +8,12 @@ use zajil_model::id::Shard;
 
 use super::{ActorKind, OwnedActors};
 
-pub(crate) struct ShardSupervisor {
+#[derive(Debug)]
+pub struct ShardSupervisor {
     pub(super) actor: ActorCell,
     /// Locked by actors that read the store while they start. Otherwise thousands of actors of a
     /// shard could read it at the same time.
-    pub(crate) starts: Arc<Mutex<()>>,
+    pub starts: Arc<Mutex<()>>,
 }
 
 impl ShardSupervisor {

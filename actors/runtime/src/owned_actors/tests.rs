@@ -174,5 +174,5 @@ async fn no_actor_starts_after_the_end() {
     sleep(Duration::from_secs(1)).await;
 
     assert!(actors.open(RESTARTED, ()).is_none());
-    assert_eq!(actors.len(), 0);
+    assert_eq!(actors.count(), 0);
 }

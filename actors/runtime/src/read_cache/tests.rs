@@ -6,7 +6,7 @@ use tokio::time::{sleep, timeout};
 use zajil_tasks::join_all;
 
 use super::*;
-use crate::runtime::paused_clock::PausedClock;
+use crate::paused_clock::PausedClock;
 
 const SECOND: Duration = Duration::from_secs(1);
 

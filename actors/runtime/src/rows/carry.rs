@@ -5,7 +5,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Deserialize as _;
 use serde::de::IgnoredAny;
 use zajil_storage::RowKey;
 
@@ -45,7 +44,7 @@ pub fn carry_of(tables: &[(Declaration, Carry)], key: &RowKey) -> Carry {
 
 /// Keeps the changes of both stores. If both have changed the same field, the change of this store
 /// wins, because it is the later one. A row that either store has deleted is deleted.
-pub(crate) fn by_field(row: Versions<'_>) -> Option<Vec<u8>> {
+pub fn by_field(row: Versions<'_>) -> Option<Vec<u8>> {
     if row.base.is_some() {
         row.ours.and(row.theirs)?;
     }
@@ -53,7 +52,7 @@ pub(crate) fn by_field(row: Versions<'_>) -> Option<Vec<u8>> {
 }
 
 /// Adds up what both stores have counted since the backup.
-pub(crate) fn as_count(row: Versions<'_>) -> Option<Vec<u8>> {
+pub fn as_count(row: Versions<'_>) -> Option<Vec<u8>> {
     if row.theirs.is_none() {
         return if_missing(row);
     }
@@ -63,7 +62,7 @@ pub(crate) fn as_count(row: Versions<'_>) -> Option<Vec<u8>> {
 }
 
 /// Only adds the rows that this store lacks.
-pub(crate) fn if_missing(row: Versions<'_>) -> Option<Vec<u8>> {
+pub fn if_missing(row: Versions<'_>) -> Option<Vec<u8>> {
     row.ours.or(row.theirs).map(<[u8]>::to_vec)
 }
 

@@ -108,7 +108,7 @@ impl Declaration {
 
 impl Age {
     /// Returns the time before which rows are too old.
-    pub(crate) fn oldest_kept(self, now: Timestamp, retention: Duration) -> Timestamp {
+    pub fn oldest_kept(self, now: Timestamp, retention: Duration) -> Timestamp {
         now - match self {
             Self::Fixed(age) => age,
             Self::Retention => retention,

@@ -5,6 +5,7 @@
 
 use zajil_model::time::Day;
 use zajil_storage::{RowKey, RowStore, RowWrite, StoreError, Table};
+use zajil_tasks::boxed;
 
 use super::{
     Age, Declaration, FromBytes, Kept, Personal, Scan, Shape, Sweeper, ToBytes, TypedRow,
@@ -15,9 +16,11 @@ use super::{
 /// rows to each.
 const BUCKETS: u16 = 4_096;
 
-pub(crate) struct ExpiringTable<S, V> {
+#[derive(derive_more::Debug)]
+#[debug("ExpiringTable")]
+pub struct ExpiringTable<S, V> {
     /// Stands for both `rows` and `periods`.
-    pub(crate) declaration: Declaration,
+    pub declaration: Declaration,
     /// By the first day of their period, and their bucket.
     rows: TypedTable<(Day, u16), S, V>,
     /// Shares the prefix of `rows`: its partition key is shorter.
@@ -27,7 +30,7 @@ pub(crate) struct ExpiringTable<S, V> {
 
 /// One period of one [`ExpiringTable`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Period {
+pub struct Period {
     table: Table,
     name: &'static str,
     first_day: Day,
@@ -44,7 +47,7 @@ impl Period {
 impl<S: ToBytes, V: ToBytes + FromBytes> ExpiringTable<S, V> {
     /// `name` is the stored prefix of the partitions. The sweep deletes a period as a whole, so a
     /// row lives for its `age` and up to `period_days` longer.
-    pub(crate) const fn new(
+    pub const fn new(
         table: Table,
         name: &'static str,
         period_days: i32,
@@ -70,16 +73,16 @@ impl<S: ToBytes, V: ToBytes + FromBytes> ExpiringTable<S, V> {
     }
 
     /// Returns the first day of the period that contains a day.
-    pub(crate) const fn period_of(&self, day: Day) -> Day {
+    pub const fn period_of(&self, day: Day) -> Day {
         Day(day.0 - day.0.rem_euclid(self.period_days))
     }
 
     /// Write rows through a [`RowGroup`](super::RowGroup), which also stores their period.
-    pub(crate) fn row(&self, day: Day, hash: u64, sort: S) -> TypedRow<V> {
+    pub fn row(&self, day: Day, hash: u64, sort: S) -> TypedRow<V> {
         self.rows.row(self.partition(day, hash), sort)
     }
 
-    pub(crate) fn scan(&self, day: Day, hash: u64) -> Scan<S, V> {
+    pub fn scan(&self, day: Day, hash: u64) -> Scan<S, V> {
         self.rows.scan(self.partition(day, hash))
     }
 
@@ -92,12 +95,12 @@ impl<S: ToBytes, V: ToBytes + FromBytes> ExpiringTable<S, V> {
     }
 
     /// Returns the partition whose sort keys are the periods in use.
-    pub(crate) fn list_of_periods(&self) -> RowKey {
+    pub fn list_of_periods(&self) -> RowKey {
         self.periods.partition(())
     }
 
     /// Returns the periods that are in use, oldest first.
-    pub(crate) async fn periods(&self, store: &dyn RowStore) -> Result<Vec<Day>, StoreError> {
+    pub async fn periods(&self, store: &dyn RowStore) -> Result<Vec<Day>, StoreError> {
         let rows = self.periods.scan(()).entries(store).await?;
         Ok(rows.into_iter().map(|(period, ())| period).collect())
     }
@@ -108,7 +111,8 @@ impl<S: ToBytes, V: ToBytes + FromBytes> ExpiringTable<S, V> {
 }
 
 /// Deletes the periods of an [`ExpiringTable`] that end before a day.
-pub(crate) async fn delete_periods_before(
+#[boxed]
+pub async fn delete_periods_before(
     store: &dyn RowStore,
     declared: &Declaration,
     period_days: i32,

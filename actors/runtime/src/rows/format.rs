@@ -7,15 +7,12 @@ use zajil_storage::StoreError;
 use super::{FromBytes, ToBytes};
 
 /// Encodes a value as MessagePack with field names.
-pub(crate) fn encode<T: Serialize>(value: &T) -> Vec<u8> {
+pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
     rmp_serde::to_vec_named(value).expect("records can be encoded as MessagePack")
 }
 
 /// Decodes MessagePack. `what` names the value in the error.
-pub(crate) fn decode<T: DeserializeOwned>(
-    what: &'static str,
-    bytes: &[u8],
-) -> Result<T, StoreError> {
+pub fn decode<T: DeserializeOwned>(what: &'static str, bytes: &[u8]) -> Result<T, StoreError> {
     zajil_msgpack::from_slice(bytes).map_err(|error| StoreError::corrupt(what, error))
 }
 

@@ -12,18 +12,18 @@ use super::{ExpiringTable, FromBytes, Period, ToBytes};
 const MAX_KNOWN_PERIODS: usize = 256;
 
 #[derive(Debug, Default)]
-pub(crate) struct RowGroup {
-    pub(crate) rows: Vec<RowWrite>,
+pub struct RowGroup {
+    pub rows: Vec<RowWrite>,
     /// Without repetitions. A group has only a few.
     periods: Vec<Period>,
 }
 
 /// Periods that this node has stored. All nodes write to the same list, so each does it only once.
 #[derive(Debug, Default)]
-pub(crate) struct KnownPeriods(Mutex<BTreeSet<Period>>);
+pub struct KnownPeriods(Mutex<BTreeSet<Period>>);
 
 impl RowGroup {
-    pub(crate) fn put<S: ToBytes, V: ToBytes + FromBytes>(
+    pub fn put<S: ToBytes, V: ToBytes + FromBytes>(
         &mut self,
         table: &ExpiringTable<S, V>,
         day: Day,
@@ -39,7 +39,7 @@ impl RowGroup {
     }
 
     /// Stores the periods that are new to this node, and returns the rows for an append.
-    pub(crate) async fn prepare(
+    pub async fn prepare(
         mut self,
         store: &dyn RowStore,
         known: &KnownPeriods,
@@ -61,7 +61,7 @@ impl RowGroup {
 
     /// Returns the rows together with those of the periods that are not `known`, for a writer that
     /// cannot wait. It must clear `known` if the write fails.
-    pub(crate) fn with_periods(mut self, known: &mut BTreeSet<Period>) -> Vec<RowWrite> {
+    pub fn with_periods(mut self, known: &mut BTreeSet<Period>) -> Vec<RowWrite> {
         if known.len() >= MAX_KNOWN_PERIODS {
             known.clear();
         }
@@ -74,7 +74,7 @@ impl RowGroup {
     }
 
     /// Stores the rows outside of a log. Only for rows that are written again after a failure.
-    pub(crate) async fn write(self, store: &dyn RowStore) -> Result<(), StoreError> {
+    pub async fn write(self, store: &dyn RowStore) -> Result<(), StoreError> {
         let rows = self.prepare(store, &KnownPeriods::default()).await?;
         store.write(rows).await.map(drop)
     }

@@ -13,7 +13,7 @@ use zajil_model::time::{Day, Timestamp};
 
 use super::Shape;
 
-pub(crate) trait ToBytes {
+pub trait ToBytes {
     /// The default allows any bytes, which is always safe: tests then assume that a key of this
     /// type may collide with every other key behind the same prefix.
     const SHAPE: Shape = Shape::ANY;
@@ -27,7 +27,7 @@ pub(crate) trait ToBytes {
     }
 }
 
-pub(crate) trait FromBytes: Sized {
+pub trait FromBytes: Sized {
     /// Returns the value at the beginning, and the bytes after it.
     fn split_from(bytes: &[u8]) -> Option<(Self, &[u8])>;
 
@@ -39,24 +39,25 @@ pub(crate) trait FromBytes: Sized {
 }
 
 /// A text with a zero byte after it, so that another part of the key can follow.
-pub(crate) struct Terminated(pub(crate) String);
+#[derive(Debug)]
+pub struct Terminated(pub String);
 
 /// An address as the first part of a key. All notations of a phone number have the same one.
-#[derive(Clone)]
-pub(crate) struct PersonKey(Address);
+#[derive(Clone, Debug)]
+pub struct PersonKey(Address);
 
 impl PersonKey {
-    pub(crate) fn of(address: &Address) -> Self {
+    pub fn of(address: &Address) -> Self {
         Self(address.opt_out_key())
     }
 
-    pub(crate) fn hash(&self) -> u64 {
+    pub fn hash(&self) -> u64 {
         self.0.stable_hash()
     }
 }
 
 /// Spreads hashes evenly over `count` partitions, also consecutive numbers. The result is stored.
-pub(crate) const fn bucket_of(hash: u64, count: u16) -> u16 {
+pub const fn bucket_of(hash: u64, count: u16) -> u16 {
     /// 2^64 divided by the golden ratio.
     const SPREAD: u64 = 0x9E37_79B9_7F4A_7C15;
     (((hash.wrapping_mul(SPREAD) >> 48) * count as u64) >> 16) as u16

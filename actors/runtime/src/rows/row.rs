@@ -9,11 +9,13 @@ use super::Format;
 
 /// Bytes of a row when it was last read or written, or `None` if it was missing. A write that must
 /// not overwrite the change of another writer expects these bytes.
-pub(crate) type Version = Option<Vec<u8>>;
+pub type Version = Option<Vec<u8>>;
 
 /// Key of a row that may or may not exist, with the format of its value.
-pub(crate) struct TypedRow<V> {
-    pub(crate) key: RowKey,
+#[derive(derive_more::Debug)]
+#[debug("TypedRow")]
+pub struct TypedRow<V> {
+    pub key: RowKey,
     pub(super) format: Format<V>,
 }
 
@@ -22,11 +24,11 @@ impl<V> TypedRow<V> {
         Self { key, format }
     }
 
-    pub(crate) async fn get(&self, store: &dyn RowStore) -> Result<Option<V>, StoreError> {
+    pub async fn get(&self, store: &dyn RowStore) -> Result<Option<V>, StoreError> {
         Ok(self.get_with_version(store).await?.0)
     }
 
-    pub(crate) async fn get_with_version(
+    pub async fn get_with_version(
         &self,
         store: &dyn RowStore,
     ) -> Result<(Option<V>, Version), StoreError> {
@@ -35,31 +37,28 @@ impl<V> TypedRow<V> {
     }
 
     /// Like [`get`](Self::get), but a value that cannot be decoded counts as missing.
-    pub(crate) async fn get_if_intact(
-        &self,
-        store: &dyn RowStore,
-    ) -> Result<Option<V>, StoreError> {
+    pub async fn get_if_intact(&self, store: &dyn RowStore) -> Result<Option<V>, StoreError> {
         let version = self.get_bytes(store).await?;
         Ok(self.decode(&version).unwrap_or(None))
     }
 
-    pub(crate) async fn get_bytes(&self, store: &dyn RowStore) -> Result<Version, StoreError> {
+    pub async fn get_bytes(&self, store: &dyn RowStore) -> Result<Version, StoreError> {
         Ok(store.row(&self.key).await?.map(|row| row.value))
     }
 
-    pub(crate) fn decode(&self, version: &Version) -> Result<Option<V>, StoreError> {
+    pub fn decode(&self, version: &Version) -> Result<Option<V>, StoreError> {
         let value = version.as_deref().map(|bytes| self.format.decode(bytes));
         value.transpose()
     }
 
     /// Stores a value now, without a condition and without other writes.
-    pub(crate) async fn set(&self, store: &dyn RowStore, value: &V) -> Result<(), StoreError> {
+    pub async fn set(&self, store: &dyn RowStore, value: &V) -> Result<(), StoreError> {
         store.write(vec![self.put(value)]).await.map(drop)
     }
 
     /// Returns a write without a condition.
     #[must_use]
-    pub(crate) fn put(&self, value: &V) -> RowWrite {
+    pub fn put(&self, value: &V) -> RowWrite {
         self.put_bytes(self.format.encode(value))
     }
 
@@ -71,31 +70,31 @@ impl<V> TypedRow<V> {
 
     /// Like [`put`](Self::put) for a value that is encoded already. Saves a copy of a large one.
     #[must_use]
-    pub(crate) fn put_bytes(&self, bytes: Vec<u8>) -> RowWrite {
+    pub fn put_bytes(&self, bytes: Vec<u8>) -> RowWrite {
         RowWrite::put(self.key.clone(), bytes)
     }
 
     /// Returns a write that applies only if the row is missing.
     #[must_use]
-    pub(crate) fn insert(&self, value: &V) -> RowWrite {
+    pub fn insert(&self, value: &V) -> RowWrite {
         self.replace(None, value)
     }
 
     /// Returns a write that applies only if the row still has this version.
     #[must_use]
-    pub(crate) fn replace(&self, version: Version, value: &V) -> RowWrite {
+    pub fn replace(&self, version: Version, value: &V) -> RowWrite {
         self.put(value).when(unchanged(version))
     }
 
     /// Returns a deletion without a condition.
     #[must_use]
-    pub(crate) fn delete(&self) -> RowWrite {
+    pub fn delete(&self) -> RowWrite {
         RowWrite::delete(self.key.clone())
     }
 
     /// Returns a deletion that applies only if the row still has this version.
     #[must_use]
-    pub(crate) fn delete_version(&self, version: Version) -> RowWrite {
+    pub fn delete_version(&self, version: Version) -> RowWrite {
         self.delete().when(unchanged(version))
     }
 }

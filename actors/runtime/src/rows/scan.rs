@@ -7,7 +7,7 @@ use zajil_storage::{Row, RowKey, RowStore, RowWrite, StoreError, Table};
 use super::{Format, FromBytes, ToBytes};
 
 /// Number of small rows that a scan reads at a time: about 100 KiB.
-pub(crate) const SCAN_ROWS: usize = 1_000;
+pub const SCAN_ROWS: usize = 1_000;
 
 /// Rows in the first read of those with one first part, and the factor for each further read. Most
 /// such ranges are short, and rows behind their end are read in vain.
@@ -17,7 +17,9 @@ const FIRST_PAGE_ROWS: usize = 4;
 const ABOVE_ALL: &[u8] = &[u8::MAX; 17];
 
 /// Position in a partition. Each read continues after the last row of the one before.
-pub(crate) struct Scan<S, V> {
+#[derive(derive_more::Debug)]
+#[debug("Scan")]
+pub struct Scan<S, V> {
     table: Table,
     partition: Vec<u8>,
     after: Option<Vec<u8>>,
@@ -27,8 +29,10 @@ pub(crate) struct Scan<S, V> {
 }
 
 /// A row that a scan has found. It is decoded on demand, so that a caller can skip a damaged one.
-pub(crate) struct ScannedRow<S, V> {
-    pub(crate) raw: Row,
+#[derive(derive_more::Debug)]
+#[debug("ScannedRow")]
+pub struct ScannedRow<S, V> {
+    pub raw: Row,
     format: Format<V>,
     sort: PhantomData<fn(S)>,
 }
@@ -46,19 +50,19 @@ impl<S: ToBytes, V> Scan<S, V> {
     }
 
     /// Reads in descending order of the sort keys. For ids and times, that is newest first.
-    pub(crate) const fn reversed(mut self) -> Self {
+    pub const fn reversed(mut self) -> Self {
         self.is_reversed = true;
         self
     }
 
     /// Skips the rows up to and including this sort key, in the direction of the scan.
-    pub(crate) fn after(mut self, sort: Option<S>) -> Self {
+    pub fn after(mut self, sort: Option<S>) -> Self {
         self.after = sort.map(|sort| sort.to_bytes());
         self
     }
 
     /// Reads up to `limit` rows with one request. Returns `None` at the end of the partition.
-    pub(crate) async fn next(
+    pub async fn next(
         &mut self,
         store: &dyn RowStore,
         limit: usize,
@@ -79,11 +83,7 @@ impl<S: ToBytes, V> Scan<S, V> {
     }
 
     /// Reads those of some rows that exist, in no order and with few requests.
-    pub(crate) async fn at(
-        self,
-        store: &dyn RowStore,
-        sorts: Vec<S>,
-    ) -> Result<Vec<(S, V)>, StoreError>
+    pub async fn at(self, store: &dyn RowStore, sorts: Vec<S>) -> Result<Vec<(S, V)>, StoreError>
     where
         S: FromBytes,
     {
@@ -97,17 +97,13 @@ impl<S: ToBytes, V> Scan<S, V> {
     }
 
     /// Reads up to `limit` values with one request.
-    pub(crate) async fn page(
-        mut self,
-        store: &dyn RowStore,
-        limit: usize,
-    ) -> Result<Vec<V>, StoreError> {
+    pub async fn page(mut self, store: &dyn RowStore, limit: usize) -> Result<Vec<V>, StoreError> {
         let rows = self.next(store, limit).await?;
         rows.iter().flatten().map(ScannedRow::value).collect()
     }
 
     /// Reads up to `limit` values after the first `skip`, for lists with page numbers.
-    pub(crate) async fn page_at(
+    pub async fn page_at(
         mut self,
         store: &dyn RowStore,
         skip: u64,
@@ -129,12 +125,12 @@ impl<S: ToBytes, V> Scan<S, V> {
     }
 
     /// Reads all values of the partition, which must be small.
-    pub(crate) async fn all(self, store: &dyn RowStore) -> Result<Vec<V>, StoreError> {
+    pub async fn all(self, store: &dyn RowStore) -> Result<Vec<V>, StoreError> {
         self.page_at(store, 0, usize::MAX).await
     }
 
     /// Reads all keys and values of the partition, which must be small.
-    pub(crate) async fn entries(mut self, store: &dyn RowStore) -> Result<Vec<(S, V)>, StoreError>
+    pub async fn entries(mut self, store: &dyn RowStore) -> Result<Vec<(S, V)>, StoreError>
     where
         S: FromBytes,
     {
@@ -152,7 +148,7 @@ impl<S: ToBytes, V> Scan<S, V> {
     }
 
     /// Counts the rows by reading them, `page_size` at a time.
-    pub(crate) async fn count(
+    pub async fn count(
         mut self,
         store: &dyn RowStore,
         page_size: usize,
@@ -166,7 +162,7 @@ impl<S: ToBytes, V> Scan<S, V> {
 
     /// Deletes the whole partition, unless the scan is still at its beginning because it has found
     /// no row. Only for tables without conditional writes: a CQL store refuses it for the others.
-    pub(crate) async fn delete_partition(self, store: &dyn RowStore) -> Result<(), StoreError> {
+    pub async fn delete_partition(self, store: &dyn RowStore) -> Result<(), StoreError> {
         match self.after {
             Some(_) => store.delete_partition(self.table, &self.partition).await,
             None => Ok(()),
@@ -176,13 +172,13 @@ impl<S: ToBytes, V> Scan<S, V> {
 
 impl<A: ToBytes, B, V> Scan<(A, B), V> {
     /// Returns the beginning of the keys that have this first part.
-    pub(crate) fn prefix(self, first: &A) -> RowKey {
+    pub fn prefix(self, first: &A) -> RowKey {
         RowKey::new(self.table, self.partition, first.to_bytes())
     }
 
     /// Reads up to `limit` wanted rows whose sort keys have this first part, in the direction of the
     /// scan, and behind the second part `after`.
-    pub(crate) async fn of_first(
+    pub async fn of_first(
         mut self,
         store: &dyn RowStore,
         first: A,
@@ -220,20 +216,20 @@ impl<A: ToBytes, B, V> Scan<(A, B), V> {
 
 impl<S, V> ScannedRow<S, V> {
     /// Returns `None` if the sort key is not an `S`.
-    pub(crate) fn sort(&self) -> Option<S>
+    pub fn sort(&self) -> Option<S>
     where
         S: FromBytes,
     {
         S::from_bytes(&self.raw.key.sort)
     }
 
-    pub(crate) fn value(&self) -> Result<V, StoreError> {
+    pub fn value(&self) -> Result<V, StoreError> {
         self.format.decode(&self.raw.value)
     }
 
     /// Returns a deletion without a condition.
     #[must_use]
-    pub(crate) fn delete(self) -> RowWrite {
+    pub fn delete(self) -> RowWrite {
         RowWrite::delete(self.raw.key)
     }
 }

@@ -12,7 +12,7 @@ use zajil_storage::{RowStore, Table};
 use super::{Kept, Personal, TypedTable};
 
 /// When work last succeeded that is too costly for every sweep, by its owner and its name.
-pub(crate) const LAST_RUNS: TypedTable<u64, String, Timestamp> = TypedTable::plain(
+pub const LAST_RUNS: TypedTable<u64, String, Timestamp> = TypedTable::plain(
     Table::Checkpoints,
     "time of the last sweep",
     Kept::Forever("an account has one row, which is replaced"),
@@ -26,24 +26,24 @@ pub type Swept<'a> = BoxFuture<'a, Result<(), Box<dyn Error + Send + Sync>>>;
 /// One sweep of one table.
 #[derive(Clone, Copy, Debug)]
 pub struct Sweep<'a> {
-    pub(crate) store: &'a dyn RowStore,
-    pub(crate) now: Timestamp,
+    pub store: &'a dyn RowStore,
+    pub now: Timestamp,
     /// `now` less the age that the table declares. Rows from before this time are deleted.
-    pub(crate) oldest_kept: Timestamp,
+    pub oldest_kept: Timestamp,
     /// The features of the engine. A feature cannot name the engine, which depends on it.
-    pub(crate) features: &'a [&'a (dyn Any + Send + Sync)],
+    pub features: &'a [&'a (dyn Any + Send + Sync)],
 }
 
 impl<'a> Sweep<'a> {
     /// Returns the entry type of a feature, such as `Batches`.
-    pub(crate) fn feature<F: Any>(self) -> &'a F {
+    pub fn feature<F: Any>(self) -> &'a F {
         let found = self.features.iter().find_map(|any| any.downcast_ref());
         found.expect("the type is listed in `features!` of the engine")
     }
 
     /// Runs `work`, unless it has succeeded within the last `interval`. `owner` and `name` are the
     /// stored key of that time.
-    pub(crate) fn at_most_every(
+    pub fn at_most_every(
         self,
         interval: Duration,
         owner: u64,

@@ -4,7 +4,7 @@ use std::cell::Cell;
 
 use futures_util::FutureExt as _;
 use zajil_model::id::{AccountId, KeyId};
-use zajil_storage::MemoryStore;
+use zajil_storage_engines::MemoryStore;
 
 use super::testing::{ONE, TWO, id};
 use super::*;

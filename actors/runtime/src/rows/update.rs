@@ -6,18 +6,18 @@ use super::TypedRow;
 
 /// Maximum number of attempts to change a row. An attempt fails only if another change of the row
 /// was faster, so more than a few failures indicate an error.
-pub(crate) const MAX_UPDATE_ATTEMPTS: usize = 16;
+pub const MAX_UPDATE_ATTEMPTS: usize = 16;
 
 /// What an update does with its row. The contained writes are stored together with that change.
 #[derive(Debug)]
-pub(crate) enum Change {
+pub enum Change {
     Keep,
     Put(Vec<RowWrite>),
     Delete(Vec<RowWrite>),
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum UpdateError<E> {
+pub enum UpdateError<E> {
     /// The row does not exist. Contains the name that its table has for a row.
     Missing(&'static str),
     /// The caller's function returned this error.
@@ -32,7 +32,7 @@ pub(crate) enum UpdateError<E> {
 impl<V: Clone> TypedRow<V> {
     /// Applies `change` to the stored value, once for each attempt. Returns the value before and
     /// after the change.
-    pub(crate) async fn update<E>(
+    pub async fn update<E>(
         &self,
         store: &dyn RowStore,
         change: impl Fn(&mut V) -> Result<Change, E>,
@@ -61,7 +61,7 @@ impl<V: Clone> TypedRow<V> {
 
 impl<V: Clone + Default> TypedRow<V> {
     /// Like [`Self::update`], for a row that has the default value until it is first changed.
-    pub(crate) async fn update_default<E>(
+    pub async fn update_default<E>(
         &self,
         store: &dyn RowStore,
         change: impl Fn(&mut V) -> Result<(), E>,

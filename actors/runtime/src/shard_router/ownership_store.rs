@@ -9,30 +9,31 @@ use zajil_model::lease::shard::ShardRow;
 use zajil_model::lease::{EXPIRY_TIMEOUT, LeaseRow, NodeId, NodeState, RENEW_INTERVAL};
 use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::{RowWrite, Store, StoreError, Table, WriteResult};
+use zajil_tasks::boxed;
 
 use crate::rows::{Kept, Personal, TypedRow, TypedTable};
 
-pub(crate) const MEMBERS: TypedTable<(), NodeId, Member> = TypedTable::new(
+pub const MEMBERS: TypedTable<(), NodeId, Member> = TypedTable::new(
     Table::Members,
     "member",
     Kept::Forever("a cluster has few rows, which are replaced"),
     Personal::No,
 );
-pub(crate) const CLUSTER: TypedTable<(), (), String> = TypedTable::new(
+pub const CLUSTER: TypedTable<(), (), String> = TypedTable::new(
     Table::Members,
     "name of the cluster",
     Kept::Forever("a cluster has few rows, which are replaced"),
     Personal::No,
 )
 .prefixed("cluster");
-pub(crate) const AUTHORITY: TypedTable<(), (), String> = TypedTable::new(
+pub const AUTHORITY: TypedTable<(), (), String> = TypedTable::new(
     Table::Members,
     "certificate authority",
     Kept::Forever("a cluster has few rows, which are replaced"),
     Personal::No,
 )
 .prefixed("authority");
-pub(crate) const LEASES: TypedTable<NodeId, (), LeaseRow> = TypedTable::new(
+pub const LEASES: TypedTable<NodeId, (), LeaseRow> = TypedTable::new(
     Table::Leases,
     "lease",
     Kept::Forever("a cluster has few rows, which are replaced"),
@@ -40,7 +41,7 @@ pub(crate) const LEASES: TypedTable<NodeId, (), LeaseRow> = TypedTable::new(
 );
 
 /// Owners of shards, in partitions of [`SHARDS_TOGETHER`].
-pub(crate) const OWNERS: TypedTable<u16, Shard, ShardRow> = TypedTable::new(
+pub const OWNERS: TypedTable<u16, Shard, ShardRow> = TypedTable::new(
     Table::ShardOwners,
     "owner of a shard",
     Kept::Forever("a cluster has few rows, which are replaced"),
@@ -69,6 +70,7 @@ impl StoredOwnership {
     ///
     /// # Errors
     /// The store did not respond.
+    #[boxed]
     pub async fn cluster(&self, first: &str) -> Result<String, OwnershipStoreError> {
         let row = CLUSTER.row((), ());
         self.read_or_set("read the name of the cluster", &row, first)
@@ -81,6 +83,7 @@ impl StoredOwnership {
     ///
     /// # Errors
     /// The store did not respond.
+    #[boxed]
     pub async fn authority(&self, me: NodeId, mine: &str) -> Result<String, OwnershipStoreError> {
         const ACTION: &str = "read the certificate authority of the cluster";
         let row = AUTHORITY.row((), ());
@@ -117,6 +120,7 @@ impl StoredOwnership {
     ///
     /// # Errors
     /// The store did not respond.
+    #[boxed]
     pub async fn leases(&self) -> Result<Vec<(Member, LeaseRow)>, OwnershipStoreError> {
         let mut leases = Vec::new();
         for member in self.members().await? {
@@ -132,6 +136,7 @@ impl StoredOwnership {
     ///
     /// # Errors
     /// The store did not respond.
+    #[boxed]
     pub async fn find_live(
         &self,
         leases: &[(Member, LeaseRow)],

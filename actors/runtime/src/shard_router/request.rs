@@ -50,14 +50,14 @@ macro_rules! owner_request {
         #[derive(Clone, Debug, ::serde::Serialize, ::serde::Deserialize)]
         pub struct $name $({ $($named)* })? $(( $($unnamed)* );)?
 
-        impl $crate::runtime::shard_router::OwnerRequest for $name {
-            const METHOD: $crate::runtime::shard_router::Method =
-                $crate::runtime::shard_router::Method($number);
-            const RETRY: $crate::runtime::shard_router::RetryPolicy =
-                $crate::runtime::shard_router::RetryPolicy::$retry;
+        impl $crate::shard_router::OwnerRequest for $name {
+            const METHOD: $crate::shard_router::Method =
+                $crate::shard_router::Method($number);
+            const RETRY: $crate::shard_router::RetryPolicy =
+                $crate::shard_router::RetryPolicy::$retry;
             $(const TIMEOUT: ::std::time::Duration = $timeout;)?
-            $(const TRAFFIC: $crate::runtime::shard_router::Traffic =
-                $crate::runtime::shard_router::Traffic::$traffic;)?
+            $(const TRAFFIC: $crate::shard_router::Traffic =
+                $crate::shard_router::Traffic::$traffic;)?
             $(const REDIRECT: Option<fn(&Self::Response) -> bool> =
                 Some(|response| matches!(response, $redirect));)?
             type Owner = $Owner;

@@ -17,8 +17,8 @@ use zajil_storage::{
 use super::{Routed, ShardRouter};
 use reads::{ReadMessage, ReadRecipients};
 
-pub(crate) mod queries;
-pub(crate) mod reads;
+pub mod queries;
+pub mod reads;
 mod split;
 
 /// Maximum number of messages in a request to another node: usually 30 KB.

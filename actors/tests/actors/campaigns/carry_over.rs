@@ -19,8 +19,9 @@ use zajil_model::restore::{CarriedOver, OUTCOMES_SOURCE};
 use zajil_model::results::MessageResult;
 use zajil_model::suppression::OptOutScope;
 use zajil_model::webhook::EventKind;
-use zajil_storage::MemoryStore;
-use zajil_storage::transfer::{self, FeedLayout, Import, restore_marks};
+use zajil_storage::transfer::restore_marks;
+use zajil_storage_engines::MemoryStore;
+use zajil_storage_engines::transfer::{self, FeedLayout, Import};
 use zajil_transport::{Quality, TransportEvent};
 
 use super::daily_limit::gets_code;

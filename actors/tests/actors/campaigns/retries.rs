@@ -10,7 +10,7 @@ use zajil_model::id::BatchId;
 use zajil_model::problem;
 use zajil_model::refusal::{Reason, Refusal};
 use zajil_model::time::Timestamp;
-use zajil_storage::MemoryStore;
+use zajil_storage_engines::MemoryStore;
 use zajil_transport::TransportEvent;
 
 use super::{like_meta, seconds};

@@ -103,9 +103,7 @@ async fn receipts_are_confirmed_only_after_their_shared_append() {
     let (faults, world, ids) = confirmed(20).await;
     faults.pause_appends();
 
-    let mut posts = Box::pin(join_all(
-        ids.iter().map(|id| world.callback(world.delivered(*id))),
-    ));
+    let mut posts = join_all(ids.iter().map(|id| world.callback(world.delivered(*id))));
     tokio::select! {
         _ = &mut posts => panic!("confirmed before the append"),
         () = sleep(Duration::from_millis(100)) => assert_eq!(faults.paused_appends(), 1),

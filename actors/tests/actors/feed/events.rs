@@ -11,7 +11,8 @@ use zajil_model::batch::BatchCommand;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::lease::NodeId;
 use zajil_model::webhook::EventKind;
-use zajil_storage::{MemoryStore, RowKey, RowWrite, Table};
+use zajil_storage::{RowKey, RowWrite, Table};
+use zajil_storage_engines::MemoryStore;
 
 use super::{read_received, receive, request};
 use crate::support::batches::create_batch_on;

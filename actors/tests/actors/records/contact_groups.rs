@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use zajil_actors::directory::{ContactChange, Membership};
-use zajil_storage::{EmbeddedConfig, EmbeddedStore, restore};
+use zajil_storage_engines::{EmbeddedConfig, EmbeddedStore, restore};
 
 use crate::records::support::Node;
 use shop::{Shop, is_index};

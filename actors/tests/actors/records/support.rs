@@ -16,7 +16,8 @@ use zajil_model::instance::{Instance, TransportKind, TransportSettings};
 use zajil_model::pace::PaceSpec;
 use zajil_model::phone::Phone;
 use zajil_model::time::{Clock, Mono, Timestamp};
-use zajil_storage::{MemoryStore, Store};
+use zajil_storage::Store;
+use zajil_storage_engines::MemoryStore;
 use zajil_tasks::Tasks;
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 

@@ -12,8 +12,9 @@ use tokio::sync::Notify;
 use zajil_model::id::{InstanceId, Shard};
 use zajil_model::lifecycle::MessageEvent;
 use zajil_storage::{
-    Append, AppendCallback, Entry, MemoryStore, MessageLog as _, RowKey, RowWrite, Store, Table,
+    Append, AppendCallback, Entry, MessageLog as _, RowKey, RowWrite, Store, Table,
 };
+use zajil_storage_engines::MemoryStore;
 
 mod store_impl;
 

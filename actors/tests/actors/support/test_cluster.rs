@@ -10,8 +10,7 @@ use async_trait::async_trait;
 use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 use zajil_actors::accept::{AcceptError, AcceptRequest};
-use zajil_actors::engine::OwnerRequestServer;
-use zajil_actors::engine::{Engine, EnginePorts};
+use zajil_actors::engine::{Engine, EnginePorts, OwnerRequestServer};
 use zajil_actors::runtime::ids::ReservedIds;
 use zajil_actors::runtime::shard_router::{ClusterAccess, OwnerRequest, StoredOwnership};
 use zajil_cluster::link::fake::FakeNetwork;
@@ -26,7 +25,8 @@ use zajil_model::lifecycle::Status;
 use zajil_model::message::{Lane, Message};
 use zajil_model::pace::PaceSpec;
 use zajil_model::time::Clock;
-use zajil_storage::{MemoryStore, Store};
+use zajil_storage::Store;
+use zajil_storage_engines::MemoryStore;
 
 use super::{TokioClock, WhatsApp, secret_keys, simulated};
 

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use zajil_model::id::{AccountId, Shard};
 use zajil_model::time::Clock as _;
-use zajil_storage::cql::LogClock;
-use zajil_storage::cql::feed::{FeedSource, advance_logs, merge_changes};
 use zajil_storage::{
     ChangeFeed, ChangePage, Cursor, FeedItem, FeedKey, FeedQuery, FeedStream, StoreError,
 };
+use zajil_storage_engines::cql::LogClock;
+use zajil_storage_engines::cql::feed::{FeedSource, advance_logs, merge_changes};
 
 use super::NodeStore;
 use super::owned_shard::OwnedShard;

@@ -5,11 +5,12 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use zajil_model::id::{BatchId, Epoch, InstanceId, Shard, Tick};
 use zajil_model::message::Queue;
-use zajil_storage::cql::LogClock;
 use zajil_storage::{
-    Append, AppendCallback, Budgets, ChangeFeed as _, Cursor, Entry, FeedItem, FeedKey, FeedQuery,
-    MemoryStore, MessageLog as _, QueueBacklog, RowWrite, StoreError,
+    Append, AppendCallback, ChangeFeed as _, Cursor, Entry, FeedItem, FeedKey, FeedQuery,
+    MessageLog as _, QueueBacklog, RowWrite, StoreError,
 };
+use zajil_storage_engines::cql::LogClock;
+use zajil_storage_engines::{Budgets, MemoryStore};
 
 use super::positions::Positions;
 use crate::database::{Group, Position};

@@ -11,12 +11,12 @@ use zajil_model::address::Address;
 use zajil_model::id::{BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
 use zajil_model::time::{Clock as _, Timestamp};
-use zajil_storage::cql::LogClock;
 use zajil_storage::{
     Append, AppendCallback, Condition, DatedPartition, ExpiryRange, Health, ListPage, ListRequest,
     MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore,
     RowWrite, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult,
 };
+use zajil_storage_engines::cql::LogClock;
 use zajil_tasks::SpawnBoxed as _;
 
 use super::NodeStore;

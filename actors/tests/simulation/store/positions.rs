@@ -3,7 +3,8 @@
 //! rise with time across all shards.
 
 use zajil_model::id::AccountId;
-use zajil_storage::{ChangeFeed as _, Cursor, FeedQuery, FeedStream, MemoryStore};
+use zajil_storage::{ChangeFeed as _, Cursor, FeedQuery, FeedStream};
+use zajil_storage_engines::MemoryStore;
 
 use super::owned_shard::now;
 

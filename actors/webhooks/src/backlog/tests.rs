@@ -2,6 +2,8 @@
 
 use tokio::net::TcpListener;
 use tokio::time::sleep;
+use zajil_actors_records::feed::FeedCursor;
+use zajil_actors_records::feed::events::{self, AccountEvent, EventCursor};
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::lifecycle::Status;
 use zajil_model::webhook::{Selection, WebhookFormat};
@@ -9,12 +11,9 @@ use zajil_storage::{Append, Cursor, Entry, FeedItem, StatusChange};
 use zajil_transport::Secrets;
 
 use super::*;
-use crate::webhooks::Webhooks;
-use crate::feed::FeedCursor;
-use crate::feed::events::{self, AccountEvent, EventCursor};
-use crate::webhooks::NewEndpoint;
-use crate::webhooks::progress::EndpointProgress;
-use crate::webhooks::testing::{create_account, start_webhooks};
+use crate::progress::EndpointProgress;
+use crate::testing::{create_account, start_webhooks};
+use crate::{NewEndpoint, Webhooks};
 
 /// Interval between two events.
 const INTERVAL: Duration = Duration::from_millis(1);

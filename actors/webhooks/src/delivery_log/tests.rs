@@ -1,14 +1,14 @@
 //! Tests of the log of attempts: pages, single attempts and deletion.
 
+use zajil_actors_records::feed::FeedEvent;
+use zajil_actors_records::feed::events::{AccountEvent, EventCursor, InstanceEvent};
+use zajil_actors_runtime::rows::testing::{ONE, THREE, TWO, assert_key, id};
 use zajil_model::id::InstanceId;
 use zajil_model::problem;
-use zajil_storage::MemoryStore;
+use zajil_storage_engines::MemoryStore;
 
 use super::*;
-use crate::feed::FeedEvent;
-use crate::feed::events::{AccountEvent, EventCursor, InstanceEvent};
-use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
-use crate::webhooks::post::PostResult;
+use crate::post::PostResult;
 
 const NOW: Timestamp = Timestamp::from_seconds(1_800_000_000);
 
@@ -16,7 +16,7 @@ fn endpoint() -> EndpointId {
     EndpointId::new(7).unwrap()
 }
 
-pub(in crate::webhooks) fn attempt(serial: u64) -> LoggedDelivery {
+pub(crate) fn attempt(serial: u64) -> LoggedDelivery {
     let instance = InstanceId::new(1).unwrap();
     let connected = AccountEvent::Instance {
         instance,

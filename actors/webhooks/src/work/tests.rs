@@ -6,17 +6,16 @@ use metrics_util::debugging::{DebugValue, DebuggingRecorder};
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 use tokio::time::sleep;
+use zajil_actors_records::feed::FeedEvent;
+use zajil_actors_records::feed::events::{AccountEvent, EventCursor, InstanceEvent};
 use zajil_model::id::InstanceId;
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{FeedPart, QueuedEvent, Selection, WebhookFormat};
 use zajil_transport::Secrets;
 
 use super::*;
-use crate::webhooks::Webhooks;
-use crate::feed::FeedEvent;
-use crate::feed::events::{AccountEvent, EventCursor, InstanceEvent};
-use crate::webhooks::NewEndpoint;
-use crate::webhooks::testing::{create_account, empty_queue, start_webhooks};
+use crate::testing::{create_account, empty_queue, start_webhooks};
+use crate::{NewEndpoint, Webhooks};
 
 /// Time until the shared slots are free.
 const BUSY: Duration = Duration::from_secs(5);

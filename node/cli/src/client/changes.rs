@@ -42,7 +42,7 @@ impl Changes {
         error
     }
 
-    pub(super) fn add(&self, route: &RouteInfo, is_confirmed: bool) {
+    pub fn add(&self, route: &RouteInfo, is_confirmed: bool) {
         let answer = if is_confirmed { "done" } else { "no answer" };
         let step = format!("{}: {answer}", route.name.replace('_', " "));
         let done = &mut self.0.lock().done;
@@ -51,7 +51,7 @@ impl Changes {
         }
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.0.lock().done.is_empty()
     }
 }

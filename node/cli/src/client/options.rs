@@ -9,11 +9,11 @@ use anyhow::Result;
 use clap::Args;
 use http::Uri;
 use zajil_contract::route::{INTEGRATION, RouteInfo};
+use zajil_node_host::data_dir::{self, NodeEndpoints};
 
-use crate::cli::environment;
-use crate::config::Config;
-use crate::data_dir::{self, NodeEndpoints};
+use crate::client::ClientConfig;
 use crate::exit::UsageError;
+use crate::settings::environment;
 
 /// Environment variable with an API key.
 const KEY_VARIABLE: &str = "ZAJIL_API_KEY";
@@ -78,7 +78,7 @@ pub(super) enum Address {
 }
 
 impl Address {
-    pub(super) fn of(route: &RouteInfo) -> Self {
+    pub(crate) fn of(route: &RouteInfo) -> Self {
         match route.access.roots() {
             [""] => Self::Operations,
             _ => Self::Api,
@@ -95,20 +95,20 @@ impl Address {
 
 /// Returns the URLs of the API and of the operations API that the command line names. If it names
 /// neither, returns those of the settings.
-fn named_urls<'a>(config: &'a Config, target: &'a NodeOptions) -> [Option<&'a str>; 2] {
+fn named_urls<'a>(config: &'a ClientConfig, target: &'a NodeOptions) -> [Option<&'a str>; 2] {
     let options = [target.url.as_deref(), target.operations_url.as_deref()];
     if options.iter().any(Option::is_some) {
         // Do not combine a URL of the command line with one of the settings: they may belong to
         // different nodes.
         return options;
     }
-    let client = &config.client;
+    let client = config;
     [client.url.as_deref(), client.operations_url.as_deref()]
 }
 
 /// Returns the URLs of the API and of the operations API, and which of them was not given.
 pub(super) fn addresses(
-    config: &Config,
+    config: &ClientConfig,
     target: &NodeOptions,
 ) -> Result<(String, String, Option<Address>)> {
     let named = named_urls(config, target);
@@ -156,7 +156,10 @@ pub(super) fn addresses(
 
 /// Returns the operator token from the command line, the settings or the data folder. The token of
 /// the data folder is sent only to the node of that folder, because a URL may name any server.
-pub(super) fn operator_token(config: &Config, target: &NodeOptions) -> Result<Option<String>> {
+pub(super) fn operator_token(
+    config: &ClientConfig,
+    target: &NodeOptions,
+) -> Result<Option<String>> {
     let explicit = target.token.clone().or(config.operator_token.clone());
     let mut urls = named_urls(config, target).into_iter().flatten();
     match explicit {
@@ -169,7 +172,7 @@ pub(super) fn operator_token(config: &Config, target: &NodeOptions) -> Result<Op
 }
 
 /// Returns the reason why [`operator_token`] found no token.
-pub(super) fn missing_token(config: &Config) -> anyhow::Error {
+pub(super) fn missing_token(config: &ClientConfig) -> anyhow::Error {
     let data_dir = config.data_dir.clone();
     let reason = match data_dir::read_token(&data_dir) {
         Err(error) => return error.into(),
@@ -187,7 +190,7 @@ pub(super) fn missing_token(config: &Config) -> anyhow::Error {
 
 /// Whether a URL leads to the node of the data folder. The host may differ from that in
 /// `node.json`: it may be `localhost`, or the address of this machine for a node in a container.
-fn is_own_node(config: &Config, url: &str) -> bool {
+fn is_own_node(config: &ClientConfig, url: &str) -> bool {
     let node = NodeEndpoints::read(&config.data_dir);
     let (Some(node), Ok(uri)) = (node, url.parse::<Uri>()) else {
         return false;
@@ -213,9 +216,9 @@ fn is_own_node(config: &Config, url: &str) -> bool {
 
 /// Returns the API key of the settings, unless the command line names a node. The key belongs to
 /// the node that the settings name.
-pub(super) fn key_of_settings(config: &Config, target: &NodeOptions) -> Option<String> {
+pub(super) fn key_of_settings(config: &ClientConfig, target: &NodeOptions) -> Option<String> {
     let is_other = target.url.is_some() || target.operations_url.is_some();
-    config.client.key.clone().filter(|_| !is_other)
+    config.key.clone().filter(|_| !is_other)
 }
 
 /// Returns the API key of the environment, for commands that prefer the operator token to it. The

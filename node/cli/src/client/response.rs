@@ -110,7 +110,7 @@ impl RequestError {
         }
     }
 
-    pub(crate) const fn lost(at: String, has_written: bool) -> Self {
+    pub const fn lost(at: String, has_written: bool) -> Self {
         Self::ResponseLost {
             at,
             proxy: None,
@@ -118,7 +118,7 @@ impl RequestError {
         }
     }
 
-    pub(super) fn of(error: ReplyError, url: String, has_written: bool) -> Self {
+    pub fn of(error: ReplyError, url: String, has_written: bool) -> Self {
         match error {
             ReplyError::Refused(refusal) => Self::refused(refusal, &url),
             ReplyError::Interrupted => Self::lost(url, has_written),

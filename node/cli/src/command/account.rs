@@ -8,11 +8,12 @@ use zajil_contract::operations::{
     SuspendAccount, Suspension,
 };
 use zajil_contract::words::OptOutScope;
+use zajil_tasks::boxed;
 
 use super::{OperatorArgs, connect, examples};
-use crate::cli::Settings;
 use crate::client::{Client, NodeClient};
 use crate::output::{self, Column, shown};
+use crate::settings::Settings;
 
 mod campaigns;
 
@@ -161,6 +162,7 @@ async fn suspend(client: &NodeClient, account: &str, suspended: bool, json: bool
     Ok(output::print_record(&reply, COLUMNS, json)?)
 }
 
+#[boxed(?Send)]
 pub async fn run(settings: &Settings, args: OperatorArgs<AccountAction>) -> Result<()> {
     let client = connect(settings, &args.target)?;
     let json = args.target.json;

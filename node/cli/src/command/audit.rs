@@ -6,12 +6,13 @@ use anyhow::Result;
 use clap::Args;
 use zajil_contract::audit::{AuditLine, ListAudit};
 use zajil_model::time::Clock;
+use zajil_node_host::clock::SystemClock;
+use zajil_tasks::boxed;
 
-use crate::cli::Settings;
 use crate::client::{Client, NodeOptions};
-use crate::clock::SystemClock;
 use crate::command::{connect, duration};
 use crate::output::{self, Column, shown, shown_time};
+use crate::settings::Settings;
 
 const COLUMNS: &[Column<AuditLine>] = &[
     ("time", |line| shown_time(line.at)),
@@ -55,6 +56,7 @@ pub struct AuditArgs {
     pub target: NodeOptions,
 }
 
+#[boxed(?Send)]
 pub async fn run(settings: &Settings, args: AuditArgs) -> Result<()> {
     let client = connect(settings, &args.target)?;
     let begin = args.since.map(|time| SystemClock::new().now() - time);

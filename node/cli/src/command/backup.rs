@@ -5,10 +5,11 @@ use std::path::PathBuf;
 use anyhow::{Context, Result};
 use clap::Args;
 use zajil_contract::operations::{CreateBackup, NewBackup};
+use zajil_tasks::boxed;
 
 use super::connect;
-use crate::cli::Settings;
 use crate::client::{Client, NodeOptions};
+use crate::settings::Settings;
 use crate::{input, output};
 
 /// Write a consistent copy of a running node's data to a new file on the node's machine.
@@ -23,6 +24,7 @@ pub struct BackupArgs {
     pub file: PathBuf,
 }
 
+#[boxed(?Send)]
 pub async fn run(settings: &Settings, args: BackupArgs) -> Result<()> {
     let client = connect(settings, &args.target)?;
     // The node creates the file, and its working directory may differ from that of this command.

@@ -10,12 +10,13 @@ use zajil_contract::batches::{
 };
 use zajil_contract::route::{Call, JsonRoute};
 use zajil_contract::words::BatchState;
+use zajil_tasks::boxed;
 
 use super::download::{Readers, download};
 use super::{SharedArgs, connect_with_key, examples, lookup};
-use crate::cli::Settings;
 use crate::client::{Client, NodeClient};
 use crate::output::{self, Column, shown, shown_time};
+use crate::settings::Settings;
 
 mod audience;
 mod auto_pause;
@@ -199,6 +200,7 @@ pub enum BatchAction {
     },
 }
 
+#[boxed(?Send)]
 pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<()> {
     let client = connect_with_key(settings, &args.target, args.access)?;
     let json = args.target.json;

@@ -7,12 +7,13 @@ use zajil_contract::contacts::{
     NewContact, PreviewContactImport, UpdateContact,
 };
 use zajil_contract::route;
+use zajil_tasks::boxed;
 
 use super::list_file::import::ImportFile;
 use super::{SharedArgs, connect_with_key, examples, lookup};
-use crate::cli::Settings;
 use crate::client::Client;
 use crate::output::{self, Column, shown, shown_time};
+use crate::settings::Settings;
 
 pub(super) mod group;
 
@@ -141,6 +142,7 @@ impl Fields {
     }
 }
 
+#[boxed(?Send)]
 pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result<()> {
     let client = connect_with_key(settings, &args.target, args.access)?;
     let json = args.target.json;

@@ -8,12 +8,13 @@ use zajil_contract::instances::{
     RegisterInstance, Registration, ResumeInstance, SkipWait, UpdateInstance,
 };
 use zajil_contract::route::{Call, JsonRoute};
+use zajil_tasks::boxed;
 
 use super::{connect, examples, rate, secrets};
-use crate::cli::Settings;
 use crate::client::{Client, NodeClient, NodeOptions};
 use crate::exit::UsageError;
 use crate::output::{self, Column, shown, shown_time};
+use crate::settings::Settings;
 use linked_phone::PhoneAction;
 
 mod check;
@@ -215,6 +216,7 @@ fn client(settings: &Settings, args: &InstanceArgs) -> Result<NodeClient> {
     connect(settings, &args.target)
 }
 
+#[boxed(?Send)]
 pub async fn run(settings: &Settings, args: InstanceArgs) -> Result<()> {
     let (client, json) = (&client(settings, &args)?, args.target.json);
     match args.action {

@@ -8,11 +8,12 @@ use zajil_contract::keys::{
     CreateApiKey, ListApiKeys, NewApiKey, RevokeApiKey, RotateApiKey, Rotation, ShownKey,
 };
 use zajil_contract::words::Permission;
+use zajil_tasks::boxed;
 
 use super::{OperatorArgs, connect, duration, examples, explain_instances, id};
-use crate::cli::Settings;
 use crate::client::Client;
 use crate::output::{self, Column, shown, shown_time};
+use crate::settings::Settings;
 
 const SECRET: &[Column<ShownKey>] = &[
     ("key id", |key| shown(&key.id)),
@@ -86,6 +87,7 @@ pub enum KeyAction {
     },
 }
 
+#[boxed(?Send)]
 pub async fn run(settings: &Settings, args: OperatorArgs<KeyAction>) -> Result<()> {
     let client = connect(settings, &args.target)?;
     let json = args.target.json;

@@ -17,11 +17,12 @@ use zajil_lists::{
     Language, ListError, ListOptions, Row, RowError, Summary, is_workbook, read_list,
 };
 use zajil_model::problem::{self, Problem};
+use zajil_tasks::boxed;
 
 use crate::input::{name, open};
 use crate::output;
 
-pub(super) mod import;
+pub mod import;
 pub(super) mod upload;
 pub(super) mod warnings;
 
@@ -43,16 +44,18 @@ pub enum HiddenRows {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct RowBlock {
+pub struct RowBlock {
     /// Number of the first row, counted from 0.
     pub(super) first: u64,
-    pub(super) rows: u64,
-    pub(super) body: Bytes,
+    pub rows: u64,
+    pub body: Bytes,
 }
 
 /// List of recipients. A separate thread reads it, so that the command can exit while it waits for
 /// data from a pipe.
-pub(super) struct RecipientFile {
+#[derive(derive_more::Debug)]
+#[debug("RecipientFile")]
+pub struct RecipientFile {
     blocks: mpsc::Receiver<RowBlock>,
     reader: Option<JoinHandle<Result<(u64, Summary), ListError>>>,
     first: Option<RowBlock>,
@@ -72,7 +75,8 @@ pub(super) struct RecipientFile {
 impl RecipientFile {
     /// Opens a file, or standard input for `-`, and skips the `stored_rows` that the node already
     /// has. Fails if there are no rows.
-    pub(super) async fn open(file: &Path, options: ListOptions, stored_rows: u64) -> Result<Self> {
+    #[boxed(?Send)]
+    pub async fn open(file: &Path, options: ListOptions, stored_rows: u64) -> Result<Self> {
         let mut rows = Self::start(open(file)?, options, stored_rows)?;
         let first = rows.block().await;
         rows.first = first.with_context(|| format!("cannot read {}", name(file)))?;
@@ -133,7 +137,8 @@ impl RecipientFile {
     }
 
     /// Returns the next block, or `None` at the end of the list.
-    pub(super) async fn block(&mut self) -> Result<Option<RowBlock>> {
+    #[boxed(?Send)]
+    pub async fn block(&mut self) -> Result<Option<RowBlock>> {
         if let Some(first) = self.first.take() {
             return Ok(Some(first));
         }
@@ -287,7 +292,7 @@ mod tests {
 
     #[tokio::test]
     async fn workbook_is_read_again_in_another_language() {
-        let workbook = include_bytes!("../../../lists/tests/files/45-amount.xlsx");
+        let workbook = include_bytes!("../../../../lists/tests/files/45-amount.xlsx");
         let mut rows = open(workbook, 0).await.unwrap();
 
         rows.set_language(Language::named("pt-BR").unwrap())

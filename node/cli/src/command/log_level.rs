@@ -3,11 +3,12 @@
 use anyhow::Result;
 use clap::Args;
 use zajil_contract::operations::{GetLogLevel, LogLevel, NewLevel, SetLogLevel};
+use zajil_tasks::boxed;
 
-use crate::cli::Settings;
 use crate::client::{Client, NodeOptions};
 use crate::command::connect;
 use crate::output::{self, Column, shown};
+use crate::settings::Settings;
 
 const COLUMNS: &[Column<LogLevel>] = &[("level", |log| shown(&log.level))];
 
@@ -23,6 +24,7 @@ pub struct LogLevelArgs {
     pub target: NodeOptions,
 }
 
+#[boxed(?Send)]
 pub async fn run(settings: &Settings, args: LogLevelArgs) -> Result<()> {
     let client = connect(settings, &args.target)?;
     let level = match args.level {

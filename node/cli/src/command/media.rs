@@ -5,12 +5,13 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::Subcommand;
 use zajil_contract::media::{DeleteMedia, GetMedia, GetMediaContent, Media};
+use zajil_tasks::boxed;
 
 use super::download::{Readers, download};
 use super::{SharedArgs, connect_with_key, examples, id};
-use crate::cli::Settings;
 use crate::client::Client;
 use crate::output::{self, Column, shown, shown_time};
+use crate::settings::Settings;
 
 pub(super) mod choice;
 
@@ -58,6 +59,7 @@ pub enum MediaAction {
     },
 }
 
+#[boxed(?Send)]
 pub async fn run(settings: &Settings, args: SharedArgs<MediaAction>) -> Result<()> {
     let client = connect_with_key(settings, &args.target, args.access)?;
     let json = args.target.json;

@@ -4,12 +4,13 @@ use anyhow::Result;
 use clap::Subcommand;
 use zajil_contract::inbound::{GetMessageVotes, OptionVotes};
 use zajil_contract::sends::{DeleteMessage, EditMessage, MessageEdit, SentShort};
+use zajil_tasks::boxed;
 
 use super::{SharedArgs, connect_with_key, examples, id};
-use crate::cli::Settings;
 use crate::client::Client;
 use crate::input;
 use crate::output::{self, Column, shown};
+use crate::settings::Settings;
 
 mod list;
 mod replies;
@@ -84,6 +85,7 @@ pub enum MessageAction {
     },
 }
 
+#[boxed(?Send)]
 pub async fn run(settings: &Settings, args: SharedArgs<MessageAction>) -> Result<()> {
     let client = connect_with_key(settings, &args.target, args.access)?;
     let json = args.target.json;

@@ -13,13 +13,14 @@ use zajil_contract::people::{
 };
 use zajil_contract::route::Call;
 use zajil_contract::time::ApiTime;
+use zajil_tasks::boxed;
 
 use super::download::{Readers, download};
 use super::{SharedArgs, connect_with_key, examples};
-use crate::cli::Settings;
 use crate::client::{Client, NodeClient};
 use crate::input;
 use crate::output::{self, Column, shown, shown_time};
+use crate::settings::Settings;
 
 /// Delay from which a reply is shown with the time of its writing. That has only whole seconds, so
 /// a quick answer would seem to come before its question.
@@ -97,6 +98,7 @@ pub struct Person {
     pub country: Option<String>,
 }
 
+#[boxed(?Send)]
 pub async fn run(settings: &Settings, args: SharedArgs<PersonAction>) -> Result<()> {
     let (client, json) = (
         connect_with_key(settings, &args.target, args.access)?,

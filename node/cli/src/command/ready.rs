@@ -7,12 +7,12 @@ use clap::Args;
 use tokio::time::{sleep, timeout};
 use zajil_client::Reply;
 use zajil_contract::operations::Readiness;
+use zajil_tasks::boxed;
 
 use super::duration;
-use crate::cli::Settings;
-use crate::client::{NodeClient, NodeOptions};
-use crate::config::Config;
+use crate::client::{ClientConfig, NodeClient, NodeOptions};
 use crate::output::{self, shown};
+use crate::settings::Settings;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -27,6 +27,7 @@ pub struct ReadyArgs {
     pub wait: Option<Duration>,
 }
 
+#[boxed(?Send)]
 pub async fn run(settings: &Settings, args: ReadyArgs) -> Result<()> {
     let config = settings.read_for_client()?;
     let mut checked = check(&config, &args.target).await;
@@ -49,7 +50,7 @@ pub async fn run(settings: &Settings, args: ReadyArgs) -> Result<()> {
 }
 
 /// Returns the checks of a node that is ready.
-async fn check(config: &Config, target: &NodeOptions) -> Result<Reply<Readiness>> {
+async fn check(config: &ClientConfig, target: &NodeOptions) -> Result<Reply<Readiness>> {
     let readiness = NodeClient::open_public(config, target)?.readiness().await?;
     if !readiness.data.ready {
         bail!(failures(&readiness.data).join("; "));

@@ -10,12 +10,13 @@ use zajil_contract::operations::DutyReport;
 use zajil_contract::webhooks::ShownEndpoint;
 use zajil_contract::words::ConnectionStatus;
 use zajil_model::time::Clock;
+use zajil_node_host::clock::SystemClock;
+use zajil_tasks::boxed;
 
 use super::{connect, utc_day};
-use crate::cli::Settings;
 use crate::client::NodeOptions;
-use crate::clock::SystemClock;
 use crate::output;
+use crate::settings::Settings;
 
 mod collect;
 mod duties;
@@ -84,6 +85,7 @@ struct InstanceLine {
     problems: Vec<String>,
 }
 
+#[boxed(?Send)]
 pub async fn run(settings: &Settings, args: StatusArgs) -> Result<()> {
     let client = connect(settings, &args.target)?;
     let today = utc_day(SystemClock::new().now())?;

@@ -7,14 +7,15 @@ use zajil_contract::opt_outs::{
     Suppression,
 };
 use zajil_contract::words::OptOutScope;
+use zajil_tasks::boxed;
 
 use super::list_file::HiddenRows;
 use super::list_file::import::ImportFile;
 use super::{SharedArgs, connect_with_key, examples};
-use crate::cli::Settings;
 use crate::client::{Client, NodeClient};
 use crate::input;
 use crate::output::{self, Column, shown, shown_time};
+use crate::settings::Settings;
 
 mod doubtful;
 mod possible;
@@ -100,6 +101,7 @@ pub struct OptOut {
     pub country: Option<String>,
 }
 
+#[boxed(?Send)]
 pub async fn run(settings: &Settings, args: SharedArgs<SuppressionAction>) -> Result<()> {
     let client = connect_with_key(settings, &args.target, args.access)?;
     let json = args.target.json;

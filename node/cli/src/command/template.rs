@@ -5,12 +5,13 @@ use clap::Subcommand;
 use zajil_contract::templates::{
     CreateTemplate, GetTemplate, ListTemplates, NewTemplate, Template,
 };
+use zajil_tasks::boxed;
 
 use super::{SharedArgs, connect_with_key, examples, id};
-use crate::cli::Settings;
 use crate::client::Client;
 use crate::input;
 use crate::output::{self, Column, shown, shown_time};
+use crate::settings::Settings;
 
 mod channel;
 pub(super) mod choice;
@@ -67,6 +68,7 @@ pub enum TemplateAction {
     Channel(Box<channel::ChannelArgs>),
 }
 
+#[boxed(?Send)]
 pub async fn run(settings: &Settings, args: SharedArgs<TemplateAction>) -> Result<()> {
     let client = connect_with_key(settings, &args.target, args.access)?;
     let json = args.target.json;

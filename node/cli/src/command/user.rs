@@ -10,12 +10,13 @@ use zajil_contract::operations::{CreateAccountUser, ListAllUsers, NewAccountUser
 use zajil_contract::route::Fields;
 use zajil_contract::users::{AccountUser, DeleteUser, ListUsers, UpdateUser, UserChange};
 use zajil_contract::words::Role;
+use zajil_node_host::secret;
+use zajil_tasks::boxed;
 
 use super::{OperatorArgs, connect, examples};
-use crate::cli::Settings;
 use crate::client::{Client, NodeClient};
 use crate::output::{self, Column, shown, shown_time};
-use crate::secret;
+use crate::settings::Settings;
 
 const LIST_COLUMNS: &[Column<AccountUser>] = &[
     ("id", |user| shown(&user.id)),
@@ -107,6 +108,7 @@ pub enum UserAction {
     },
 }
 
+#[boxed(?Send)]
 pub async fn run(settings: &Settings, args: OperatorArgs<UserAction>) -> Result<()> {
     let client = connect(settings, &args.target)?;
     let (target, mut made_up) = (&args.target, None);

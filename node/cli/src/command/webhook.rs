@@ -7,11 +7,12 @@ use zajil_contract::page::MAX_PER_PAGE;
 use zajil_contract::webhooks::{
     DeleteWebhook, GetWebhook, ListWebhooks, RotateWebhookSecret, ShownEndpoint,
 };
+use zajil_tasks::boxed;
 
 use super::{SharedArgs, connect_with_key, examples, id};
-use crate::cli::Settings;
 use crate::client::{Client, NodeClient, RequestError};
 use crate::output::{self, Column, shown, shown_time};
+use crate::settings::Settings;
 
 mod create;
 mod deliveries;
@@ -143,6 +144,7 @@ pub(super) async fn all(client: &NodeClient) -> Result<Reply<Vec<ShownEndpoint>>
         .await
 }
 
+#[boxed(?Send)]
 pub async fn run(settings: &Settings, args: SharedArgs<WebhookAction>) -> Result<()> {
     if let WebhookAction::Resend(args) = &args.action {
         args.check()?;

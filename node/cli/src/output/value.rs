@@ -4,9 +4,9 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use zajil_contract::time::ApiTime;
 use zajil_model::time::{Clock, Timestamp};
+use zajil_node_host::clock::SystemClock;
 
 use super::escaped;
-use crate::clock::SystemClock;
 
 /// Formats a value: no quotes and no control characters, commas between members, only counts above
 /// zero, and nothing for `None`.

@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
+use zajil_node_host::data_dir;
 
-use crate::data_dir;
 use crate::secret_keys::{self, FILE_NAME};
 
 /// Creates the key of a cluster.

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use anyhow::{Context, Result, bail};
 use zajil_actors::runtime::shard_router::StoredOwnership;
 use zajil_model::time::Clock;
-use zajil_storage::cql::IfMissing;
-use zajil_storage::transfer::TransferCounts;
-use zajil_storage::{CqlConfig, CqlStore};
+use zajil_storage_engines::cql::IfMissing;
+use zajil_storage_engines::transfer::TransferCounts;
+use zajil_storage_engines::{CqlConfig, CqlStore};
 
 use super::{ExportArgs, check_nodes_stopped, write};
 use crate::assembly;

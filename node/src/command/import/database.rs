@@ -5,9 +5,9 @@ use std::sync::Arc;
 use anyhow::{Context, Result};
 use zajil_actors::runtime::shard_router::free_shards;
 use zajil_model::time::Clock;
-use zajil_storage::CqlStore;
-use zajil_storage::cql::KeyspaceContents;
-use zajil_storage::transfer::{FeedLayout, ImportError, TransferCounts, VerifiedExport};
+use zajil_storage_engines::CqlStore;
+use zajil_storage_engines::cql::KeyspaceContents;
+use zajil_storage_engines::transfer::{FeedLayout, ImportError, TransferCounts, VerifiedExport};
 
 use super::{ImportArgs, write};
 use crate::assembly;

@@ -11,19 +11,19 @@ use zajil_contract::operations::CarriedOver;
 use zajil_contract::opt_outs::ImportSuppressions;
 use zajil_contract::people::ErasePerson;
 use zajil_lists::ListOptions;
-use zajil_storage::embedded::last_backup_time;
+use zajil_node_cli::client::{Client, NodeClient, NodeOptions};
+use zajil_node_cli::command::connect;
+use zajil_node_cli::command::list_file::import::ImportFile;
+use zajil_node_cli::command::list_file::{HiddenRows, RecipientFile};
+use zajil_node_cli::output::{self, Column, shown};
+use zajil_node_cli::progress::Progress;
+use zajil_node_cli::settings::Settings;
+use zajil_node_host::clock::SystemClock;
+use zajil_storage_engines::embedded::last_backup_time;
 
 use super::old_store;
-use crate::cli::Settings;
-use crate::client::{Client, NodeClient, NodeOptions};
-use crate::clock::SystemClock;
-use crate::command::connect;
 use crate::command::export::open_folder;
-use crate::command::list_file::import::ImportFile;
-use crate::command::list_file::{HiddenRows, RecipientFile};
 use crate::config::Config;
-use crate::output::{self, Column, shown};
-use crate::progress::Progress;
 
 const COLUMNS: &[Column<CarriedOver>] = &[
     ("opt-outs", |total| shown(&total.opt_outs)),
@@ -72,7 +72,7 @@ pub(super) async fn run(settings: &Settings, args: CarryOverArgs) -> Result<()> 
         let last_backup = last_backup_time(&data_dir);
         let config = Config {
             data_dir,
-            ..settings.read()?
+            ..Config::read(settings)?
         };
         let old = open_folder(&config, Arc::new(SystemClock::new()))?;
         let total = old_store::carry_over(&client, Arc::new(old), last_backup).await?;

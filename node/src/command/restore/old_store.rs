@@ -19,12 +19,11 @@ use zajil_contract::time::ApiTime;
 use zajil_model::id::AccountId;
 use zajil_model::restore::OUTCOMES_SOURCE;
 use zajil_model::time::Timestamp;
+use zajil_node_cli::client::Client;
+use zajil_node_cli::output::{self, shown_time};
+use zajil_node_cli::progress::Progress;
 use zajil_storage::Store;
 use zajil_storage::transfer::{held_row_key, last_restore_row_key};
-
-use crate::client::Client;
-use crate::output::{self, shown_time};
-use crate::progress::Progress;
 
 /// Requests in one call. With the longest reasons, they stay below the limit of 1 MiB for a body.
 const REQUESTS_AT_ONCE: usize = 500;

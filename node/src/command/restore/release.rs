@@ -9,13 +9,13 @@ use zajil_contract::operations::{
 };
 use zajil_contract::route::Fields;
 use zajil_model::id::BatchId;
+use zajil_node_cli::client::{Client, NodeOptions};
+use zajil_node_cli::command::connect;
+use zajil_node_cli::input;
+use zajil_node_cli::output::{self, Column, shown, shown_time};
+use zajil_node_cli::settings::Settings;
 
 use super::what_is_missing;
-use crate::cli::Settings;
-use crate::client::{Client, NodeOptions};
-use crate::command::connect;
-use crate::input;
-use crate::output::{self, Column, shown, shown_time};
 
 const COLUMNS: &[Column<UnconfirmedBatch>] = &[
     ("batch", |batch| shown(&batch.id)),

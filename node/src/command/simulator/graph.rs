@@ -7,10 +7,10 @@ use std::sync::Arc;
 use anyhow::{Context, Result};
 use zajil_graph_simulator::credentials::SecretFiles;
 use zajil_graph_simulator::{GraphConfig, GraphScript, GraphServer};
+use zajil_node_cli::output;
+use zajil_node_host::clock::SystemClock;
 
 use super::{SimulatorArgs, read_script, until_signal};
-use crate::clock::SystemClock;
-use crate::output;
 use crate::runtime::build_runtime;
 
 pub(super) fn run(listen: SocketAddr, args: SimulatorArgs) -> Result<ExitCode> {

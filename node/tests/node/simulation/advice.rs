@@ -2,7 +2,7 @@
 //! safe.
 
 use serde_json::{Value, json};
-use zajil_node::command::batch::screen;
+use zajil_node_cli::command::batch::screen;
 
 use super::choices::Choices;
 use super::world::World;

@@ -11,9 +11,10 @@ use tokio_util::sync::CancellationToken;
 use zajil_model::id::{Epoch, MessageId, Shard, Tick};
 use zajil_model::time::Timestamp;
 use zajil_storage::{
-    Append, AppendCallback, Entry, MemoryStore, MessageLog as _, MessageQueries as _,
-    MessageRecord, Row, RowStore as _, RowWrite, Store as _, StoreError,
+    Append, AppendCallback, Entry, MessageLog as _, MessageQueries as _, MessageRecord, Row,
+    RowStore as _, RowWrite, Store as _, StoreError,
 };
+use zajil_storage_engines::MemoryStore;
 
 mod store;
 

@@ -18,7 +18,8 @@ use zajil_egress::{Egress, EgressConfig, SystemResolver};
 use zajil_model::instance::Instance;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_simulator::SimulatorFactory;
-use zajil_storage::{MemoryStore, Row, RowKey};
+use zajil_storage::{Row, RowKey};
+use zajil_storage_engines::MemoryStore;
 use zajil_tasks::Tasks;
 use zajil_transport::TransportEvent;
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
@@ -172,9 +173,7 @@ impl TestNode {
         let path = format!("/people/{}", person.number);
         self.call(self.request("DELETE", &path), String::new())
             .await;
-        Box::pin(self.engine.people().finish_erasures())
-            .await
-            .unwrap();
+        self.engine.people().finish_erasures().await.unwrap();
     }
 
     pub(super) async fn sweep_after(&self, days: i64) {

@@ -7,10 +7,10 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use zajil_model::message::{Chunk, Message};
+use zajil_storage::StoreError;
 
 use super::varint::Reader;
 use super::{Encoded, Record};
-use crate::StoreError;
 
 /// Uncompressed MessagePack.
 const PLAIN: u8 = 1;

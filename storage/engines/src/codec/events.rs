@@ -5,10 +5,10 @@
 
 use zajil_model::id::AccountId;
 use zajil_model::time::Timestamp;
+use zajil_storage::{Blob, LoggedEvent, StoreError};
 
 use super::read_account;
 use super::varint::{self, Reader};
-use crate::{Blob, LoggedEvent, StoreError};
 
 const VERSION: u8 = 1;
 

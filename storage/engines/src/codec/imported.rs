@@ -2,10 +2,10 @@
 
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::lifecycle::MessageState;
+use zajil_storage::StoreError;
 
 use super::varint::{self, Reader};
 use super::{read_account, read_message};
-use crate::StoreError;
 use crate::projection::feed::{self, FeedEntry};
 use crate::projection::state;
 

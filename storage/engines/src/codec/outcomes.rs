@@ -8,9 +8,9 @@ use zajil_model::lifecycle::{MessageEvent, Outcome};
 use zajil_model::refusal::{Failure, Reason};
 use zajil_model::results::{ButtonKey, Charge, MessageResult};
 use zajil_model::time::Timestamp;
+use zajil_storage::StoreError;
 
 use super::varint::{self, Reader};
-use crate::StoreError;
 
 const VERSION: u8 = 1;
 

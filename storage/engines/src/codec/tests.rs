@@ -5,9 +5,9 @@ use zajil_model::lifecycle::{MessageEvent, Status};
 use zajil_model::message::{Message, OnAmbiguous, Payload};
 use zajil_model::phone::Phone;
 use zajil_model::refusal::{Failure, Reason};
+use zajil_storage::query::{Cursor, StatusChange};
 
 use super::*;
-use crate::query::{Cursor, StatusChange};
 
 fn at(seconds: i64) -> Timestamp {
     Timestamp::from_seconds(1_795_392_000 + seconds)
@@ -94,7 +94,7 @@ fn feed_entries() -> Vec<FeedEntry> {
     let cursor = |record, within| Cursor { record, within };
     let change = |n, status| {
         let (id, at) = (id(n), at(n as i64));
-        crate::FeedItem::Status(StatusChange { id, status, at })
+        zajil_storage::FeedItem::Status(StatusChange { id, status, at })
     };
     vec![
         (cursor(7, 0), change(2, Status::Processing)),
@@ -106,7 +106,7 @@ fn feed_entries() -> Vec<FeedEntry> {
 fn logged_events() -> Vec<LoggedEvent> {
     let event = |(n, body): (i64, &str)| LoggedEvent {
         at: at(n),
-        body: crate::Blob(body.into()),
+        body: zajil_storage::Blob(body.into()),
     };
     let events = [(5, "reply 10"), (5, "reply 11"), (1, "reply"), (9, "")];
     events.map(event).into()
@@ -114,7 +114,9 @@ fn logged_events() -> Vec<LoggedEvent> {
 
 fn event_entries() -> Vec<FeedEntry> {
     let cursors = (0..).map(|within| Cursor { record: 7, within });
-    let items = logged_events().into_iter().map(crate::FeedItem::Event);
+    let items = logged_events()
+        .into_iter()
+        .map(zajil_storage::FeedItem::Event);
     cursors.zip(items).collect()
 }
 

@@ -1,6 +1,6 @@
 //! Variable-length integers (LEB128), which most binary formats of this crate use.
 
-use crate::StoreError;
+use zajil_storage::StoreError;
 
 /// Appends a number as LEB128: seven bits per byte, lowest first.
 pub(crate) fn put(out: &mut Vec<u8>, mut number: u64) {

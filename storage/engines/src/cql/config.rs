@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use zajil_model::time::Clock;
+use zajil_storage::StoreError;
 
 use super::tls::{TlsConfig, TlsError};
-use crate::StoreError;
 use crate::projection::{Budgets, SHARD_MEMORY_BUDGETS};
 
 #[derive(Clone, derive_more::Debug)]
@@ -25,7 +25,7 @@ pub struct CqlConfig {
     /// `None` connects without encryption.
     pub tls: Option<TlsConfig>,
     pub timeouts: Timeouts,
-    /// Time for which messages are kept. [`Store::apply_retention`](crate::Store::apply_retention)
+    /// Time for which messages are kept. [`Store::apply_retention`](zajil_storage::Store::apply_retention)
     /// deletes older log records. Records that it has not deleted expire automatically three weeks
     /// after this time.
     pub retention: Duration,

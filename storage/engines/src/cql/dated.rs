@@ -6,9 +6,9 @@ use std::ops::ControlFlow;
 
 use parking_lot::Mutex;
 use zajil_model::time::Day;
+use zajil_storage::{DatedPartition, RowKey, RowStore as _, RowWrite, StoreError, Table};
 
 use super::{CqlInner, CqlStore, intents};
-use crate::{DatedPartition, RowKey, RowStore as _, RowWrite, StoreError, Table};
 
 /// Number of keys that are read or listed with one request: some kilobytes.
 const KEYS_AT_ONCE: usize = 256;

@@ -18,12 +18,12 @@ use scylla::serialize::row::SerializeRow;
 use scylla::statement::batch::{Batch, BatchType};
 use scylla::value::{CqlValue, Row};
 use zajil_model::time::{Clock, Mono};
+use zajil_storage::{StoreError, metrics};
 
 use super::config::{CqlConfig, CqlOpenError, Unreachable};
 use super::request_error::RequestError;
 use super::statements::{Prepared, Profiles, RequestKind, Statements};
 use super::{schema, tls};
-use crate::{StoreError, metrics};
 
 /// Number of connections to each processor core of a database server. ScyllaDB calls such a core a
 /// shard. With only one connection, large appends would wait for each other.

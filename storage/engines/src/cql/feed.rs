@@ -13,11 +13,11 @@ use async_trait::async_trait;
 use futures_util::stream::{self, StreamExt as _};
 use zajil_model::id::{AccountId, SHARD_BITS, Shard, Tick};
 use zajil_model::time::Timestamp;
+use zajil_storage::{ChangePage, Cursor, FeedItem, FeedKey, FeedQuery, FeedStream, StoreError};
 use zajil_tasks::try_join_all;
 
 use super::log_clock::LogClock;
 use super::{CqlInner, ServedShard};
-use crate::{ChangePage, Cursor, FeedItem, FeedKey, FeedQuery, FeedStream, StoreError};
 
 /// Maximum number of shards that one query reads, or whose log ceiling it raises, at the same time.
 /// With this limit, a query takes 100 ms for a third of all shards, and the database has capacity

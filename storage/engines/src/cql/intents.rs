@@ -9,12 +9,11 @@ use std::ops::ControlFlow;
 use std::time::Duration;
 
 use zajil_model::time::{Mono, Timestamp};
+use zajil_storage::{Condition, RowKey, RowWrite, StoreError, Table, WriteResult, is_violated};
 
 use super::db::CqlDatabase;
 use super::random::random;
 use super::row_table::{self, is_plain, read_serial};
-use crate::row::is_violated;
-use crate::{Condition, RowKey, RowWrite, StoreError, Table, WriteResult};
 
 mod change;
 

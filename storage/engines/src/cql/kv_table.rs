@@ -13,6 +13,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use zajil_model::id::{SHARD_BITS, Shard, Tick};
+use zajil_storage::StoreError;
 
 use super::db::CqlDatabase;
 use super::lifetime::ShardLifetime;
@@ -22,7 +23,6 @@ use super::retry::{Retries, retry_until_success};
 use super::shard_head::HeadWriter;
 use super::split_range;
 use super::statements::RequestKind;
-use crate::StoreError;
 use crate::kv::{Direction, KeyRange, Kv, KvSpace, KvWrite, Visit};
 use crate::projection::key;
 use crate::projection::load::ProjectionPosition;

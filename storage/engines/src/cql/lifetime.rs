@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
+use zajil_storage::StoreError;
 
 use super::queries::Queries;
-use crate::StoreError;
 
 /// Ends once, with an error as the reason: the shard was closed, or another node owns it.
 #[derive(Debug, Default)]

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use zajil_model::id::{Epoch, SHARD_BITS, SHARDS};
 use zajil_model::message::Chunk;
+use zajil_storage::StoreError;
 
 use super::db::CqlDatabase;
 use super::kv_table::ShardContext;
@@ -15,7 +16,6 @@ use super::log_clock::hour;
 use super::retry::retry_until_success;
 use super::shard_head::ShardHead;
 use super::statements::RequestKind;
-use crate::StoreError;
 use crate::codec::{self, Record};
 use crate::projection::chunk_cache::ChunkSource;
 

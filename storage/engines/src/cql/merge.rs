@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use zajil_model::id::{InstanceId, MessageId, Shard};
+use zajil_storage::{ListRequest, StoreError, Totals, TotalsFilter};
 
 use super::CqlStore;
 use super::shard::ShardProjection;
 use crate::projection::key;
-use crate::{ListRequest, StoreError, Totals, TotalsFilter};
 
 /// Maximum number of shards that one call reads at once. Each read uses a blocking thread, and
 /// other calls need threads, too.

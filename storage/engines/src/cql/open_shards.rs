@@ -9,6 +9,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout_at};
 use zajil_model::id::{Epoch, Shard};
 use zajil_model::time::Mono;
+use zajil_storage::{Append, ShardOpened, StoreError, metrics};
 use zajil_tasks::SpawnBoxed as _;
 
 use super::lifetime::ShardLifetime;
@@ -16,7 +17,7 @@ use super::retry::STALLED_AFTER;
 use super::shard::{OpenShard, ShardProjection, time_to_live};
 use super::writer::{self, MAX_QUEUED_CALLS, WriterMsg};
 use super::{CqlInner, ServedShard, read_view};
-use crate::{Append, ShardOpened, StoreError, codec, metrics};
+use crate::codec;
 
 /// Maximum size of all waiting appends, in bytes.
 const MAX_QUEUED_BYTES: usize = 64 << 20;

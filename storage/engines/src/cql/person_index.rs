@@ -9,11 +9,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use zajil_model::id::{MessageId, SHARD_BITS, Tick};
+use zajil_storage::{ListRequest, StoreError};
 
 use super::CqlInner;
 use crate::projection::key;
 use crate::projection::search::Term;
-use crate::{ListRequest, StoreError};
 
 mod backlog;
 pub(super) mod fill;

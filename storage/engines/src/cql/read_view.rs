@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use zajil_model::id::{MessageId, Shard, Tick};
+use zajil_storage::StoreError;
 use zajil_tasks::SpawnBoxed as _;
 
 use super::kv_table::ShardContext;
@@ -16,7 +17,6 @@ use super::lifetime::ShardLifetime;
 use super::shard::{ShardProjection, apply_last_flush, build_projection};
 use super::shard_head::StoredHead;
 use super::{CqlInner, log_table, shard_head};
-use crate::StoreError;
 use crate::codec::Record;
 use crate::projection::Positioned;
 

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use zajil_model::id::Shard;
+use zajil_storage::StoreError;
 
 use super::db::CqlDatabase;
 use super::either_values::EitherValues;
@@ -16,7 +17,6 @@ use super::retry::retry_until_success;
 use super::row_table::{MAX_SHARED_BYTES, ROW_OVERHEAD};
 use super::shard_head::FlushRecord;
 use super::statements::RequestKind;
-use crate::StoreError;
 use crate::codec::varint::Reader;
 use crate::kv::{self, KvSpace, KvWrite};
 

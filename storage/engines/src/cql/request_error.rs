@@ -2,9 +2,9 @@
 
 use scylla::errors::{DbError, ExecutionError, RequestAttemptError};
 use scylla::statement::Consistency;
+use zajil_storage::StoreError;
 
 use super::statements::RequestKind;
-use crate::StoreError;
 
 #[derive(Clone, Debug)]
 pub(super) struct RequestError {

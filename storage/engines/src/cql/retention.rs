@@ -8,6 +8,7 @@ use tokio::sync::oneshot;
 use tokio::time::sleep;
 use zajil_model::id::Tick;
 use zajil_model::time::Timestamp;
+use zajil_storage::StoreError;
 use zajil_tasks::SpawnBoxed as _;
 
 use super::lifetime::ShardLifetime;
@@ -15,7 +16,6 @@ use super::log_clock::hour;
 use super::shard::OpenShard;
 use super::writer::{AppendCall, AppendReply, WriterMsg};
 use super::{CqlInner, ServedShard, log_table};
-use crate::StoreError;
 use crate::codec::{Record, encode_single};
 
 /// Maximum number of log hours that one run deletes in a shard. A shard that was idle for a year

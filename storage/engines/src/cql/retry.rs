@@ -4,11 +4,11 @@
 //! they succeed. Only requests of queries have a time limit.
 
 use tokio::time::{Duration, Instant};
+use zajil_storage::{StoreError, metrics};
 
 use super::db::{INITIAL_BACKOFF, next_backoff};
 use super::lifetime::ShardLifetime;
 use super::request_error::RequestError;
-use crate::{StoreError, metrics};
 
 /// Time after which a failing request counts as stalled. Long enough to switch from a failed
 /// database server to another one.

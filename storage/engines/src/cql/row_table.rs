@@ -1,7 +1,8 @@
 //! Rows in a CQL table: reads, and conditional writes within one partition.
 
-use crate::row::is_violated;
-use crate::{Condition, RowKey, RowWrite, StoreError, Table, WriteResult, idempotency};
+use zajil_storage::{
+    Condition, RowKey, RowWrite, StoreError, Table, WriteResult, idempotency, is_violated,
+};
 
 use super::db::{CqlDatabase, INITIAL_BACKOFF, next_backoff};
 use super::either_values::EitherValues::{Left, Right};
@@ -226,7 +227,7 @@ async fn resolve_lost_write(
     rows: &[RowWrite],
     failed: super::request_error::RequestError,
 ) -> Result<WriteAttempt, StoreError> {
-    crate::metrics::cql_unknown("rows");
+    zajil_storage::metrics::cql_unknown("rows");
     let (mut is_there, mut may_be_repeated) = (true, true);
     for row in rows {
         let current = read_serial(db, &row.key).await?;

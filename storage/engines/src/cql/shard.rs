@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use zajil_model::id::{Epoch, SHARD_BITS, Shard, Tick};
 use zajil_model::time::Timestamp;
+use zajil_storage::{ShardOpened, StoreError};
 use zajil_tasks::SpawnBoxed as _;
 
 use super::db::CqlDatabase;
@@ -23,7 +24,6 @@ use super::{redo_log, row_table, writer};
 use crate::codec::{self, Record, RowChange};
 use crate::projection::key::PERIOD_DAYS;
 use crate::projection::{Budgets, Positioned, Projection};
-use crate::{ShardOpened, StoreError};
 
 /// Ids that a new owner may issue before it has to raise the ceiling: those of five seconds, so
 /// that the first messages do not wait. There are not more, because the next owner starts above the
@@ -336,7 +336,7 @@ pub(super) async fn build_projection(
     });
     let projection = task.await.unwrap_or(Err(StoreError::Closed))?;
     if is_written && count > 0 {
-        crate::metrics::cql_replayed(count);
+        zajil_storage::metrics::cql_replayed(count);
         tracing::info!(shard = %context.shard, appends = count, "the log was replayed");
     }
     Ok(projection)

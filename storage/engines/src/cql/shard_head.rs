@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use zajil_model::id::{Epoch, MessageId, Shard, Tick};
 use zajil_model::lease::shard::LogSeals;
 use zajil_model::time::Timestamp;
+use zajil_storage::{StoreError, metrics};
 
 use super::db::{CqlDatabase, INITIAL_BACKOFF, next_backoff};
 use super::lifetime::ShardLifetime;
@@ -16,7 +17,6 @@ use super::random::random;
 use super::retry::Retries;
 use super::statements::Prepared;
 use crate::codec::varint::{self, Reader};
-use crate::{StoreError, metrics};
 
 /// Stored format of a head without [`ShardHead::next_flush_at`]. Its next owner stores format 2.
 const FORMAT_1: u8 = 1;

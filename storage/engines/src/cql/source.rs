@@ -8,12 +8,12 @@ use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 use zajil_model::id::Shard;
+use zajil_storage::transfer::unfinished_row_key;
+use zajil_storage::{Row, RowKey, RowStore as _, StoreError, Table, idempotency};
 
 use super::db::CqlDatabase;
 use super::{CqlInner, CqlStore, dated, intents, read_view};
-use crate::row::{Row, RowKey, Table};
-use crate::transfer::{ExportPart, ExportSource, RowSource, unfinished_row_key};
-use crate::{RowStore as _, StoreError, idempotency};
+use crate::transfer::{ExportPart, ExportSource, RowSource};
 
 /// Maximum number of shards that are read at the same time.
 const MAX_CONCURRENT_READS: usize = 32;

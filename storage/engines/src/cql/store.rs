@@ -11,18 +11,18 @@ use zajil_model::address::Address;
 use zajil_model::id::{AccountId, BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
+use zajil_storage::{
+    Append, AppendCallback, ChangeFeed, ChangePage, DatedPartition, ExpiryRange, FeedItem,
+    FeedQuery, Health, LeaseCheck, ListPage, ListRequest, MessageLog, MessageQueries,
+    MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store,
+    StoreError, Table, Totals, TotalsFilter, WriteResult,
+};
 use zajil_tasks::SpawnBoxed as _;
 
 use super::shard::ShardProjection;
 use super::writer::{AppendCall, AppendReply, WriterMsg};
 use super::{CqlStore, intents, person_index, row_table};
 use crate::projection::key::QueueKey;
-use crate::{
-    Append, AppendCallback, ChangeFeed, ChangePage, DatedPartition, ExpiryRange, FeedItem,
-    FeedQuery, Health, LeaseCheck, ListPage, ListRequest, MessageLog, MessageQueries,
-    MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store,
-    StoreError, Table, Totals, TotalsFilter, WriteResult,
-};
 
 /// Additional time that a claim needs under high load, compared with an append. A claim also checks
 /// the owner of the shard, which takes several round trips between database servers.

@@ -10,13 +10,13 @@ use tokio::runtime::Handle;
 use tokio::task::{self, JoinError, JoinSet};
 use tokio::time::{Duration, Instant, timeout};
 use zajil_model::id::Shard;
+use zajil_storage::metrics;
 use zajil_tasks::SpawnBoxed as _;
 
 use super::db::CqlDatabase;
 use super::person_index::fill;
 use super::shard::{OpenShard, ShardProjection};
 use super::{CqlInner, intents, writer};
-use crate::metrics;
 
 /// Number of groups of shards that are flushed one after the other during each interval, so that the
 /// load of the database is even.
@@ -192,11 +192,13 @@ pub(super) async fn finish_intents(db: &CqlDatabase) {
 
 #[cfg(test)]
 mod tests {
+    use zajil_storage::Entry;
+
     use super::super::testing::TestKeyspace;
     use super::super::writer::{AppendCall, AppendReply, WriterMsg};
     use super::*;
+    use crate::codec;
     use crate::projection::testing::{START, chunk};
-    use crate::{Entry, codec};
 
     #[test]
     #[ignore = "needs a CQL server: ./test cluster"]

@@ -11,13 +11,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use tokio::sync::{mpsc, oneshot};
 use zajil_model::time::Mono;
+use zajil_storage::{AppendCallback, LeaseCheck, StoreError, metrics};
 use zajil_tasks::SpawnBoxed as _;
 
 use super::log_table::{self, LogRow};
 use super::shard::{OpenShard, put_rows};
 use crate::codec::{Encoded, Record, RowChange, encode_single};
 use crate::projection::Positioned;
-use crate::{AppendCallback, LeaseCheck, StoreError, metrics};
 
 /// Maximum number of waiting calls for a shard: about a second of work.
 pub(super) const MAX_QUEUED_CALLS: usize = 1_024;
@@ -109,7 +109,7 @@ pub(super) enum WriterMsg {
 
 /// Serves a shard until it receives [`WriterMsg::End`] or loses the shard.
 pub(super) async fn run(open: Arc<OpenShard>, ttl: i32, mut jobs: mpsc::Receiver<WriterMsg>) {
-    let append_timer = metrics::AppendTimer::new();
+    let append_timer = metrics::AppendTimer::register();
     let (claims, durable) = mpsc::channel(MAX_QUEUED_CALLS);
     let confirming = open
         .context

@@ -1,11 +1,13 @@
 //! Admission of appends: checks epoch and disk space, then passes the append to the committer.
 
 use zajil_model::id::{Epoch, Shard};
+use zajil_storage::{
+    Append, AppendCallback, DiskPressure, Entry, RowStore as _, StoreError, metrics,
+};
 
 use super::EmbeddedStore;
 use super::call::ReplyTo;
 use crate::codec::{self, Encoded};
-use crate::{Append, AppendCallback, DiskPressure, Entry, RowStore as _, StoreError, metrics};
 
 impl EmbeddedStore {
     /// Starts an append. `reply_to` is [`ReplyTo::Append`], or [`ReplyTo::AppendSoon`] if the

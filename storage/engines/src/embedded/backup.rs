@@ -12,17 +12,18 @@ use std::io::{self, BufReader, BufWriter, Read, Write};
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
 
+use zajil_storage::StoreError;
+use zajil_storage::transfer::backup_time_row_key;
+
 use super::disk_space::SpaceMonitor;
 use super::fjall_kv::FjallKv;
 use super::log::segment_name;
 use super::projector;
 use super::shared::{StoreInner, failed};
-use crate::StoreError;
 use crate::codec::varint;
 use crate::kv::{KvSpace, put_space};
 use crate::projection::key;
 use crate::staged::{StageError, StagedFile};
-use crate::transfer::backup_time_row_key;
 
 pub(super) const MAGIC: &[u8; 8] = b"ZAJILBAK";
 

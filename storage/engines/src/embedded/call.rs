@@ -2,11 +2,11 @@
 
 use tokio::sync::oneshot;
 use zajil_model::time::Mono;
+use zajil_storage::{AppendCallback, Condition, RowKey, StoreError, WriteResult};
 
 use super::log::{AppendClass, CommitItem};
 use crate::codec::{Encoded, Record};
 use crate::projection::Positioned;
-use crate::{AppendCallback, Condition, RowKey, StoreError, WriteResult};
 
 pub(super) type WriteReply = oneshot::Sender<Result<WriteResult, StoreError>>;
 

@@ -9,15 +9,13 @@ use std::sync::atomic::Ordering;
 use std::sync::mpsc::SyncSender;
 
 use rustc_hash::FxHashMap;
+use zajil_storage::{Condition, RowKey, StoreError, WriteResult, is_violated, metrics};
 
-use super::StoreInner;
 use super::call::{ReplyTo, StoreCall};
 use super::log::{CommitItem, CommitStage, Group, LogError, Lsn};
-use super::projector;
+use super::{StoreInner, projector};
 use crate::codec::{self, Encoded, Record};
 use crate::projection::Positioned;
-use crate::row::is_violated;
-use crate::{Condition, RowKey, StoreError, WriteResult, metrics};
 
 /// Maximum size of a group that this thread applies itself: about a hundred messages. Applying it
 /// delays the next group less than waking the projector would.
@@ -67,7 +65,7 @@ impl StoreCommitStage {
         Self {
             shared,
             projector,
-            append_timer: metrics::AppendTimer::new(),
+            append_timer: metrics::AppendTimer::register(),
             unapplied_rows: UnappliedRows::default(),
         }
     }

@@ -3,20 +3,19 @@
 //! The log recovers from a full disk. fjall, the database of the projection, does not: it fails
 //! until a restart. So the store stops writing while there is still space for all work in progress.
 
-use std::fmt;
 use std::fs::File;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
+use std::{fmt, io};
 
 use parking_lot::{Condvar, Mutex, RwLock};
 use rustix::fs::{FallocateFlags, fallocate};
 use rustix::io::{Errno, retry_on_intr};
+use zajil_storage::metrics;
 
 use super::log::{Disk, LogIo};
-use crate::metrics;
 
 /// Default for the free space below which new work is refused, in bytes. Other work then continues
 /// until half of this space is left: two log segments, and flushes. Then flushes wait, too. The last

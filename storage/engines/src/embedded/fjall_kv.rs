@@ -8,16 +8,18 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
-use fjall::{AbstractTree, Readable, Snapshot};
-use fjall::{Database, Keyspace, KeyspaceCreateOptions, KvSeparationOptions, PersistMode};
+use fjall::{
+    AbstractTree, Database, Keyspace, KeyspaceCreateOptions, KvSeparationOptions, PersistMode,
+    Readable, Snapshot,
+};
 use parking_lot::{Mutex, RwLock};
+use zajil_storage::StoreError;
 
 use super::disk_space::SpaceMonitor;
 use super::fjall_recovery;
 use super::log::Failpoints;
 use super::redo_file::{self, RedoFile, RedoMark};
 use super::shared::{failed, hit};
-use crate::StoreError;
 use crate::kv::{Direction, KeyRange, Kv, KvSpace, KvWrite, Visit};
 use crate::projection::key;
 

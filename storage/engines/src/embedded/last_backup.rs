@@ -4,8 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use zajil_model::time::Timestamp;
-
-use crate::metrics;
+use zajil_storage::metrics;
 
 /// Name of the file. It contains seconds since 1970.
 const FILE: &str = "last-backup";

@@ -6,6 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use zajil_model::id::{Epoch, Tick};
+use zajil_storage::transfer::{CEILING, EPOCH, STORE, held_row_key, meta};
+use zajil_storage::{RowKey, StoreError, metrics};
 
 use super::EmbeddedConfig;
 use super::disk_space::{MonitoredDisk, SpaceMonitor};
@@ -16,8 +18,6 @@ use super::log::{
 use super::shared::{LogChunkSource, StoreInner};
 use crate::codec::{self, Record, encode_single};
 use crate::projection::{Positioned, Projection};
-use crate::transfer::{CEILING, EPOCH, STORE, held_row_key, meta};
-use crate::{RowKey, StoreError, metrics};
 
 const LOCK: &str = "lock";
 
@@ -130,7 +130,7 @@ fn replay(
 ) -> Result<FileLog, OpenError> {
     let (applied, position) = projection.position();
     let on_fatal = Arc::clone(&config.on_fatal);
-    let group_metrics = metrics::GroupMetrics::new();
+    let group_metrics = metrics::GroupMetrics::register();
     let segment_bytes = match config.segment_bytes {
         SEGMENT_BYTES => usual_segment_bytes(&config.dir.join(LOG), space_monitor.size)?,
         chosen => chosen,
@@ -207,8 +207,8 @@ fn counter_row(name: &str, number: u64) -> (RowKey, Option<Vec<u8>>) {
     (meta(name), Some(number.to_be_bytes().to_vec()))
 }
 
-pub(super) fn ceiling_row(ceiling: Tick) -> crate::RowWrite {
-    crate::RowWrite::put(meta(CEILING), ceiling.0.to_be_bytes().to_vec())
+pub(super) fn ceiling_row(ceiling: Tick) -> zajil_storage::RowWrite {
+    zajil_storage::RowWrite::put(meta(CEILING), ceiling.0.to_be_bytes().to_vec())
 }
 
 fn number(shared: &StoreInner, name: &'static str) -> Result<Option<u64>, StoreError> {

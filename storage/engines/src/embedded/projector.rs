@@ -6,6 +6,8 @@ use std::sync::atomic::Ordering;
 use std::sync::mpsc::Receiver;
 use std::time::Duration;
 
+use zajil_storage::{StoreError, metrics};
+
 use super::StoreInner;
 use super::call::{ReplyTo, StoreCall};
 use super::commit_stage::DurableGroup;
@@ -15,7 +17,6 @@ use super::log::{CommitItem, Committer, Failpoints, LogState, PushError};
 use super::shared::{LogChunkSource, PIECE_BYTES};
 use crate::codec::{Record, encode_single};
 use crate::projection::Projection;
-use crate::{StoreError, metrics};
 
 /// Interval between flushes at low load. A shorter one would write the same data more often,
 /// because a busy instance changes one block of message states for many seconds.
@@ -65,7 +66,7 @@ pub(super) fn project(
     durable: &Receiver<DurableGroup>,
 ) {
     let _end = ProjectorGuard(shared);
-    let append_timer = metrics::AppendTimer::new();
+    let append_timer = metrics::AppendTimer::register();
     let mut sweeping = sweep(shared, committer);
     let mut requested_at = 0;
     while let Ok(group) = durable.recv() {
@@ -244,9 +245,11 @@ fn write_rows_ahead(shared: &StoreInner) -> Result<bool, StoreError> {
 
 #[cfg(test)]
 mod tests {
+    use zajil_storage::Entry;
+
     use super::*;
     use crate::projection::testing::{START, chunk};
-    use crate::{EmbeddedConfig, EmbeddedStore, Entry, codec};
+    use crate::{EmbeddedConfig, EmbeddedStore, codec};
 
     #[derive(Debug)]
     struct Still;

@@ -13,8 +13,9 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
+use zajil_storage::StoreError;
+
 use super::shared::failed;
-use crate::StoreError;
 use crate::codec::varint::{self, Reader};
 use crate::kv::{self, KvWrite};
 

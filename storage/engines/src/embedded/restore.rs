@@ -7,6 +7,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use zajil_model::time::{Clock, Timestamp};
+use zajil_storage::transfer::{backup_time_row_key, restore_marks, time_of_mark};
+use zajil_storage::{Entry, RowStore, StoreError};
 
 use super::backup::{BYTES, END, FrameReader, PAIRS, SEGMENT, SEGMENT_SIZE, VERSION};
 use super::call::ReplyTo;
@@ -18,8 +20,6 @@ use super::{EmbeddedConfig, EmbeddedStore, last_backup, projector};
 use crate::codec::{self, varint::Reader};
 use crate::kv::{Kv, KvWrite, read_space};
 use crate::staged::{StageError, StagedFolder};
-use crate::transfer::{backup_time_row_key, restore_marks, time_of_mark};
-use crate::{Entry, RowStore, StoreError};
 
 /// The backup was not restored. The target directory is unchanged.
 #[derive(Debug, thiserror::Error)]

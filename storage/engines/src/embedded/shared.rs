@@ -8,6 +8,7 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex};
 use zajil_model::message::Chunk;
 use zajil_model::time::Clock;
+use zajil_storage::{StoreError, metrics};
 
 use super::disk_space::{Demand, SpaceMonitor};
 use super::fjall_kv::FjallKv;
@@ -16,7 +17,6 @@ use super::{EmbeddedConfig, OnStoreFailed};
 use crate::codec::{self, Record};
 use crate::projection::Projection;
 use crate::projection::chunk_cache::ChunkSource;
-use crate::{StoreError, metrics};
 
 /// Size of the rows that are written at once while the disk has no room for a whole flush. The
 /// smallest disks can spare this, and it takes few syncs to write the whole reserve of the log.

@@ -11,6 +11,12 @@ use zajil_model::erasure::SCRUB_INTERVAL;
 use zajil_model::id::{BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
+use zajil_storage::{
+    Append, AppendCallback, ChangeFeed, ChangePage, Condition, Contents, DatedPartition,
+    DiskPressure, ExpiryRange, FeedItem, FeedQuery, Health, ListPage, ListRequest, MessageLog,
+    MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite,
+    ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult, metrics,
+};
 
 use super::call::{ReplyTo, StoreCall};
 use super::disk_space::SpaceLevel;
@@ -22,12 +28,6 @@ use crate::codec::{self, Encoded, Record, encode_single};
 use crate::kv::Direction;
 use crate::projection::Projection;
 use crate::projection::key::QueueKey;
-use crate::{
-    Append, AppendCallback, ChangeFeed, ChangePage, Condition, Contents, DatedPartition,
-    DiskPressure, ExpiryRange, FeedItem, FeedQuery, Health, ListPage, ListRequest, MessageLog,
-    MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite,
-    ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult, metrics,
-};
 
 /// How long a read on the caller's thread may wait for the lock on the projection. Most appends
 /// hold the lock for microseconds.

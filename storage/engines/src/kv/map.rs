@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 
 use parking_lot::RwLock;
+use zajil_storage::StoreError;
 
 use super::{Direction, KeyRange, Kv, KvSpace, KvWrite, Visit};
-use crate::StoreError;
 
 type Pairs = BTreeMap<Vec<u8>, Vec<u8>>;
 

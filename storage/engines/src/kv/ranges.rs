@@ -2,8 +2,9 @@
 
 use std::ops::ControlFlow;
 
+use zajil_storage::StoreError;
+
 use super::{Direction, KeyRange, Kv, KvSpace, Visit};
-use crate::StoreError;
 
 /// Keys between two ranges that a scan steps over. Beyond that, a new scan costs less.
 const MAX_SKIPPED: usize = 8;

@@ -10,6 +10,7 @@ use zajil_model::id::MessageId;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::limits::is_scheduled;
 use zajil_model::message::{Chunk, Message};
+use zajil_storage::StoreError;
 
 use super::apply::Applier;
 use super::block::{Block, Slot};
@@ -17,7 +18,6 @@ use super::chunk_cache::ChunkSource;
 use super::id_index::IdIndexEntry;
 use super::key::{self, BlockKey, QueueKey};
 use super::queue_head::QueueHead;
-use crate::StoreError;
 use crate::kv::Kv;
 
 /// Block that a chunk is added to.
@@ -187,7 +187,8 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
 fn new_slot(lsn: u64, len: u32, chunk: &Chunk) -> Slot {
     let starts_scheduled = |message: &Message| is_scheduled(message.send_at, chunk.created_at);
     let states = chunk.messages.iter().any(starts_scheduled).then(|| {
-        let states = (0..chunk.messages.len()).map(|index| crate::initial_state(chunk, index));
+        let states =
+            (0..chunk.messages.len()).map(|index| zajil_storage::initial_state(chunk, index));
         Arc::new(states.collect())
     });
     Slot {

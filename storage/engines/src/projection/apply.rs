@@ -6,6 +6,7 @@
 
 use parking_lot::RwLockWriteGuard;
 use zajil_model::id::AccountId;
+use zajil_storage::{Cursor, FeedItem, FeedKey, FeedStream, StatusChange, StoreError};
 
 use super::Projection;
 use super::chunk_cache::ChunkSource;
@@ -14,7 +15,6 @@ use super::key::{self, BlockKey};
 use super::memory::{FeedRange, ProjectionState};
 use crate::codec::{Record, RowChange};
 use crate::kv::Kv;
-use crate::{Cursor, FeedItem, FeedKey, FeedStream, StatusChange, StoreError};
 
 /// Maximum number of settled blocks that one call skips to find the first unsettled message of a
 /// queue. A block contains messages that are stored together. The limit bounds how long the write

@@ -8,10 +8,10 @@ use std::sync::Arc;
 use zajil_model::id::{AccountId, BatchId, MessageId};
 use zajil_model::lifecycle::{MessageState, Status};
 use zajil_model::time::Timestamp;
+use zajil_storage::StoreError;
 
 use super::key::BlockKey;
 use super::state;
-use crate::StoreError;
 use crate::codec::varint::{self, Reader};
 use crate::codec::{read_account, read_message};
 

@@ -10,6 +10,8 @@ use std::collections::BTreeMap;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::lifecycle::{MessageEvent, MessageState, Status};
 use zajil_model::time::Day;
+use zajil_storage::StoreError;
+use zajil_storage::query::StatusChange;
 
 use super::apply::Applier;
 use super::block::{Block, is_waiting};
@@ -17,10 +19,8 @@ use super::chunk_cache::ChunkSource;
 use super::key::{self, BlockKey, QueueKey};
 use super::pending_cancel::{PendingCancel, effective};
 use super::sending_days::{DatedStatus, Departures};
-use crate::StoreError;
 use crate::codec::MassCancel;
 use crate::kv::Kv;
-use crate::query::StatusChange;
 
 /// Maximum number of blocks per sweep: about a millisecond of work.
 const SWEEP_BLOCKS: usize = 16;
@@ -278,9 +278,9 @@ mod tests {
 
     use zajil_model::lifecycle::Outcome;
     use zajil_model::refusal::{Failure, Reason};
+    use zajil_storage::TotalsFilter;
 
     use super::*;
-    use crate::TotalsFilter;
     use crate::codec::Record;
     use crate::kv::map::MapKv;
     use crate::projection::testing::{NoChunks, START, chunk};

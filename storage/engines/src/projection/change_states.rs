@@ -9,6 +9,8 @@ use zajil_model::lifecycle::{MessageState, Outcome, Status};
 use zajil_model::refusal::Failure;
 use zajil_model::results::MessageResult;
 use zajil_model::time::{Day, Timestamp};
+use zajil_storage::query::StatusChange;
+use zajil_storage::{StatusCounts, StoreError};
 
 use super::apply::Applier;
 use super::block::Block;
@@ -17,8 +19,6 @@ use super::key::{BlockKey, QueueKey};
 use super::schedule::due_of;
 use super::sending_days::{DatedStatus, Departures};
 use crate::kv::Kv;
-use crate::query::StatusChange;
-use crate::{StatusCounts, StoreError};
 
 pub(super) trait StateChange {
     fn id(&self) -> MessageId;
@@ -260,13 +260,13 @@ mod tests {
     use proptest::prelude::*;
     use zajil_model::lifecycle::MessageEvent;
     use zajil_model::message::Chunk;
+    use zajil_storage::query::TotalsFilter;
 
     use super::super::testing::{NoChunks, START, chunk};
     use super::super::{Budgets, Positioned, Projection};
     use super::*;
     use crate::codec::Record;
     use crate::kv::map::MapKv;
-    use crate::query::TotalsFilter;
 
     /// Messages in each of the two chunks.
     const MESSAGES: usize = 3;

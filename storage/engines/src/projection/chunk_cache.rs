@@ -6,8 +6,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use zajil_model::message::{Chunk, Payload};
-
-use crate::StoreError;
+use zajil_storage::StoreError;
 
 mod cached_message;
 

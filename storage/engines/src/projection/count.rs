@@ -8,14 +8,14 @@ use zajil_model::lifecycle::Status;
 use zajil_model::message::Queue;
 use zajil_model::time::Day;
 use zajil_model::zone::Zone;
+use zajil_storage::query::{Totals, TotalsFilter, add_counts};
+use zajil_storage::{QueueBacklog, StatusCounts, StoreError, ZoneBacklog};
 
 use super::chunk_cache::ChunkSource;
 use super::key::{self, QueueKey};
 use super::queue_head::{DayCounts, QueueHead};
 use super::{Projection, load};
 use crate::kv::{Direction, Kv};
-use crate::query::{Totals, TotalsFilter, add_counts};
-use crate::{QueueBacklog, StatusCounts, StoreError, ZoneBacklog};
 
 type CountsByDay = BTreeMap<(QueueKey, Day), DayCounts>;
 

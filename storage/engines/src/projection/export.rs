@@ -5,6 +5,7 @@ use std::iter;
 use std::ops::ControlFlow;
 
 use zajil_model::id::MessageId;
+use zajil_storage::{Contents, FeedKey, Pages, Row, RowKey, StoreError, StoredChunk, Table};
 
 use super::Projection;
 use super::block::Slot;
@@ -15,8 +16,6 @@ use super::pending_cancel::effective_all;
 use super::queue_head::QueueHead;
 use super::read::after;
 use crate::kv::{Direction, KeyRange, Kv, KvSpace};
-use crate::row::{Row, RowKey, Table};
-use crate::{Contents, FeedKey, Pages, StoreError, StoredChunk};
 
 /// Number of rows in a page. The largest rows, which are the parts of files, make that 16 MiB.
 const PAGE_ROWS: usize = 64;

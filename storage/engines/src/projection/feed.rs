@@ -5,13 +5,13 @@ use std::ops::ControlFlow;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::lifecycle::Status;
 use zajil_model::time::Timestamp;
+use zajil_storage::query::{Cursor, StatusChange};
+use zajil_storage::{FeedItem, FeedKey, FeedStream, StoreError};
 
 use super::{key, load};
 use crate::codec::events::{put_event, read_event};
 use crate::codec::varint::{self, Reader};
 use crate::kv::{Direction, KeyRange, Kv, KvSpace};
-use crate::query::{Cursor, StatusChange};
-use crate::{FeedItem, FeedKey, FeedStream, StoreError};
 
 /// First byte of a row of statuses.
 const STATUSES: u8 = 1;

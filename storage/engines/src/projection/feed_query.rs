@@ -1,10 +1,11 @@
 //! Pages of the change feed, from memory and from stored rows.
 
+use zajil_storage::{ChangePage, Cursor, FeedItem, FeedKey, StoreError};
+
 use super::chunk_cache::ChunkSource;
 use super::feed::FeedEntry;
 use super::{Projection, feed};
 use crate::kv::Kv;
-use crate::{ChangePage, Cursor, FeedItem, FeedKey, StoreError};
 
 #[cfg(feature = "cql")]
 pub(super) mod windows;
@@ -127,9 +128,9 @@ mod tests {
     use std::sync::atomic::Ordering;
 
     use zajil_model::lifecycle::{MessageEvent, Outcome};
+    use zajil_storage::FeedStream;
 
     use super::*;
-    use crate::FeedStream;
     use crate::codec::Record;
     use crate::kv::map::MapKv;
     use crate::projection::testing::{CountingKv, NoChunks, START, chunk};

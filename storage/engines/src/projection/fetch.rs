@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::time::Day;
+use zajil_storage::StoreError;
 
 use super::apply::Applier;
 use super::block::Block;
@@ -15,7 +16,6 @@ use super::chunk_cache::ChunkSource;
 use super::key::{self, BlockKey, QueueKey};
 use super::queue_head::{DayCounts, QueueHead};
 use super::{id_index, load};
-use crate::StoreError;
 use crate::kv::Kv;
 
 impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {

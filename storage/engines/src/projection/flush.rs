@@ -11,6 +11,7 @@
 use std::sync::Arc;
 
 use zajil_model::time::Day;
+use zajil_storage::StoreError;
 
 use super::block::Block;
 use super::chunk_cache::ChunkSource;
@@ -23,7 +24,6 @@ use super::pending_feed::OpenRows;
 use super::queue_head::{DayCounts, QueueHead};
 use super::search::{Roots, SearchChanges};
 use super::{PARTIAL_APPEND, Projection, id_index};
-use crate::StoreError;
 use crate::kv::{Kv, KvSpace, KvWrite};
 
 /// Number of blocks that are encoded between two pauses: less than half a millisecond of work.

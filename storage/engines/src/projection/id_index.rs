@@ -4,16 +4,17 @@
 //! rows of entries for each shard. Rows never overlap: an entry that arrives after entries with
 //! higher ids is merged into the older row that covers its id.
 
+use std::collections::BTreeMap;
+use std::ops::ControlFlow;
+
 use zajil_model::id::{MessageId, Shard};
+use zajil_storage::StoreError;
 
 use super::key::{self, BlockKey, QueueKey};
-use crate::StoreError;
 use crate::codec::varint::{self, Reader};
 use crate::codec::{put_queue, read_instance, read_queue};
 use crate::kv::{Direction, Kv, KvSpace, KvWrite};
 use rustc_hash::FxHashMap;
-use std::collections::BTreeMap;
-use std::ops::ControlFlow;
 
 const VERSION: u8 = 1;
 

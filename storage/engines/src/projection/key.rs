@@ -7,10 +7,9 @@ use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
 use zajil_model::time::{Day, Timestamp};
 use zajil_model::zone::Zone;
+use zajil_storage::{FeedKey, FeedStream, RowKey, Table};
 
 use crate::kv::{KeyRange, KvSpace, after_prefix};
-use crate::row::{RowKey, Table};
-use crate::{FeedKey, FeedStream};
 
 /// Length of a period, the unit in which retention deletes data: one week.
 pub(crate) const PERIOD_SECONDS: i64 = 7 * 86_400;

@@ -8,6 +8,8 @@ use zajil_model::id::{InstanceId, MessageId, SHARD_BITS, Tick};
 use zajil_model::lifecycle::Status;
 use zajil_model::message::Queue;
 use zajil_model::time::Day;
+use zajil_storage::StoreError;
+use zajil_storage::query::{ListFilter, ListPage, ListRequest, MessageRecord};
 
 use super::block::Slot;
 use super::chunk_cache::ChunkSource;
@@ -18,9 +20,7 @@ use super::queue_head::QueueHead;
 use super::search::Term;
 use super::sending_days::SendingDays;
 use super::{Projection, load};
-use crate::StoreError;
 use crate::kv::Kv;
-use crate::query::{ListFilter, ListPage, ListRequest, MessageRecord};
 
 mod listed_chunks;
 mod of_day;

@@ -8,6 +8,7 @@ use std::ops::ControlFlow;
 
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::time::{Day, Timestamp};
+use zajil_storage::{Cursor, FeedStream, StoreError};
 
 use super::block::Block;
 use super::feed;
@@ -19,7 +20,6 @@ use super::search::Backfill;
 use super::sending_days::SendingDays;
 use crate::codec::varint::{self, Reader};
 use crate::kv::{Direction, KeyRange, Kv, KvSpace, ranges};
-use crate::{Cursor, FeedStream, StoreError};
 
 pub(crate) fn corrupt(what: &'static str) -> StoreError {
     StoreError::corrupt(what, "invalid key")

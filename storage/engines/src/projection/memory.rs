@@ -11,6 +11,7 @@ use rustc_hash::FxHashMap;
 use zajil_model::id::{InstanceId, MessageId, Shard};
 use zajil_model::message::Queue;
 use zajil_model::time::{Day, Timestamp};
+use zajil_storage::{Cursor, FeedKey};
 
 use super::Budgets;
 use super::block::{Block, Slot};
@@ -23,7 +24,6 @@ use super::pending_cancel::PendingCancel;
 use super::pending_feed::PendingFeed;
 use super::queue_head::{DayCounts, QueueHead};
 use super::search::{Backfill, PendingEntries};
-use crate::{Cursor, FeedKey};
 
 /// Blocks may exceed their budget by an eighth before eviction starts.
 const EVICT_SLACK: usize = 8;

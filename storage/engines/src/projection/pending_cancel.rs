@@ -6,9 +6,9 @@ use zajil_model::id::MessageId;
 use zajil_model::lifecycle::{MessageEvent, MessageState};
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
+use zajil_storage::StoreError;
 
 use super::block::{Slot, is_waiting};
-use crate::StoreError;
 use crate::codec::varint::{self, Reader};
 use crate::codec::{put_queue, read_message, read_queue};
 

@@ -5,11 +5,11 @@
 //! copied while the projection is locked.
 
 use rustc_hash::FxHashMap;
+use zajil_storage::{Cursor, FeedKey, StoreError};
 
 use super::feed::{self, FeedEntry, ROW_CHANGES};
 use super::key;
 use crate::kv::{KvSpace, KvWrite};
-use crate::{Cursor, FeedKey, StoreError};
 
 /// Size up to which a row grows: about 200 statuses. A row for each flush would put 120,000 a week
 /// into one partition of a database.
@@ -128,10 +128,10 @@ impl OpenRows {
 mod tests {
     use zajil_model::id::{AccountId, MessageId};
     use zajil_model::lifecycle::Status;
+    use zajil_storage::{FeedItem, FeedStream, StatusChange};
 
     use super::super::testing::START;
     use super::*;
-    use crate::{FeedItem, FeedStream, StatusChange};
 
     fn filled(count: usize) -> (PendingFeed, Vec<FeedEntry>) {
         let entry = |number: u64| {

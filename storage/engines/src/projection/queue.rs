@@ -6,6 +6,8 @@ use zajil_model::address::Address;
 use zajil_model::id::{BatchId, InstanceId, MessageId};
 use zajil_model::lifecycle::Status;
 use zajil_model::time::Timestamp;
+use zajil_storage::query::MessageRecord;
+use zajil_storage::{ExpiryRange, QueuedChunk, StoreError};
 
 use super::chunk_cache::{ChunkSource, bytes_of};
 use super::key::{self, BlockKey, QueueKey};
@@ -14,8 +16,6 @@ use super::queue_head::QueueHead;
 use super::read::{SCAN_STEP, after};
 use super::{Projection, load, schedule};
 use crate::kv::{Direction, Kv};
-use crate::query::MessageRecord;
-use crate::{ExpiryRange, QueuedChunk, StoreError};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum ChunkFilter {

@@ -4,12 +4,12 @@ use zajil_model::failure_counts::{FailureCount, FailureCounts};
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::lifecycle::Status;
 use zajil_model::results::ResultCounts;
+use zajil_storage::{StatusCounts, StoreError};
 
 use super::sending_days::SendingDays;
 use crate::codec::outcomes::{put_failure, put_result, read_failure, read_result};
 use crate::codec::varint::{self, Reader};
 use crate::codec::{read_account, read_message};
-use crate::{StatusCounts, StoreError};
 
 const VERSION: u8 = 1;
 

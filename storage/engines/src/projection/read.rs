@@ -9,6 +9,8 @@ use std::sync::Arc;
 use rustc_hash::FxHashMap;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::message::Queue;
+use zajil_storage::query::MessageRecord;
+use zajil_storage::{Row, RowKey, StoreError, Table};
 
 use super::block::{Block, Slot};
 use super::chunk_cache::ChunkSource;
@@ -17,8 +19,6 @@ use super::pending_cancel::{PendingCancel, effective};
 use super::queue_head::QueueHead;
 use super::{Projection, id_index, load};
 use crate::kv::{Direction, KeyRange, Kv, KvSpace};
-use crate::query::MessageRecord;
-use crate::{Row, RowKey, StoreError, Table};
 
 /// Maximum number of keys that one step of a scan reads from memory and from the key-value store.
 pub(super) const SCAN_STEP: usize = 256;

@@ -9,6 +9,8 @@ use std::time::Duration;
 use rustc_hash::FxHashSet;
 use zajil_model::id::MessageId;
 use zajil_model::time::{Day, Timestamp};
+use zajil_storage::dated::Layout;
+use zajil_storage::{DatedPartition, FEED_RETENTION, StoreError, Table};
 
 use super::apply::Applier;
 use super::chunk_cache::ChunkSource;
@@ -16,9 +18,7 @@ use super::key::{self, BlockKey, QueueKey};
 use super::load::corrupt;
 use super::queue_head::QueueHead;
 use super::{Projection, feed};
-use crate::dated::Layout;
 use crate::kv::{Direction, KeyRange, Kv, KvSpace, after_prefix};
-use crate::{DatedPartition, FEED_RETENTION, StoreError, Table};
 
 /// Maximum number of feed rows that are deleted between two flushes. Limits the memory for the
 /// deletions to some MiB.

@@ -4,9 +4,10 @@
 //! are the exception: a record only sets or deletes them, so a replay of the log ends with the same
 //! rows, whether or not the key-value store has them already.
 
+use zajil_storage::StoreError;
+
 use super::Projection;
 use super::chunk_cache::ChunkSource;
-use crate::StoreError;
 use crate::kv::{Kv, KvSpace, KvWrite};
 
 impl<K: Kv, C: ChunkSource> Projection<K, C> {

@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::lifecycle::{MessageState, Status};
 use zajil_model::time::Timestamp;
+use zajil_storage::StoreError;
 
 use super::apply::Applier;
 use super::block::Slot;
 use super::chunk_cache::ChunkSource;
 use super::key::{self, QueueKey};
-use crate::StoreError;
 use crate::codec::varint::{self, Reader};
 use crate::kv::{Kv, KvSpace};
 

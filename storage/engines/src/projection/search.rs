@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use parking_lot::Mutex;
 use rustc_hash::{FxHashMap, FxHashSet};
 use zajil_model::id::{AccountId, InstanceId, MessageId, Shard};
+use zajil_storage::StoreError;
 
 use super::chunk_cache::ChunkSource;
 use super::list::ListBuilder;
@@ -20,7 +21,6 @@ use super::load::ProjectionPosition;
 use super::queue_head::QueueHead;
 use super::read::BlockWithCancels;
 use super::{Projection, key};
-use crate::StoreError;
 use crate::kv::{Direction, Kv, KvWrite};
 
 mod backfill;

@@ -11,13 +11,13 @@ use std::time::Duration;
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::{MessageState, Status};
 use zajil_model::time::Day;
+use zajil_storage::{DayFilter, StatusCounts, StoreError};
 
 use super::key;
 use super::list::ID_SLACK;
 use super::queue_head::DayCounts;
 use crate::codec::read_message;
 use crate::codec::varint::{self, Reader};
-use crate::{DayFilter, StatusCounts, StoreError};
 
 const VERSION: u8 = 1;
 

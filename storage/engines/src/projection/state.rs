@@ -5,8 +5,8 @@
 use zajil_model::lifecycle::{MessageState, Status};
 use zajil_model::results::{MessageResult, MessageResults};
 use zajil_model::time::Timestamp;
+use zajil_storage::StoreError;
 
-use crate::StoreError;
 use crate::codec::outcomes::{put_failure, put_result, read_failure, read_result};
 use crate::codec::varint::{self, Reader};
 

@@ -7,12 +7,12 @@ use zajil_model::id::{AccountId, InstanceId, MessageId, RequestId, Tick};
 use zajil_model::message::{Chunk, Message, OnAmbiguous, Payload, Queue};
 use zajil_model::phone::Phone;
 use zajil_model::time::Timestamp;
+use zajil_storage::{ChangePage, Cursor, FeedStream, StoreError};
 
 use super::Projection;
 use super::chunk_cache::ChunkSource;
 use crate::kv::map::MapKv;
 use crate::kv::{Direction, KeyRange, Kv, KvSpace, KvWrite, Visit};
-use crate::{ChangePage, Cursor, FeedStream, StoreError};
 
 /// Monday, 2026-11-23 00:00 UTC.
 pub(crate) const START: Timestamp = Timestamp::from_seconds(1_795_392_000);

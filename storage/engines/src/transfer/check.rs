@@ -5,14 +5,13 @@ use std::path::Path;
 
 use zajil_model::id::{MessageId, Shard, Tick};
 use zajil_model::time::Timestamp;
+use zajil_storage::transfer::ExportedRow;
+use zajil_storage::{Cursor, FeedKey, FeedStream};
 
-use super::format::{
-    ExportEnd, ExportItem, ExportedChanges, ExportedChunk, ExportedRow, ExportedShard, Header,
-};
+use super::format::{ExportEnd, ExportItem, ExportedChanges, ExportedChunk, ExportedShard, Header};
 use super::frames::ExportFrameReader;
 use super::{ImportError, Progress, TransferCounts, is_exported, shard_of};
 use crate::projection::feed;
-use crate::{Cursor, FeedKey, FeedStream};
 
 #[derive(Clone, Debug)]
 pub struct VerifiedExport {

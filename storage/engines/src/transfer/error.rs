@@ -3,8 +3,9 @@
 use std::io;
 use std::path::PathBuf;
 
+use zajil_storage::StoreError;
+
 use super::frames::VERSION;
-use crate::StoreError;
 use crate::staged::StageError;
 
 /// The export failed and created no file.

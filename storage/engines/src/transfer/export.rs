@@ -7,20 +7,18 @@ use std::path::Path;
 use zajil_model::id::{Shard, Tick};
 use zajil_model::lifecycle::MessageState;
 use zajil_model::time::Timestamp;
+use zajil_storage::query::Cursor;
+use zajil_storage::transfer::{ExportedRow, wa_key_row_key};
+use zajil_storage::{Blob, FeedKey, QueuedChunk, StoreError, Table, initial_state};
 
-use super::format::{
-    ExportEnd, ExportItem, ExportedChanges, ExportedChunk, ExportedRow, ExportedShard, Header,
-};
+use super::format::{ExportEnd, ExportItem, ExportedChanges, ExportedChunk, ExportedShard, Header};
 use super::frames::ExportFrameWriter;
 use super::source::{ExportPart, ExportSource};
-use super::{ExportError, Progress, TransferCounts, is_exported, wa_key_row_key};
+use super::{ExportError, Progress, TransferCounts, is_exported};
 use crate::projection::chunk_cache::bytes_of;
 use crate::projection::feed::FeedEntry;
 use crate::projection::key::QueueKey;
-use crate::query::Cursor;
-use crate::row::Table;
 use crate::staged::StagedFile;
-use crate::{Blob, FeedKey, QueuedChunk, StoreError, initial_state};
 
 /// Approximate size of a frame before compression. Limits the memory for an export.
 const FRAME_BYTES: usize = 256 << 10;

@@ -9,11 +9,11 @@ use zajil_model::id::{AccountId, Shard, Tick};
 use zajil_model::lifecycle::MessageState;
 use zajil_model::message::Chunk;
 use zajil_model::time::Timestamp;
+use zajil_storage::Blob;
+use zajil_storage::transfer::ExportedRow;
 
 use super::TransferCounts;
-use crate::Blob;
 use crate::projection::feed::FeedEntry;
-use crate::row::{Row, RowKey, Table};
 
 /// Items in the order in which they appear.
 #[derive(Debug, Serialize, Deserialize)]
@@ -45,40 +45,6 @@ pub(super) struct Header {
     pub(super) wa_key: Option<Blob>,
     /// All positions in the change feeds are below this one.
     pub(super) feed_end: u64,
-}
-
-/// A row on its way to another store.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct ExportedRow {
-    table: u8,
-    partition: Blob,
-    sort: Blob,
-    value: Blob,
-}
-
-impl ExportedRow {
-    pub fn new(row: Row) -> Self {
-        Self {
-            table: row.key.table as u8,
-            partition: Blob(row.key.partition),
-            sort: Blob(row.key.sort),
-            value: Blob(row.value),
-        }
-    }
-
-    /// Returns `None` if this build does not know the table.
-    pub fn row(self) -> Option<Row> {
-        let table = Table::from_number(self.table)?;
-        Some(Row {
-            key: RowKey::new(table, self.partition.0, self.sort.0),
-            value: self.value.0,
-        })
-    }
-
-    /// Approximate size in bytes.
-    pub(super) fn bytes(&self) -> usize {
-        16 + self.partition.0.len() + self.sort.0.len() + self.value.0.len()
-    }
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]

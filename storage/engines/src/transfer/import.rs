@@ -10,18 +10,17 @@ use tokio::task::JoinSet;
 use zajil_model::id::{Epoch, Shard, Tick};
 use zajil_model::lifecycle::MessageState;
 use zajil_model::time::Timestamp;
+use zajil_storage::idempotency::imported_row_key;
+use zajil_storage::transfer::{
+    ExportedRow, imported_at_row_key, partitions, restore_marks, unfinished_row_key, wa_key_row_key,
+};
+use zajil_storage::{Append, Condition, Entry, Row, RowWrite, Store, StoreError, WriteResult};
 
 use super::check::VerifiedExport;
-use super::format::{ExportItem, ExportedChanges, ExportedChunk, ExportedRow};
+use super::format::{ExportItem, ExportedChanges, ExportedChunk};
 use super::frames::ExportFrameReader;
-use super::{
-    ImportError, Progress, TransferCounts, imported_at_row_key, restore_marks, shard_of,
-    unfinished_row_key, wa_key_row_key,
-};
-use crate::idempotency::imported_row_key;
+use super::{ImportError, Progress, TransferCounts, shard_of};
 use crate::projection::feed::FeedEntry;
-use crate::row::{Condition, Row, RowWrite, WriteResult};
-use crate::{Append, Entry, Store, StoreError};
 
 /// Maximum number of concurrent appends. Enough for the store to write many of them together, and
 /// few enough to need only some MiB of memory.
@@ -32,13 +31,6 @@ const MESSAGES: usize = 1_024;
 
 /// Maximum number of concurrent row writes, and of shards that are opened at the same time.
 const MAX_CONCURRENT_WRITES: usize = 32;
-
-/// Maximum number of rows of a partition in one write.
-const ROWS: usize = 64;
-
-/// Approximate maximum size of one row write in bytes. Far below what a database accepts in one
-/// mutation.
-const ROW_BYTES: usize = 64 << 10;
 
 /// Structure of a store's change feed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -167,29 +159,6 @@ fn joined<T>(
 ) -> Result<Option<T>, StoreError> {
     let task = task.map(|task| task.unwrap_or(Err(StoreError::Closed)));
     task.transpose()
-}
-
-/// Groups rows that are written together: consecutive rows of one partition, up to the limits.
-pub fn partitions(rows: Vec<RowWrite>) -> Vec<Vec<RowWrite>> {
-    let mut parts: Vec<Vec<RowWrite>> = Vec::new();
-    let mut bytes = 0;
-    for row in rows {
-        let weight = row.key.sort.len() + row.value.as_ref().map_or(0, Vec::len);
-        let fits = |part: &&mut Vec<RowWrite>| {
-            let first = &part[0].key;
-            (first.table, &first.partition) == (row.key.table, &row.key.partition)
-                && part.len() < ROWS
-                && bytes + weight <= ROW_BYTES
-        };
-        if let Some(part) = parts.last_mut().filter(fits) {
-            bytes += weight;
-            part.push(row);
-        } else {
-            bytes = weight;
-            parts.push(vec![row]);
-        }
-    }
-    parts
 }
 
 struct ImportWriter {

@@ -5,15 +5,14 @@ use std::fmt;
 use std::sync::Arc;
 
 use zajil_model::id::{MessageId, Shard, Tick};
+use zajil_storage::query::Cursor;
+use zajil_storage::{FeedKey, QueuedChunk, Row, StoreError};
 
 use crate::kv::Kv;
 use crate::projection::Projection;
 use crate::projection::chunk_cache::ChunkSource;
 use crate::projection::feed::FeedEntry;
 use crate::projection::key::QueueKey;
-use crate::query::Cursor;
-use crate::row::Row;
-use crate::{FeedKey, QueuedChunk, StoreError};
 
 pub(crate) type RowVisitor<'a> = &'a mut dyn FnMut(Row) -> Result<(), StoreError>;
 

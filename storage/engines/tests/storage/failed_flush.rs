@@ -5,15 +5,14 @@
 
 use std::io;
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
-use std::sync::mpsc;
+use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use zajil_model::time::{Clock, Mono, Timestamp};
-use zajil_storage::embedded::log::Failpoints;
-use zajil_storage::embedded::{EmbeddedConfig, EmbeddedStore};
 use zajil_storage::{Health, RowKey, RowStore as _, RowWrite, Store, StoreError, Table};
+use zajil_storage_engines::embedded::log::Failpoints;
+use zajil_storage_engines::embedded::{EmbeddedConfig, EmbeddedStore};
 
 #[derive(Debug)]
 struct Still;

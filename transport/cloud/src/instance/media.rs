@@ -60,7 +60,7 @@ impl Instance {
             self.media
                 .id_of(self.id, file, rejected.get(index).map(|id| &**id))
         });
-        Box::pin(try_join_all(uploads.collect::<Vec<_>>()))
+        try_join_all(uploads.collect::<Vec<_>>())
     }
 
     /// Returns Meta's ids of the files, or the outcome of the attempt if one has no id yet.

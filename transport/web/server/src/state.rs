@@ -7,10 +7,7 @@ use std::{
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use tokio_util::{
-    sync::{CancellationToken, DropGuard},
-    task::Tasks,
-};
+use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::{
     Group, Ledger, Totals, account::Account, address::DeviceId, app_state::Patches, device::Device,
@@ -84,7 +81,7 @@ impl State {
 /// Tasks that end with the server.
 #[derive(Default)]
 pub(crate) struct Tasks {
-    tracker: Tasks,
+    tracker: zajil_tasks::Tasks,
     stop: CancellationToken,
 }
 

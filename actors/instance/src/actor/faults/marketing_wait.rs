@@ -11,9 +11,9 @@ use zajil_model::time::Timestamp;
 use zajil_model::trial::Trial;
 
 use super::Faults;
-use crate::instance::actor::actor_context::ActorContext;
-use crate::instance::actor::holds::MESSAGE_CHECK_INTERVAL;
-use crate::instance::actor::message_window::{MessageWindow, QueuedMessage};
+use crate::actor::actor_context::ActorContext;
+use crate::actor::holds::MESSAGE_CHECK_INTERVAL;
+use crate::actor::message_window::{MessageWindow, QueuedMessage};
 
 /// Interval at which waiting messages ask to be the trial. The wait for repeats is checked as often,
 /// because it ends early if this node learns that other nodes have taken the callbacks.
@@ -31,12 +31,12 @@ pub(super) struct MarketingWait {
 }
 
 impl Faults {
-    pub(in crate::instance::actor) const fn delays_marketing(&self) -> bool {
+    pub(in crate::actor) const fn delays_marketing(&self) -> bool {
         self.marketing.is_some()
     }
 
     /// Whether a message has to wait for callbacks.
-    pub(in crate::instance::actor) fn delays(
+    pub(in crate::actor) fn delays(
         &self,
         id: MessageId,
         purpose: impl FnOnce() -> Purpose,
@@ -47,7 +47,7 @@ impl Faults {
     }
 
     /// Offers a message that waits for callbacks as the trial. Returns whether it was chosen.
-    pub(in crate::instance::actor) fn offer_trial(
+    pub(in crate::actor) fn offer_trial(
         &mut self,
         id: MessageId,
         window: &MessageWindow,
@@ -57,14 +57,14 @@ impl Faults {
         wait.is_some_and(|wait| wait.trial.offer(id, |id| window.blocked_reason(id), now))
     }
 
-    pub(in crate::instance::actor) fn on_submitted(&mut self, id: MessageId, now: Timestamp) {
+    pub(in crate::actor) fn on_submitted(&mut self, id: MessageId, now: Timestamp) {
         if let Some(wait) = &mut self.marketing {
             wait.trial.on_submitted(id, now);
         }
     }
 
     /// Returns when a message that waits for callbacks is offered as the trial again.
-    pub(in crate::instance::actor) fn next_check(
+    pub(in crate::actor) fn next_check(
         &mut self,
         ready: &WindowEntry<QueuedMessage>,
         now: Timestamp,
@@ -78,12 +78,12 @@ impl Faults {
         next_multiple(CHECK_INTERVAL, now)
     }
 
-    pub(in crate::instance::actor) const fn repeats_until(&self) -> Option<Timestamp> {
+    pub(in crate::actor) const fn repeats_until(&self) -> Option<Timestamp> {
         self.repeats_until
     }
 
     /// Ends both waits for an operator. The rest of the turn releases the messages.
-    pub(in crate::instance::actor) fn skip_wait(&self, now: Timestamp) {
+    pub(in crate::actor) fn skip_wait(&self, now: Timestamp) {
         self.watch.lock().skip_wait(now);
     }
 

@@ -11,10 +11,10 @@ use zajil_model::message::MessageRef;
 use zajil_model::time::Timestamp;
 
 use super::HoldReview;
-use crate::instance::actor::actor_context::ActorContext;
-use crate::instance::actor::daily_limit::windows_of;
-use crate::instance::actor::message_window::MessageWindow;
-use crate::instance::actor::{InstanceMsg, InstanceState};
+use crate::actor::actor_context::ActorContext;
+use crate::actor::daily_limit::windows_of;
+use crate::actor::message_window::MessageWindow;
+use crate::actor::{InstanceMsg, InstanceState};
 
 /// Time after which an ack counts without a receipt. Meta reports a failure within seconds.
 const PASSES_AFTER: Duration = Duration::from_secs(120);
@@ -31,17 +31,17 @@ pub(super) struct SentTrial {
 
 impl HoldReview {
     /// Whether a message may pass a restriction now.
-    pub(in crate::instance::actor) fn seeks_trial(&self, now: Timestamp) -> bool {
+    pub(in crate::actor) fn seeks_trial(&self, now: Timestamp) -> bool {
         self.trial.is_open(now)
     }
 
     /// Whether a trial was sent whose outcome is not known yet.
-    pub(in crate::instance::actor) const fn has_sent_trial(&self) -> bool {
+    pub(in crate::actor) const fn has_sent_trial(&self) -> bool {
         self.sent.is_some()
     }
 
     /// Whether this is the message that may pass.
-    pub(in crate::instance::actor) fn is_trial(
+    pub(in crate::actor) fn is_trial(
         &self,
         message: &MessageRef,
         holds: &Holds,
@@ -51,7 +51,7 @@ impl HoldReview {
     }
 
     /// Offers a held message as the trial. Returns whether it was chosen.
-    pub(in crate::instance::actor) fn offer_trial(
+    pub(in crate::actor) fn offer_trial(
         &mut self,
         message: &MessageRef,
         holds: &Holds,
@@ -65,7 +65,7 @@ impl HoldReview {
     }
 
     /// Notes the submission of a message, and returns whether it is the trial.
-    pub(in crate::instance::actor) fn on_submitted(
+    pub(in crate::actor) fn on_submitted(
         &mut self,
         me: &ActorContext,
         message: &MessageRef,
@@ -93,12 +93,12 @@ impl HoldReview {
     }
 
     /// Notes the refusal of a message, and returns whether it was the trial.
-    pub(in crate::instance::actor) fn fails_trial(&mut self, refused: MessageId) -> bool {
+    pub(in crate::actor) fn fails_trial(&mut self, refused: MessageId) -> bool {
         self.sent.take_if(|sent| sent.id == refused).is_some()
     }
 
     /// Notes a report about a message, and returns whether it shows that the trial has passed.
-    pub(in crate::instance::actor) fn passes_trial(
+    pub(in crate::actor) fn passes_trial(
         &mut self,
         reported: MessageId,
         event: MessageEvent,
@@ -135,7 +135,7 @@ impl HoldReview {
 
 impl InstanceState {
     /// Ends the restrictions that the trial has passed.
-    pub(in crate::instance::actor) fn pass_trial(&mut self, now: Timestamp) {
+    pub(in crate::actor) fn pass_trial(&mut self, now: Timestamp) {
         let Some(sent) = self.review.sent.take() else {
             return;
         };

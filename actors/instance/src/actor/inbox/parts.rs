@@ -1,17 +1,17 @@
 //! The batch parts of an inbox: their states, and the gates of their queues.
 
+use zajil_actors_records::batch_parts::{PartPhase, PartState};
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::message::{MessageRef, Queue};
 use zajil_model::time::Timestamp;
 use zajil_storage::ZoneBacklog;
 
 use super::{Inbox, InboxQueue, NEVER};
-use crate::batch::port::{PartPhase, PartState};
-use crate::instance::actor::part_status::{Gate, PartChange, PartStatus};
-use crate::instance::actor::queue_reader::LAST;
+use crate::actor::part_status::{Gate, PartChange, PartStatus};
+use crate::actor::queue_reader::LAST;
 
 impl Inbox {
-    pub(in crate::instance::actor) fn gate(&self, queue: Queue) -> Gate {
+    pub(in crate::actor) fn gate(&self, queue: Queue) -> Gate {
         match (queue, queue.batch().and_then(|_| self.queues.get(&queue))) {
             (_, Some(entry)) => entry.gate,
             (Queue::Zone(..), None) => Gate::Held,
@@ -126,7 +126,7 @@ impl Inbox {
 
     /// Applies the time to a part, and a state unless a newer one is known. Also returns the queues
     /// whose gate has changed.
-    pub(in crate::instance::actor) fn update_part(
+    pub(in crate::actor) fn update_part(
         &mut self,
         batch: BatchId,
         state: Option<PartState>,

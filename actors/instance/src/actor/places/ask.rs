@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use zajil_actors_limits::marketing_cap::Ticket;
 use zajil_model::id::MessageId;
 use zajil_model::marketing_cap::{USE_WITHIN, group_size};
 use zajil_model::send_window::WindowEntry;
@@ -10,16 +11,15 @@ use zajil_model::verdict::Place;
 
 use super::limit::Terms;
 use super::{COUNTS, Count, KnownPlace, PlaceState, SUBMIT_WITHIN};
-use crate::instance::actor::daily_limit::ReplyWindow;
-use crate::instance::actor::message_window::QueuedMessage;
-use crate::instance::actor::{InstanceMsg, InstanceState};
-use crate::marketing_cap::Ticket;
+use crate::actor::daily_limit::ReplyWindow;
+use crate::actor::message_window::QueuedMessage;
+use crate::actor::{InstanceMsg, InstanceState};
 
 /// The next group asks when one in this many of a group is left.
 const LEFT_DIVISOR: usize = 4;
 
 impl InstanceState {
-    pub(in crate::instance::actor) fn ask_for_places(&mut self, now: Timestamp, mono: Mono) {
+    pub(in crate::actor) fn ask_for_places(&mut self, now: Timestamp, mono: Mono) {
         for count in COUNTS {
             self.ask_in(count, now, mono);
         }
@@ -73,7 +73,7 @@ impl InstanceState {
         });
     }
 
-    pub(in crate::instance::actor) fn on_places_answered(
+    pub(in crate::actor) fn on_places_answered(
         &mut self,
         count: Count,
         answers: Vec<(MessageId, Option<bool>)>,

@@ -6,6 +6,9 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
+use zajil_actors_limits::marketing_cap::Ticket;
+use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::retry::retry_at_most;
 use zajil_model::backoff::Backoff;
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::{MessageEvent, Outcome};
@@ -16,11 +19,8 @@ use zajil_model::time::{Mono, Timestamp};
 
 use super::limit::LimitClient;
 use super::{COUNTS, Count, PlaceState, PlacesInCount};
-use crate::instance::actor::actor_context::ActorContext;
-use crate::instance::actor::{InstanceMsg, InstanceState};
-use crate::marketing_cap::Ticket;
-use crate::runtime::EngineError;
-use crate::runtime::retry::retry_at_most;
+use crate::actor::actor_context::ActorContext;
+use crate::actor::{InstanceMsg, InstanceState};
 
 /// Time in which returns are gathered, because each group of them costs as much as a request.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -49,7 +49,7 @@ impl Returns {
 
 impl InstanceState {
     /// Notes what an event of a message means for its place.
-    pub(in crate::instance::actor) fn settle_place(&mut self, id: MessageId, event: MessageEvent) {
+    pub(in crate::actor) fn settle_place(&mut self, id: MessageId, event: MessageEvent) {
         for count in COUNTS {
             self.settle_place_in(count, id, event);
         }
@@ -84,7 +84,7 @@ impl InstanceState {
     }
 
     /// Notes the failures among outcomes that have become durable.
-    pub(in crate::instance::actor) fn note_failures(&mut self, outcomes: &[Outcome]) {
+    pub(in crate::actor) fn note_failures(&mut self, outcomes: &[Outcome]) {
         for outcome in outcomes {
             // An earlier actor may have taken the place, before an outage in which a STOP arrived.
             let limit = Count::DailyLimit;
@@ -108,7 +108,7 @@ impl InstanceState {
     }
 
     /// Gives back the places of failed messages, and of those that are not about to be sent.
-    pub(in crate::instance::actor) fn give_places_back(
+    pub(in crate::actor) fn give_places_back(
         &mut self,
         now: Timestamp,
         mono: Mono,

@@ -3,18 +3,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use zajil_actors_limits::daily_limit::Business;
+use zajil_actors_limits::daily_limit::change::{Change, CountPeople, Counted};
+use zajil_actors_limits::daily_limit::journal::JournalEntry;
+use zajil_actors_limits::marketing_cap::Ticket;
+use zajil_actors_runtime::EngineError;
 use zajil_model::address::Address;
 use zajil_model::first_contacts::FirstContactUsage;
 use zajil_model::instance::Instance;
 
-use crate::daily_limit::Business;
-use crate::daily_limit::change::{Change, CountPeople, Counted};
-use crate::daily_limit::journal::JournalEntry;
-use crate::instance::actor::InstanceState;
-use crate::instance::actor::daily_limit::{person, windows_of};
-use crate::instance::context::InstanceContext;
-use crate::marketing_cap::Ticket;
-use crate::runtime::EngineError;
+use crate::actor::InstanceState;
+use crate::actor::daily_limit::{person, windows_of};
+use crate::context::InstanceContext;
 
 /// What the daily limit has to know about a message, besides its ticket.
 #[derive(Clone, Copy, Debug)]
@@ -28,7 +28,7 @@ pub(super) struct Terms {
 type Wanting<'a> = (usize, (&'a Ticket, &'a Terms));
 
 /// Takes and returns the places of an instance, outside of its actor.
-pub(in crate::instance::actor) struct LimitClient {
+pub(in crate::actor) struct LimitClient {
     context: Arc<InstanceContext>,
     instance: Arc<Instance>,
     reply_window: Option<Duration>,
@@ -37,7 +37,7 @@ pub(in crate::instance::actor) struct LimitClient {
 }
 
 impl InstanceState {
-    pub(in crate::instance::actor) fn limit_client(&self) -> LimitClient {
+    pub(in crate::actor) fn limit_client(&self) -> LimitClient {
         LimitClient {
             context: Arc::clone(&self.me.context),
             instance: Arc::clone(&self.me.instance),
@@ -100,7 +100,7 @@ impl LimitClient {
         Ok(self.send(changes).await?.usage)
     }
 
-    pub(in crate::instance::actor) async fn send(
+    pub(in crate::actor) async fn send(
         &self,
         changes: Vec<Change>,
     ) -> Result<Counted, EngineError> {

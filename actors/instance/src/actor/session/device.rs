@@ -8,16 +8,16 @@ use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 
 use super::SessionManager;
+use crate::actor::ActorContext;
+use crate::actor::requests::answer;
+use crate::context::InstanceContext;
 use crate::devices::Opening;
-use crate::instance::actor::ActorContext;
-use crate::instance::actor::requests::answer;
-use crate::instance::context::InstanceContext;
-use crate::instance::{DeviceView, PairingAction, PairingRefusal, PairingView};
+use crate::{DeviceView, PairingAction, PairingRefusal, PairingView};
 
 const INTERRUPTED: Pairing = Pairing::Failed(PairingFailure::Interrupted);
 
 #[derive(Debug, Default)]
-pub(in crate::instance::actor) struct LinkedDevice {
+pub(in crate::actor) struct LinkedDevice {
     /// `None` while no phone is linked.
     phone: Option<Phone>,
     pairings: Pairings,
@@ -28,7 +28,7 @@ pub(in crate::instance::actor) struct LinkedDevice {
 
 impl LinkedDevice {
     /// Returns `None` if the instance is no linked device.
-    pub(in crate::instance::actor) async fn read(
+    pub(in crate::actor) async fn read(
         context: &InstanceContext,
         instance: &Instance,
         ban: Option<Box<Ban>>,
@@ -64,7 +64,7 @@ impl LinkedDevice {
 
 impl SessionManager {
     /// Opens the first session of an actor. An unpaired device may have keys from before a restore.
-    pub(in crate::instance::actor) fn start(&mut self, me: &ActorContext) {
+    pub(in crate::actor) fn start(&mut self, me: &ActorContext) {
         if self.is_unpaired() {
             // Version 0.3 left no other sign of a phone, and even a failed pairing ends this one.
             if self.close_reason == Some(CloseReason::LoggedOut) && !me.instance.link.was_linked() {
@@ -77,24 +77,24 @@ impl SessionManager {
     }
 
     /// Whether the actor runs even without messages: to receive, or to report that a person must act.
-    pub(in crate::instance::actor) fn stays_awake(&self) -> bool {
+    pub(in crate::actor) fn stays_awake(&self) -> bool {
         self.device.is_some() && self.close_reason != Some(CloseReason::Disconnected)
     }
 
-    pub(in crate::instance::actor) fn device_view(&self) -> Option<DeviceView> {
+    pub(in crate::actor) fn device_view(&self) -> Option<DeviceView> {
         let said = self.device.as_ref()?.said.clone();
         let transport = self.opened.transport.as_ref();
         let first_sync = transport.and_then(|transport| transport.first_sync());
         Some(DeviceView { first_sync, ..said })
     }
 
-    pub(in crate::instance::actor) fn explain(&mut self, detail: Option<String>) {
+    pub(in crate::actor) fn explain(&mut self, detail: Option<String>) {
         if let Some(device) = &mut self.device {
             device.said.detail = detail;
         }
     }
 
-    pub(in crate::instance::actor) fn pair(
+    pub(in crate::actor) fn pair(
         &mut self,
         me: &ActorContext,
         action: PairingAction,
@@ -116,7 +116,7 @@ impl SessionManager {
         Ok(PairingView { pairing, is_new })
     }
 
-    pub(in crate::instance::actor) fn on_pairing(&mut self, me: &ActorContext, step: &Pairing) {
+    pub(in crate::actor) fn on_pairing(&mut self, me: &ActorContext, step: &Pairing) {
         let Some(device) = &mut self.device else {
             return;
         };
@@ -132,7 +132,7 @@ impl SessionManager {
         self.show(me, super::SessionState::Connecting);
     }
 
-    pub(in crate::instance::actor) fn on_ban(&mut self, me: &ActorContext, ban: Box<Ban>) {
+    pub(in crate::actor) fn on_ban(&mut self, me: &ActorContext, ban: Box<Ban>) {
         let reason = if ban.is_temporary {
             CloseReason::TemporarilyBanned
         } else {
@@ -145,11 +145,7 @@ impl SessionManager {
         }
     }
 
-    pub(in crate::instance::actor) fn unlink(
-        &mut self,
-        me: &ActorContext,
-        reply: oneshot::Sender<()>,
-    ) {
+    pub(in crate::actor) fn unlink(&mut self, me: &ActorContext, reply: oneshot::Sender<()>) {
         self.discard(me, || answer(reply, ()));
     }
 

@@ -4,14 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::oneshot;
+use zajil_actors_records::channel_management::ChannelIds;
 use zajil_model::instance::Instance;
 use zajil_transport::{EventSink, OpenError, StopMode, Transport, TransportSpec};
 
 use super::SessionManager;
-use crate::channel_management::ChannelIds;
+use crate::actor::handle::InstanceHandle;
+use crate::actor::{ActorContext, InstanceMsg};
 use crate::devices::DeviceOwner;
-use crate::instance::actor::handle::InstanceHandle;
-use crate::instance::actor::{ActorContext, InstanceMsg};
 
 /// Time after which a transport that does not stop is dropped, so that the next one gets its turn.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);

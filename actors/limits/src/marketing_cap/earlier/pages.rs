@@ -4,15 +4,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::rows::{
+    Age, Export, FromBytes, Kept, OnErasure, Personal, Sweeper, ToBytes, TypedTable, read_all,
+};
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::marketing_cap::Place;
 use zajil_storage::{RowStore, StoreError, Table};
 
 use crate::marketing_cap::people::Person;
-use crate::rows::{
-    Age, Export, FromBytes, Kept, OnErasure, Personal, Sweeper, ToBytes, TypedTable, read_all,
-};
 
 /// Partitions for phone numbers, of 65,536 pages each.
 const PARTITIONS: u16 = 16;
@@ -20,7 +20,7 @@ const PARTITIONS: u16 = 16;
 /// The partition for people whose number was not known.
 const USER_IDS: u16 = PARTITIONS;
 
-pub(crate) const PAGES: TypedTable<(AccountId, u16), u16, Page> = TypedTable::plain(
+pub const PAGES: TypedTable<(AccountId, u16), u16, Page> = TypedTable::plain(
     Table::People,
     "page of the marketing cap",
     Kept::For(Age::StatedInRow, Sweeper::EachAccount(super::delete_pages)),
@@ -41,7 +41,7 @@ pub(in crate::marketing_cap) struct Pages {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Page(Vec<Place>);
+pub struct Page(Vec<Place>);
 
 impl PageId {
     pub(in crate::marketing_cap) fn of(address: &Address, hash: u64) -> Self {
@@ -145,10 +145,10 @@ impl FromBytes for Page {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, THREE, TWO, assert_key, id};
     use zajil_model::time::Timestamp;
 
     use super::*;
-    use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use zajil_actors_runtime::rows::MAX_UPDATE_ATTEMPTS;
 use zajil_model::id::{AccountId, ContactId};
 use zajil_storage::WriteResult;
+use zajil_tasks::boxed;
 
 use super::{PHONES, check, partitions, phone_row};
-use crate::directory::already_taken;
-use crate::directory::{Contact, ContactChange, Directory, DirectoryError};
-use crate::rows::MAX_UPDATE_ATTEMPTS;
+use crate::directory::{Contact, ContactChange, Directory, DirectoryError, already_taken};
 
 impl Directory {
     /// Changes the given fields of a contact.
@@ -16,6 +16,7 @@ impl Directory {
     /// # Errors
     /// `NotFound` if the account has no such contact, `Field` if the new phone number exists
     /// already.
+    #[boxed]
     pub async fn update_contact(
         &self,
         account: AccountId,

@@ -8,16 +8,17 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::rows::{Kept, MAX_UPDATE_ATTEMPTS, Personal, SCAN_ROWS, TypedTable};
 use zajil_model::id::{AccountId, ContactId};
 use zajil_storage::{StoreError, Table, WriteResult};
+use zajil_tasks::boxed;
 
 use super::index::{GroupIndex, MEMBERS, SIZE_PARTITIONS, SIZES, bucket};
 use super::partitions;
 use crate::directory::{Directory, DirectoryError};
-use crate::rows::{Kept, MAX_UPDATE_ATTEMPTS, Personal, SCAN_ROWS, TypedTable};
 
 /// Also covers the accounts that are created later.
-pub(crate) const ALL_INDEXED: TypedTable<(), (), ()> = TypedTable::plain(
+pub const ALL_INDEXED: TypedTable<(), (), ()> = TypedTable::plain(
     Table::Meta,
     "mark of indexed groups",
     Kept::Forever("one row says that a step was done"),
@@ -25,7 +26,7 @@ pub(crate) const ALL_INDEXED: TypedTable<(), (), ()> = TypedTable::plain(
 )
 .prefixed("indexed_groups");
 
-pub(crate) const PROGRESS: TypedTable<AccountId, (), Progress> = TypedTable::new(
+pub const PROGRESS: TypedTable<AccountId, (), Progress> = TypedTable::new(
     Table::Meta,
     "progress of the index of groups",
     Kept::Forever("each account has one small row"),
@@ -43,8 +44,8 @@ const MAX_CREATION_TIME: Duration = Duration::from_secs(300);
 /// Nearly every creation ends within this time.
 const CREATION_PAUSE: Duration = Duration::from_secs(1);
 
-#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Progress {
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, Debug)]
+pub enum Progress {
     Adding {
         below: Option<ContactId>,
     },
@@ -57,6 +58,7 @@ pub(crate) enum Progress {
 }
 
 impl Directory {
+    #[boxed]
     pub async fn are_all_groups_indexed(&self) -> Result<bool, StoreError> {
         Ok(ALL_INDEXED.row((), ()).get(self.store()).await?.is_some())
     }
@@ -65,6 +67,7 @@ impl Directory {
     ///
     /// # Errors
     /// An account has failed. The others are done all the same.
+    #[boxed]
     pub async fn index_groups(&self) -> Result<(), DirectoryError> {
         let mut result = Ok(());
         for account in self.accounts().await? {
@@ -208,8 +211,9 @@ async fn store_entries(
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -3,17 +3,19 @@
 use std::collections::BTreeSet;
 
 use rustc_hash::FxHashSet;
+use zajil_actors_runtime::rows::read_all;
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, ContactId};
 use zajil_model::phone::Phone;
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
 use super::members::DENSE;
 use super::{SEARCH_ROWS, other_notation, partitions, phone_row};
 use crate::directory::{Contact, Directory, DirectoryError};
-use crate::rows::read_all;
 
 impl Directory {
+    #[boxed]
     pub async fn contact(
         &self,
         account: AccountId,
@@ -22,6 +24,7 @@ impl Directory {
         Ok(partitions::get(self.store(), account, id).await?)
     }
 
+    #[boxed]
     pub async fn contacts_by_id(
         &self,
         account: AccountId,
@@ -31,6 +34,7 @@ impl Directory {
         read_all(ids.iter().copied().map(find)).await
     }
 
+    #[boxed]
     pub async fn contacts_by_phone(
         &self,
         account: AccountId,
@@ -46,6 +50,7 @@ impl Directory {
     }
 
     /// Returns the contacts of a person, in every notation of their numbers.
+    #[boxed]
     pub async fn contacts_of(
         &self,
         account: AccountId,
@@ -64,7 +69,8 @@ impl Directory {
 
     /// Returns those of the numbers that no contact has. For a large share of the contacts, one
     /// pass over all of them replaces a request for each number.
-    pub(crate) async fn phones_without_contact(
+    #[boxed]
+    pub async fn phones_without_contact(
         &self,
         account: AccountId,
         mut phones: FxHashSet<Phone>,

@@ -4,12 +4,12 @@
 
 use std::time::Duration;
 
+use zajil_actors_runtime::rows::{Kept, Personal, TypedTable};
 use zajil_model::id::{AccountId, ContactId, Tick};
 use zajil_storage::{RowStore, StoreError, Table};
 
 use super::partitions;
 use crate::directory::Directory;
-use crate::rows::{Kept, Personal, TypedTable};
 
 /// Partitions of a generation. Those of the next have the next numbers.
 pub(super) const BUCKETS: u16 = 128;
@@ -22,7 +22,7 @@ const GENERATION_CONTACTS: u64 = 8_000_000;
 const NOTICE: Duration = Duration::from_secs(900);
 
 /// For each generation but the first: its first tick, and the number of contacts before it.
-pub(crate) const STARTS: TypedTable<AccountId, (), Vec<(u64, u64)>> = TypedTable::new(
+pub const STARTS: TypedTable<AccountId, (), Vec<(u64, u64)>> = TypedTable::new(
     Table::Meta,
     "generations of contacts",
     Kept::Forever("each account has one small row"),
@@ -81,8 +81,9 @@ impl Directory {
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

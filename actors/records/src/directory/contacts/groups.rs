@@ -1,19 +1,19 @@
 //! Names of contact groups. A group needs no name: it is a number that contacts have.
 
 use serde::{Deserialize, Serialize};
+use zajil_actors_runtime::rows::{Kept, Personal, TypedTable};
 use zajil_model::id::{AccountId, ContactId};
 use zajil_model::problem;
 use zajil_storage::{StoreError, Table};
+use zajil_tasks::boxed;
 
-use crate::directory::already_taken;
-use crate::directory::{Directory, DirectoryError};
-use crate::rows::{Kept, Personal, TypedTable};
+use crate::directory::{Directory, DirectoryError, already_taken};
 
 /// Maximum number of named groups of an account. They share a row, which keeps their names unique.
 const MAX_GROUPS: usize = 1_000;
 
 /// Ordered by name.
-pub(crate) const GROUPS: TypedTable<AccountId, (), Vec<ContactGroup>> = TypedTable::new(
+pub const GROUPS: TypedTable<AccountId, (), Vec<ContactGroup>> = TypedTable::new(
     Table::Meta,
     "contact groups",
     Kept::Forever("each account has one row"),
@@ -28,6 +28,7 @@ pub struct ContactGroup {
 }
 
 impl Directory {
+    #[boxed]
     pub async fn contact_groups(
         &self,
         account: AccountId,
@@ -43,6 +44,7 @@ impl Directory {
     ///
     /// # Errors
     /// `Field` if another group has the name, or the account has too many.
+    #[boxed]
     pub async fn name_contact_group(
         &self,
         account: AccountId,
@@ -83,6 +85,7 @@ impl Directory {
 
     /// # Errors
     /// `NotFound` if the group has no name.
+    #[boxed]
     pub async fn delete_group_name(
         &self,
         account: AccountId,

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use zajil_actors_runtime::rows::{MAX_UPDATE_ATTEMPTS, read_all};
 use zajil_model::id::{AccountId, ContactId};
 use zajil_model::phone::Phone;
+use zajil_tasks::boxed;
 
 use super::index::by_bucket;
-use crate::directory::already_taken;
-use crate::directory::{Contact, Directory, DirectoryError, NewContact};
-use crate::rows::{MAX_UPDATE_ATTEMPTS, read_all};
+use crate::directory::{Contact, Directory, DirectoryError, NewContact, already_taken};
 
 /// People that a preview remembers, to recognise their further rows: about 20 MB.
 const MAX_PREVIEWED: usize = 100_000;
@@ -57,6 +57,7 @@ impl Directory {
 
 impl ContactImport<'_> {
     /// Returns an outcome for each row, in any order. After an error, some rows may be stored.
+    #[boxed]
     pub async fn store(&self, rows: Vec<NewContact>) -> Result<Vec<ImportOutcome>, DirectoryError> {
         self.directory.store().disk_pressure().require_none()?;
         self.directory.spread_contacts(self.account).await?;
@@ -94,6 +95,7 @@ impl ContactImport<'_> {
     }
 
     /// Like [`store`](Self::store), but changes no contact.
+    #[boxed]
     pub async fn preview(
         &mut self,
         rows: Vec<NewContact>,

@@ -6,19 +6,19 @@
 
 use std::collections::BTreeMap;
 
+use zajil_actors_runtime::rows::{Kept, Personal, TypedTable, bucket_of, read_all};
 use zajil_model::id::{AccountId, ContactId};
 use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
 use super::generations::{BUCKETS, Generations};
 use super::newest_first::NewestFirst;
-use crate::rows::{Kept, Personal, TypedTable, bucket_of, read_all};
 
 /// Partitions for the sizes of an account. With 1,000 groups in 50 million contacts, each has 56,000
 /// rows.
 pub(super) const SIZE_PARTITIONS: u16 = 16;
 
 /// The value is [`ENTRY`].
-pub(crate) const MEMBERS: TypedTable<(AccountId, i64, u16), ContactId, u16> = TypedTable::plain(
+pub const MEMBERS: TypedTable<(AccountId, i64, u16), ContactId, u16> = TypedTable::plain(
     Table::Contacts,
     "member of a group",
     Kept::Until("the contact leaves the group or is deleted"),
@@ -30,7 +30,7 @@ pub(crate) const MEMBERS: TypedTable<(AccountId, i64, u16), ContactId, u16> = Ty
 const ENTRY: u16 = 1;
 
 /// Numbers of entries by group and bucket. They also tell which buckets were ever used.
-pub(crate) const SIZES: TypedTable<(AccountId, u16), (i64, u16), u64> = TypedTable::plain(
+pub const SIZES: TypedTable<(AccountId, u16), (i64, u16), u64> = TypedTable::plain(
     Table::Contacts,
     "size of a group",
     Kept::Forever("the rows also tell which buckets were ever used"),
@@ -152,10 +152,10 @@ impl<'a> GroupIndex<'a> {
 
 #[cfg(test)]
 mod tests {
-    use zajil_storage::MemoryStore;
+    use zajil_actors_runtime::rows::testing::{ONE, TWO, assert_key, id};
+    use zajil_storage_engines::MemoryStore;
 
     use super::*;
-    use crate::rows::testing::{ONE, TWO, assert_key, id};
 
     #[tokio::test]
     async fn stored_keys_stay_the_same() {

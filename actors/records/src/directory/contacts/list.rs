@@ -1,16 +1,18 @@
 //! Pages of contacts: of all, of a group, and of a search.
 
+use zajil_actors_runtime::rows::SCAN_ROWS;
 use zajil_model::id::{AccountId, ContactId};
 use zajil_model::search::Search;
+use zajil_tasks::boxed;
 
 use super::members::GroupMembers;
 use super::{SEARCH_ROWS, partitions};
 use crate::directory::{Contact, ContactFilter, Directory, DirectoryError, Page, PageRequest};
-use crate::rows::SCAN_ROWS;
 
 impl Directory {
     /// Returns a page of the matching contacts, newest first, and how many match in total. The page
     /// begins below the contact `before`, if that is given, instead of skipping any.
+    #[boxed]
     pub async fn contacts(
         &self,
         account: AccountId,
@@ -55,6 +57,7 @@ impl Directory {
 
     /// Returns the contacts that match a filter among the next ones below `before`, and the contact
     /// below which more may follow. Unlike a page of a search, this does not count all matches.
+    #[boxed]
     pub async fn next_contacts(
         &self,
         account: AccountId,

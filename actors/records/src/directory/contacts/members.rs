@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use zajil_actors_runtime::rows::read_all;
 use zajil_model::id::{AccountId, ContactId};
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
 use super::index::GroupIndex;
 use super::newest_first::NewestFirst;
 use super::{SEARCH_ROWS, partitions};
 use crate::directory::{Contact, Directory};
-use crate::rows::read_all;
 
 /// A group with at least one in this many contacts is read in a pass over all of them. That is much
 /// cheaper than a request for each member.
@@ -51,6 +52,7 @@ impl Directory {
     }
 
     /// Returns the sizes by group, or none while a large account is not indexed yet.
+    #[boxed]
     pub async fn group_sizes(
         &self,
         account: AccountId,

@@ -1,11 +1,12 @@
 //! Puts contacts into groups, and takes them out.
 
+use zajil_actors_runtime::rows::{SCAN_ROWS, read_all};
 use zajil_model::id::{AccountId, ContactId};
 use zajil_model::problem;
+use zajil_tasks::boxed;
 
 use super::index::by_bucket;
 use crate::directory::{Contact, Directory, DirectoryError};
-use crate::rows::{SCAN_ROWS, read_all};
 
 /// The deletion of a contact changes two rows for each of its groups, all in one write.
 const MAX_GROUPS_OF_CONTACT: usize = 100;
@@ -59,6 +60,7 @@ impl Directory {
     ///
     /// # Errors
     /// `Field` if a contact is in too many groups. Others may have changed all the same.
+    #[boxed]
     pub async fn change_members(
         &self,
         account: AccountId,
@@ -93,6 +95,7 @@ impl Directory {
     }
 
     /// Takes all contacts out of a group, and returns their number.
+    #[boxed]
     pub async fn clear_group(&self, account: AccountId, group: i64) -> Result<u64, DirectoryError> {
         let (mut members, mut count) = (self.group_members(account, group).await?, 0);
         while let page = members.next_page(SCAN_ROWS).await?

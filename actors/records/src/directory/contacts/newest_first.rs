@@ -2,10 +2,9 @@
 
 use std::collections::VecDeque;
 
+use zajil_actors_runtime::rows::{Scan, read_all};
 use zajil_model::id::ContactId;
 use zajil_storage::{RowStore, StoreError};
-
-use crate::rows::{Scan, read_all};
 
 /// Rows that are read ahead in each partition, at least. A request costs more than a few rows.
 const MIN_PAGE: usize = 8;

@@ -3,26 +3,28 @@
 //! An account begins with one. When that has grown large, further contacts are spread over many by
 //! their ids. A contact never moves.
 
+use zajil_actors_runtime::rows::{
+    Export, Kept, OnErasure, Personal, TypedRow, TypedTable, Version, bucket_of,
+};
 use zajil_model::id::{AccountId, ContactId};
 use zajil_storage::{RowStore, StoreError, Table};
 
 use super::generations::{BUCKETS, Generations};
 use super::newest_first::NewestFirst;
 use crate::directory::Contact;
-use crate::rows::{Export, Kept, OnErasure, Personal, TypedRow, TypedTable, Version, bucket_of};
 
 /// Number of contacts from which further ones are spread. ScyllaDB warns of a partition with twice
 /// as many rows.
 pub(super) const SPREAD_FROM: u64 = 50_000;
 
-pub(crate) const FIRST: TypedTable<AccountId, ContactId, Contact> = TypedTable::new(
+pub const FIRST: TypedTable<AccountId, ContactId, Contact> = TypedTable::new(
     Table::Contacts,
     "contact",
     Kept::Until("the account deletes the contact"),
     Personal::Yes(Export::Includes, OnErasure::Deleted),
 );
 
-pub(crate) const FURTHER: TypedTable<(AccountId, u16), ContactId, Contact> = TypedTable::new(
+pub const FURTHER: TypedTable<(AccountId, u16), ContactId, Contact> = TypedTable::new(
     Table::Contacts,
     "contact",
     Kept::With(&FIRST.declaration),
@@ -30,7 +32,7 @@ pub(crate) const FURTHER: TypedTable<(AccountId, u16), ContactId, Contact> = Typ
 );
 
 /// Accounts whose new contacts are spread. Versions before 0.3 cannot read those.
-pub(crate) const SPREAD: TypedTable<AccountId, (), ()> = TypedTable::plain(
+pub const SPREAD: TypedTable<AccountId, (), ()> = TypedTable::plain(
     Table::Meta,
     "mark of spread contacts",
     Kept::Forever("one row says that a step was done"),
@@ -111,8 +113,9 @@ pub(super) async fn all(
 
 #[cfg(test)]
 mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, TWO, assert_key, id};
+
     use super::*;
-    use crate::rows::testing::{ONE, TWO, assert_key, id};
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -5,17 +5,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::Semaphore;
+use zajil_actors_runtime::cache::Cache;
+use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
 use zajil_model::id::KeyId;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_storage::StoreError;
-use zajil_tasks::Tasks;
+use zajil_tasks::{Tasks, boxed};
 
 use super::{HASHES, KEYS};
 use crate::directory::accounts::ACCOUNTS;
 use crate::directory::records::ApiKey;
 use crate::directory::{AuthError, Directory, secret};
-use crate::runtime::cache::Cache;
-use crate::runtime::read_cache::{Lifetime, ReadCache};
 
 /// Maximum number of cached keys: as many as a large node has in use. Each takes about 500 bytes.
 const KEY_CACHE_CAPACITY: usize = 50_000;
@@ -77,6 +77,7 @@ impl Directory {
     ///
     /// # Errors
     /// `AddressNotAllowed` if only the address is wrong, `Invalid` if the key is not valid.
+    #[boxed]
     pub async fn authenticate(
         &self,
         text: &str,

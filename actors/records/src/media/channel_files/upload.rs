@@ -3,15 +3,16 @@
 
 use std::time::Duration;
 
+use zajil_actors_runtime::rows::{SCAN_ROWS, ScannedRow, Sweep, Swept};
 use zajil_model::id::InstanceId;
 use zajil_model::message::MediaFile;
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 use zajil_transport::{ManagementError, MediaIdError};
 
 use super::{CHANNEL_FILES, ChannelFile, MAX_SLOTS_PER_FILE, temporary};
 use crate::media::MediaLibrary;
 use crate::media::rows::part_count;
-use crate::rows::{SCAN_ROWS, ScannedRow, Sweep, Swept};
 
 /// Time limit of an upload. Without it, a connection that hangs would block the file. The limit is
 /// enough for the largest file at 200 KB/s.
@@ -53,7 +54,8 @@ impl MediaLibrary {
     }
 
     /// Deletes all stored file ids of an instance.
-    pub(crate) async fn delete_ids(&self, instance: InstanceId) -> Result<(), StoreError> {
+    #[boxed]
+    pub async fn delete_ids(&self, instance: InstanceId) -> Result<(), StoreError> {
         CHANNEL_FILES.delete_partition(self.store(), instance).await
     }
 }

@@ -4,8 +4,8 @@ use zajil_model::address::Address;
 use zajil_model::id::{BatchId, InstanceId, MessageId};
 use zajil_storage::{MessageRecord, StoreError};
 
-use crate::runtime::context::NodeContext;
-use crate::runtime::shard_router::{READ_TIMEOUT, owner_request};
+use crate::context::NodeContext;
+use crate::shard_router::{READ_TIMEOUT, owner_request};
 
 owner_request!(
     /// Asks the owner of a message for its current state.

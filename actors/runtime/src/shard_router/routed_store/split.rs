@@ -5,19 +5,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use zajil_cluster::link::{Method, LinkError, RequestOutcome};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 use zajil_cluster::ShardLocation;
+use zajil_cluster::link::{LinkError, Method, RequestOutcome};
 use zajil_model::id::Shard;
 use zajil_model::lease::NodeId;
 use zajil_storage::{MessageQueries, StoreError};
 use zajil_tasks::try_join_all;
 
 use super::RoutedStore;
-use crate::runtime::context::NodeContext;
-use crate::runtime::shard_router::{
+use crate::context::NodeContext;
+use crate::shard_router::{
     CALL_RETRY_DELAY, CALL_TIMEOUT, OwnerRequest, READ_TIMEOUT, RetryPolicy, Traffic,
 };
 
@@ -79,8 +79,7 @@ impl<Q: SplitQuery> OwnerRequest for ReadOwned<Q> {
 impl RoutedStore {
     /// Returns parts that cover each shard once. Waits while absent shards are getting owners.
     pub(super) async fn split<Q: SplitQuery>(&self, query: &Q) -> Result<Vec<Q::Part>, StoreError>
-    where
-    {
+where {
         let (mut parts, mut unread, mut since) = (Vec::new(), query.shards(), Instant::now());
         loop {
             let sought = unread.len();
@@ -141,8 +140,7 @@ impl RoutedStore {
         query: &Q,
         shards: Shards,
     ) -> Result<(Q::Part, Shards), StoreError>
-    where
-    {
+where {
         let request = ReadOwned(query.only(&shards));
         let Some(node) = node else {
             return Ok((request.0.read(&*self.inner).await?, Shards::new()));

@@ -10,14 +10,14 @@ use zajil_contract::stats::Counts;
 use zajil_contract::time::ApiTime;
 use zajil_contract::words::{BatchState, FailureReason, Status};
 use zajil_model::time::Clock;
+use zajil_node_host::clock::SystemClock;
+use zajil_node_host::signals::EXIT_AT_ONCE;
 
 use super::screen;
 use crate::client::{Client, NodeClient, RequestError};
-use crate::clock::SystemClock;
 use crate::command::unsettled;
 use crate::output::{self, shown, shown_time};
 use crate::progress::Progress;
-use crate::signals::EXIT_AT_ONCE;
 
 /// How long the node may be away. That is enough for a reboot or an upgrade, and for the quota of an
 /// API key to be renewed.

@@ -7,18 +7,20 @@ use http::StatusCode;
 use tokio::time::{sleep, timeout};
 use zajil_contract::operations::{ClusterReport, Drain, GetClusterReport, NodeReport};
 use zajil_contract::words::{NodeState, StoreKind};
+use zajil_tasks::boxed;
 
 use super::super::connect;
-use crate::cli::Settings;
 use crate::client::{Client, NodeClient, NodeOptions, RequestError};
 use crate::output::{self, shown};
+use crate::settings::Settings;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Time limit: one minute more than the longest `node.drain_timeout`.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(660);
 
-pub(super) async fn run(settings: &Settings, target: NodeOptions) -> Result<()> {
+#[boxed(?Send)]
+pub async fn run(settings: &Settings, target: NodeOptions) -> Result<()> {
     let client = connect(settings, &target)?;
     let before = client.call(GetClusterReport::call()).await?.data;
     let name = shown(&asked_node(&before).map(|node| &node.node));

@@ -2,11 +2,12 @@
 
 use anyhow::Result;
 use zajil_contract::operations::{ClusterReport, GetClusterReport, NodeReport};
+use zajil_tasks::boxed;
 
 use super::super::connect;
-use crate::cli::Settings;
 use crate::client::{Client, NodeOptions};
 use crate::output::{self, Column, shown, shown_time};
+use crate::settings::Settings;
 
 const LIST_COLUMNS: &[Column<NodeReport>] = &[
     ("node", |node| shown(&node.node)),
@@ -19,7 +20,8 @@ const LIST_COLUMNS: &[Column<NodeReport>] = &[
     ("version", |node| shown(&node.version)),
 ];
 
-pub(super) async fn run(settings: &Settings, target: NodeOptions) -> Result<()> {
+#[boxed(?Send)]
+pub async fn run(settings: &Settings, target: NodeOptions) -> Result<()> {
     let client = connect(settings, &target)?;
     let cluster = client.call(GetClusterReport::call()).await?;
     Ok(output::print_reply(&cluster, target.json, text)?)

@@ -13,10 +13,10 @@ use zajil_contract::linked_phones::{
     CancelPairing, GetPairing, NewPairing, PairingShown, StartPairing,
 };
 use zajil_contract::words::{ErrorCode, PairingStatus};
+use zajil_node_host::signals::Signals;
 
 use crate::client::{Client, NodeClient};
 use crate::output::{self, shown};
-use crate::signals::Signals;
 
 /// A code lasts at least 20 seconds, and the result of a scan should appear at once.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);

@@ -11,11 +11,11 @@ use clap::Args;
 use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
 use zajil_model::phone::Phone;
+use zajil_node_host::signals::Signals;
 
 use crate::client::NodeClient;
 use crate::command::duration;
 use crate::exit::UsageError;
-use crate::signals::Signals;
 use crate::{input, output};
 use assumptions::{Assumption, UNPROVOKED};
 use report::{Report, Verdict};

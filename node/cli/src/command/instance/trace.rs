@@ -8,9 +8,9 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 use zajil_contract::proof::{RecordAnswers, RecordedAnswer, RecordingRequest};
 use zajil_model::time::{Clock, Timestamp};
+use zajil_node_host::clock::SystemClock;
 
 use crate::client::{Client, NodeClient};
-use crate::clock::SystemClock;
 use crate::command::duration;
 use crate::output;
 

@@ -37,7 +37,7 @@ pub(in crate::command) struct BlockWarnings {
 }
 
 impl BlockWarnings {
-    pub(in crate::command) fn add(&mut self, block: &[Cause]) {
+    pub(crate) fn add(&mut self, block: &[Cause]) {
         let is_among = |codes: &[&str], cause: &Cause| codes.contains(&cause.code.as_str());
         self.kept.retain(|kept| {
             if block.iter().any(|cause| is_same(cause, kept)) {
@@ -57,7 +57,7 @@ impl BlockWarnings {
         self.has_blocks = true;
     }
 
-    pub(in crate::command) fn print(&self) {
+    pub(crate) fn print(&self) {
         for cause in &self.kept {
             output::warning(&cause.message);
         }

@@ -4,10 +4,10 @@ use std::path::Path;
 
 use anyhow::{Result, ensure};
 use axum::body::Body;
-use zajil_model::message::MAX_FILE_BYTES;
 use zajil_client::Reply;
 use zajil_contract::media::{DeleteMedia, Media, MediaChoice, UploadMedia};
 use zajil_contract::route::Fields;
+use zajil_model::message::MAX_FILE_BYTES;
 
 use crate::client::{Client, FileBody, NodeClient, RequestError};
 use crate::input;

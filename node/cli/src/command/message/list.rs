@@ -6,9 +6,9 @@ use anyhow::Result;
 use clap::Args;
 use zajil_contract::messages::{ListMessages, MessageSummary};
 use zajil_model::time::{Clock, Timestamp};
+use zajil_node_host::clock::SystemClock;
 
 use crate::client::{Client, NodeClient, entries};
-use crate::clock::SystemClock;
 use crate::command::{duration, explain_instances, lookup, utc_day};
 use crate::output::{self, Column, shown, shown_time};
 

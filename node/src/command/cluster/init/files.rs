@@ -8,11 +8,12 @@ use anyhow::{Context, Result};
 use zajil_cluster::link::pki::{self, NodeKeys};
 use zajil_model::lease::NodeId;
 use zajil_model::time::{Clock, Timestamp};
+use zajil_node_cli::output;
+use zajil_node_host::clock::SystemClock;
+use zajil_node_host::{data_dir, secret};
 
 use super::InitArgs;
-use crate::clock::SystemClock;
 use crate::command::cluster::secrets_key;
-use crate::{data_dir, output, secret};
 
 pub(in crate::command::cluster) fn run(args: InitArgs) -> Result<ExitCode> {
     let made = init(args, SystemClock::new().now())?;

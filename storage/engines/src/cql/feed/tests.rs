@@ -3,12 +3,12 @@
 use std::sync::atomic::AtomicUsize;
 
 use zajil_model::lifecycle::{MessageEvent, Outcome};
+use zajil_storage::{Blob, LoggedEvent};
 
 use super::*;
 use crate::codec::Record;
 use crate::projection::testing::{CountingKv, NoChunks, START, chunk};
 use crate::projection::{Budgets, Positioned, Projection};
-use crate::{Blob, LoggedEvent};
 
 /// A shard with at most one item. If it `is_lost`, its updates fail.
 struct TestShard {

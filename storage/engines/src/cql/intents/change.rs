@@ -1,8 +1,9 @@
 //! Binary format of write intents: the old and the new value of each row.
 
+use zajil_storage::{Condition, RowKey, RowWrite, StoreError};
+
 use crate::codec::read_table;
 use crate::codec::varint::{self, Reader};
-use crate::{Condition, RowKey, RowWrite, StoreError};
 
 const VERSION: u8 = 1;
 
@@ -71,8 +72,9 @@ pub(super) fn decode(bytes: &[u8]) -> Result<Vec<RowIntent>, StoreError> {
 
 #[cfg(test)]
 mod tests {
+    use zajil_storage::Table;
+
     use super::*;
-    use crate::Table;
 
     #[test]
     fn intent_survives_a_round_trip() {

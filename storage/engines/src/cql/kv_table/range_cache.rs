@@ -8,8 +8,8 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use zajil_storage::StoreError;
 
-use crate::StoreError;
 use crate::cql::redo_log::KvChanges;
 use crate::kv::{Direction, KeyRange, KvSpace, Visit};
 

@@ -6,13 +6,14 @@ use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt as _};
 use zajil_model::id::{SHARD_BITS, TICKS_PER_BUCKET, Tick};
+use zajil_storage::{StoreError, metrics};
 use zajil_tasks::SpawnBoxed as _;
 
 use super::table::{self, IndexEntry, entries_of};
+use crate::codec;
 use crate::cql::CqlInner;
 use crate::cql::log_clock::hour;
 use crate::cql::shard::OpenShard;
-use crate::{StoreError, codec, metrics};
 
 /// Time in which entries gather, so that those of slow shards share their requests.
 const PAUSE: Duration = Duration::from_secs(1);

@@ -6,8 +6,8 @@ use std::ops::{ControlFlow, Range};
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, MessageId, Shard};
 use zajil_model::time::Timestamp;
+use zajil_storage::StoreError;
 
-use crate::StoreError;
 use crate::codec::Record;
 use crate::cql::db::CqlDatabase;
 use crate::cql::row_table::MAX_PARTITIONS;

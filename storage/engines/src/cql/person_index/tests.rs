@@ -4,16 +4,16 @@ use zajil_model::address::Address;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::phone::Phone;
 use zajil_model::time::Timestamp;
+use zajil_storage::{
+    Append, Entry, ListFilter, MessageLog as _, MessageQueries as _, MessageRecord, RowStore as _,
+    RowWrite, Store as _, idempotency,
+};
 use zajil_tasks::join_all;
 
 use super::*;
 use crate::cql::CqlStore;
 use crate::cql::testing::TestKeyspace;
 use crate::projection::testing::{START, chunk};
-use crate::{
-    Append, Entry, ListFilter, MessageLog as _, MessageQueries as _, MessageRecord, RowStore as _,
-    RowWrite, Store as _, idempotency,
-};
 
 const WEEK: Duration = Duration::from_secs(7 * 86_400);
 const HOUR: Duration = Duration::from_secs(3_600);

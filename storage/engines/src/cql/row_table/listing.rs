@@ -3,6 +3,7 @@
 use std::ops::ControlFlow;
 
 use scylla::serialize::row::SerializeRow;
+use zajil_storage::{Row, RowKey, StoreError, Table};
 
 use super::SERIAL_TABLES;
 use crate::cql::db::CqlDatabase;
@@ -10,7 +11,6 @@ use crate::cql::request_error::RequestError;
 use crate::cql::split_range;
 use crate::cql::statements::Prepared;
 use crate::kv::{Direction, KeyRange};
-use crate::{Row, RowKey, StoreError, Table};
 
 /// Table of [`SERIAL_TABLES`] that every node scans repeatedly. These scans are not serial, so they
 /// may miss a change in progress. That is harmless, because every update names the value that it

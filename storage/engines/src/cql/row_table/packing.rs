@@ -3,7 +3,7 @@
 //! The rows of a partition always share a request, so they are written together. Small partitions
 //! share one with others: a group of replies touches several partitions for each person.
 
-use crate::RowKey;
+use zajil_storage::RowKey;
 
 /// Maximum number of partitions in a request. Cassandra logs a warning for a batch with more.
 pub(in crate::cql) const MAX_PARTITIONS: usize = 10;
@@ -42,8 +42,9 @@ fn size_of_write((key, value): &PlainWrite<'_>) -> usize {
 
 #[cfg(test)]
 mod tests {
+    use zajil_storage::Table;
+
     use super::*;
-    use crate::Table;
 
     /// Returns the number of rows in each request for partitions with these numbers of rows.
     fn packed(partitions: &[u8]) -> Vec<usize> {

@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
 use futures_util::stream::{self, StreamExt as _};
+use zajil_storage::{Row, RowKey, StoreError};
 
 use super::listing::MAX_SORT_KEY;
 use crate::cql::db::CqlDatabase;
-use crate::{Row, RowKey, StoreError};
 
 /// Number of keys in a request. ScyllaDB refuses more than 100 partitions by default.
 const MAX_KEYS: usize = 48;
@@ -132,9 +132,10 @@ async fn read(
 
 #[cfg(test)]
 mod tests {
+    use zajil_storage::{RowWrite, Table};
+
     use super::*;
     use crate::cql::{intents, testing};
-    use crate::{RowWrite, Table};
 
     #[test]
     #[ignore = "needs a CQL server: ./test cluster"]

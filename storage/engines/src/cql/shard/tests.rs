@@ -1,5 +1,7 @@
 //! Tests of takeover, release and replay of shards. Most of them need a database.
 
+use zajil_storage::{Condition, Entry, RowKey, RowWrite, Table};
+
 use super::super::{read_view, testing};
 use super::*;
 use crate::codec::encode_single;
@@ -7,7 +9,6 @@ use crate::kv::{Kv, KvSpace, KvWrite};
 use crate::projection::key::{self, QueueKey};
 use crate::projection::testing::chunk;
 use crate::transfer::ExportPart as _;
-use crate::{Condition, Entry, RowKey, RowWrite, Table};
 
 /// Applies a log record as the writer does. Returns its position.
 async fn applied(keyspace: &testing::TestKeyspace, open: &Arc<OpenShard>, record: Record) -> u64 {

@@ -2,10 +2,10 @@
 
 use futures_util::FutureExt as _;
 use zajil_model::id::{InstanceId, Shard};
+use zajil_storage::{RowKey, Table};
 
 use super::super::testing;
 use super::*;
-use crate::{RowKey, Table};
 
 #[test]
 #[ignore = "needs a CQL server: ./test cluster"]
@@ -22,7 +22,7 @@ fn group_fails_if_its_shard_is_lost_meanwhile() {
         let begun = keyspace.db.clock.mono();
         let call = AppendCall::new(record, AppendReply::Own(reply), begun, &Arc::default());
 
-        let append_timer = metrics::AppendTimer::new();
+        let append_timer = metrics::AppendTimer::register();
         let mut written = Box::pin(commit_group(&open, 3_600, vec![call], &append_timer));
         assert!(written.as_mut().now_or_never().is_none());
         // The record is being written. It becomes durable, but after the next owner has read the

@@ -6,9 +6,9 @@
 use std::sync::atomic::Ordering;
 
 use fjall::AbstractTree;
+use zajil_storage::StoreError;
 
 use super::{FjallKv, RedoFile, RedoMark, key};
-use crate::StoreError;
 use crate::kv::{Kv, KvSpace, KvWrite};
 
 /// Has the mark once the loaded position has replaced it. If fjall writes that memtable to a table

@@ -4,9 +4,9 @@
 use std::path::Path;
 
 use fjall::PersistMode;
+use zajil_storage::StoreError;
 
 use super::{FjallKv, JOURNAL_BYTES, SEALED_POLL_INTERVAL, failed};
-use crate::StoreError;
 use crate::embedded::fjall_recovery::newest_journal;
 use crate::kv::{Kv, KvSpace, KvWrite};
 

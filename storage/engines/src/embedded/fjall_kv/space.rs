@@ -12,9 +12,9 @@ use fjall::compaction::filter::{
     CompactionFilter, CompactionFilterResult, Context, Factory, ItemAccessor, Verdict,
 };
 use fjall::{AbstractTree, Keyspace};
+use zajil_storage::StoreError;
 
 use super::{FjallKv, MEMTABLE_BYTES, failed};
-use crate::StoreError;
 use crate::embedded::disk_space::{Demand, POLL_INTERVAL, SpaceMonitor};
 
 /// A change is written to the redo file, the journal and a table.

@@ -3,8 +3,9 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use zajil_storage::StoreError;
+
 use super::Lsn;
-use crate::StoreError;
 
 #[derive(Debug, thiserror::Error)]
 pub enum LogError {

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use zajil_model::id::MessageId;
+use zajil_storage::query::MessageRecord;
 
 use super::ChunkSource;
 use crate::kv::Kv;
 use crate::projection::Projection;
 use crate::projection::pending_cancel::effective;
-use crate::query::MessageRecord;
 
 impl<K: Kv, C: ChunkSource> Projection<K, C> {
     /// Whether the read lock on the state can be acquired within `limit`.

@@ -3,11 +3,12 @@
 //! A page of an account with hundreds of shards takes hardly an item from each. Without windows,
 //! every page of a reader that is behind would scan all of them.
 
+use zajil_storage::{Cursor, FeedKey, FeedQuery, StoreError};
+
 use crate::kv::Kv;
 use crate::projection::Projection;
 use crate::projection::chunk_cache::ChunkSource;
 use crate::projection::feed::FeedEntry;
-use crate::{Cursor, FeedKey, FeedQuery, StoreError};
 
 /// Items in a window: 6 KiB of statuses.
 const WINDOW_ITEMS: usize = 128;

@@ -6,15 +6,15 @@ use parking_lot::Mutex;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::Chunk;
 use zajil_model::time::Timestamp;
+use zajil_storage::TotalsFilter;
+use zajil_storage::query::{ListFilter, ListRequest};
 
 use super::*;
-use crate::TotalsFilter;
 use crate::codec::{MassCancel, Record};
 use crate::kv::map::MapKv;
 use crate::kv::{Direction, KeyRange, KvSpace, KvWrite, Visit};
 use crate::projection::testing::{NoChunks, START, chunk};
 use crate::projection::{Budgets, Positioned, Projection};
-use crate::query::{ListFilter, ListRequest};
 
 const WEEK: std::time::Duration = std::time::Duration::from_secs(7 * 86_400);
 

@@ -1,5 +1,7 @@
 //! Narrows a list to one day of sending.
 
+use zajil_storage::{DayFilter, ListFilter, StoreError};
+
 use super::QueueWalk;
 use crate::kv::Kv;
 use crate::projection::Projection;
@@ -7,7 +9,6 @@ use crate::projection::block::Slot;
 use crate::projection::chunk_cache::ChunkSource;
 use crate::projection::count::READ_TOGETHER;
 use crate::projection::pending_cancel::effective;
-use crate::{DayFilter, ListFilter, StoreError};
 
 impl<K: Kv, C: ChunkSource> Projection<K, C> {
     /// Cuts the ranges that can have matches out of the walks of ascending queues.

@@ -7,7 +7,8 @@
 
 use std::ops::ControlFlow;
 
-use crate::StoreError;
+use zajil_storage::StoreError;
+
 use crate::codec::varint::{self, Reader};
 use crate::kv::{Direction, KeyRange, Kv, KvSpace, KvWrite};
 use crate::projection::Projection;

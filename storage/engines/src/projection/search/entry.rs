@@ -3,9 +3,9 @@
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::message::{Chunk, Message};
+use zajil_storage::{ListFilter, StoreError};
 
 use crate::codec::varint::{self, Reader};
-use crate::{ListFilter, StoreError};
 
 const VERSION: u8 = 1;
 

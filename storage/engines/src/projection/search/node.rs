@@ -6,9 +6,9 @@
 use std::ops::ControlFlow;
 
 use zajil_model::id::MessageId;
+use zajil_storage::StoreError;
 
 use super::entry::{self, Entry};
-use crate::StoreError;
 use crate::codec::varint::{self, Reader};
 use crate::kv::{Direction, KeyRange, Kv, KvSpace};
 use crate::projection::load::corrupt;

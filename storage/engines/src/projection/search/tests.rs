@@ -7,6 +7,7 @@ use zajil_model::address::Address;
 use zajil_model::message::Chunk;
 use zajil_model::phone::Phone;
 use zajil_model::time::Timestamp;
+use zajil_storage::{ListFilter, ListRequest, MessageRecord};
 
 use super::*;
 use crate::codec::Record;
@@ -14,7 +15,6 @@ use crate::kv::map::MapKv;
 use crate::kv::{KeyRange, KvSpace, Visit};
 use crate::projection::testing::{START, chunk};
 use crate::projection::{Budgets, Positioned};
-use crate::{ListFilter, ListRequest, MessageRecord};
 
 const WEEK: Duration = Duration::from_secs(7 * 86_400);
 

@@ -13,10 +13,10 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use zajil_model::id::MessageId;
+use zajil_storage::StoreError;
 
 use super::entry::{self, Entry};
 use super::node::{self, CHILDREN, Fill, NODE_ROWS, Node};
-use crate::StoreError;
 use crate::kv::{Kv, KvSpace, KvWrite};
 use crate::projection::key;
 

@@ -1,14 +1,14 @@
 //! Damaged files of the embedded store: all acknowledged data is found, or an error is reported.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Mutex};
+use std::{fs, io};
 
 use zajil_model::message::{Chunk, Payload, Queue};
-use zajil_storage::embedded::log::{Failpoints, LogError};
-use zajil_storage::{EmbeddedConfig, EmbeddedStore, Health, ListFilter, OpenError, StoreError};
+use zajil_storage::{Health, ListFilter, StoreError};
+use zajil_storage_engines::embedded::log::{Failpoints, LogError};
+use zajil_storage_engines::{EmbeddedConfig, EmbeddedStore, OpenError};
 
 use crate::conformance::compare::{assert_matches_model, walk};
 use crate::conformance::model::Naive;

@@ -11,8 +11,9 @@ use scylla_proxy::{
 use tokio::runtime::Runtime;
 use zajil_model::lifecycle::{MessageEvent, Outcome};
 use zajil_model::message::Queue;
-use zajil_storage::cql::Timeouts;
-use zajil_storage::{Condition, CqlConfig, RowKey, RowWrite, Table, WriteResult};
+use zajil_storage::{Condition, RowKey, RowWrite, Table, WriteResult};
+use zajil_storage_engines::CqlConfig;
+use zajil_storage_engines::cql::Timeouts;
 
 use crate::conformance::compare::assert_matches_model;
 use crate::conformance::model::Naive;

@@ -15,11 +15,12 @@ use zajil_model::id::Epoch;
 use zajil_model::lifecycle::{MessageEvent, Outcome};
 use zajil_model::message::{Chunk, Queue};
 use zajil_model::refusal::{Failure, Reason};
-use zajil_storage::embedded::log::Failpoints;
 use zajil_storage::{
-    Append, AppendCallback, Budgets, Condition, EmbeddedConfig, EmbeddedStore, Entry,
-    MessageLog as _, RowKey, RowStore as _, RowWrite, Store, StoreError, Table, WriteResult,
+    Append, AppendCallback, Condition, Entry, MessageLog as _, RowKey, RowStore as _, RowWrite,
+    Store, StoreError, Table, WriteResult,
 };
+use zajil_storage_engines::embedded::log::Failpoints;
+use zajil_storage_engines::{Budgets, EmbeddedConfig, EmbeddedStore};
 
 use crate::conformance::compare::assert_matches_model;
 use crate::conformance::model::Naive;

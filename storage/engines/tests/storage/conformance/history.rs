@@ -8,7 +8,8 @@ use zajil_model::lifecycle::{MessageEvent, Outcome};
 use zajil_model::refusal::{Failure, Reason};
 use zajil_model::results::{ButtonKey, Charge, MessageResult};
 use zajil_model::time::Timestamp;
-use zajil_storage::{Budgets, Entry, SHARD_MEMORY_BUDGETS};
+use zajil_storage::Entry;
+use zajil_storage_engines::{Budgets, SHARD_MEMORY_BUDGETS};
 
 use crate::conformance::compare::{INSTANCES, assert_matches_model, queues};
 use crate::conformance::model::Naive;

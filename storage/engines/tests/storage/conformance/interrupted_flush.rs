@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use tempfile::TempDir;
 use zajil_model::lifecycle::{MessageEvent, Outcome};
-use zajil_storage::embedded::log::Failpoints;
-use zajil_storage::{Budgets, EmbeddedConfig, EmbeddedStore};
+use zajil_storage_engines::embedded::log::Failpoints;
+use zajil_storage_engines::{Budgets, EmbeddedConfig, EmbeddedStore};
 
 use crate::conformance::compare::assert_matches_model;
 use crate::conformance::damage::{accept_some, copy};

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::message::Queue;
-use zajil_storage::{
-    Budgets, EmbeddedConfig, EmbeddedStore, OpenError, RestoreError, RowKey, StageError, Table,
-    restore,
+use zajil_storage::{RowKey, Table};
+use zajil_storage_engines::{
+    Budgets, EmbeddedConfig, EmbeddedStore, OpenError, RestoreError, StageError, restore,
 };
 
 use crate::conformance::compare::assert_matches_model;

@@ -3,7 +3,8 @@
 use futures_util::FutureExt as _;
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::message::Queue;
-use zajil_storage::{Budgets, RowKey, RowWrite, Table};
+use zajil_storage::{RowKey, RowWrite, Table};
+use zajil_storage_engines::Budgets;
 
 use crate::conformance::world::{Kind, World, message, runtime, status_page};
 

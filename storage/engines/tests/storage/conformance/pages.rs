@@ -7,9 +7,10 @@ use zajil_model::id::MessageId;
 use zajil_model::lifecycle::{MessageEvent, Status};
 use zajil_model::message::Queue;
 use zajil_storage::{
-    Budgets, CqlStore, ListFilter, ListRequest, MessageLog as _, MessageQueries as _,
-    MessageRecord, SHARD_MEMORY_BUDGETS, Store as _, TotalsFilter,
+    ListFilter, ListRequest, MessageLog as _, MessageQueries as _, MessageRecord, Store as _,
+    TotalsFilter,
 };
+use zajil_storage_engines::{Budgets, CqlStore, SHARD_MEMORY_BUDGETS};
 
 use crate::conformance::shared::with_database;
 use crate::conformance::world::{Kind, SMALL, World, instance, keyspace, message, open_cql};

@@ -11,10 +11,10 @@ use zajil_model::lifecycle::{MessageEvent, Outcome, Status};
 use zajil_model::message::{Chunk, Queue};
 use zajil_model::time::Timestamp;
 use zajil_storage::{
-    Append, Condition, CqlConfig, CqlOpenError, CqlStore, Cursor, Entry, ListFilter, ListRequest,
-    MessageLog as _, RowKey, RowStore as _, RowWrite, SHARD_MEMORY_BUDGETS, Store, StoreError,
-    Table, TotalsFilter, WriteResult,
+    Append, Condition, Cursor, Entry, ListFilter, ListRequest, MessageLog as _, RowKey,
+    RowStore as _, RowWrite, Store, StoreError, Table, TotalsFilter, WriteResult,
 };
+use zajil_storage_engines::{CqlConfig, CqlOpenError, CqlStore, SHARD_MEMORY_BUDGETS};
 
 use crate::conformance::compare::assert_matches_model;
 use crate::conformance::model::Naive;

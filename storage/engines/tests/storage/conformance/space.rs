@@ -13,12 +13,12 @@ use std::time::Duration;
 
 use zajil_model::lifecycle::{MessageEvent, Status};
 use zajil_model::message::Queue;
-use zajil_storage::embedded::disk_space::{DiskSpace, FreeSpace};
-use zajil_storage::embedded::log::Failpoints;
 use zajil_storage::{
-    Budgets, DiskPressure, EmbeddedConfig, EmbeddedStore, Entry, Health, RowKey, RowStore,
-    RowWrite, Store, StoreError, Table, WriteResult,
+    DiskPressure, Entry, Health, RowKey, RowStore, RowWrite, Store, StoreError, Table, WriteResult,
 };
+use zajil_storage_engines::embedded::disk_space::{DiskSpace, FreeSpace};
+use zajil_storage_engines::embedded::log::Failpoints;
+use zajil_storage_engines::{Budgets, EmbeddedConfig, EmbeddedStore};
 
 use crate::conformance::compare::assert_matches_model;
 use crate::conformance::model::Naive;

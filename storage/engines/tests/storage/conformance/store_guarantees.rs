@@ -7,8 +7,9 @@ use zajil_model::id::Tick;
 use zajil_model::lifecycle::{MessageEvent, Status};
 use zajil_model::message::{Payload, Queue};
 use zajil_storage::{
-    Append, Budgets, Condition, Entry, Health, RowKey, RowWrite, StoreError, Table, WriteResult,
+    Append, Condition, Entry, Health, RowKey, RowWrite, StoreError, Table, WriteResult,
 };
+use zajil_storage_engines::Budgets;
 use zajil_tasks::SpawnBoxed as _;
 
 use crate::conformance::compare::assert_matches_model;

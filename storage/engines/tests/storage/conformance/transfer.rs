@@ -11,16 +11,16 @@ use tempfile::TempDir;
 use zajil_model::id::{Shard, Tick};
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::message::Queue;
-use zajil_storage::transfer::{
-    self, ExportSource, FeedLayout, Import, ImportError, VerifiedExport, held_row_key,
-    unfinished_row_key, wa_key_row_key,
+use zajil_storage::transfer::{held_row_key, unfinished_row_key, wa_key_row_key};
+use zajil_storage::{Cursor, Row, RowKey, RowWrite, StatusChange, Store, Table};
+use zajil_storage_engines::transfer::{
+    self, ExportSource, FeedLayout, Import, ImportError, VerifiedExport,
 };
-use zajil_storage::{
-    Budgets, Cursor, EmbeddedConfig, EmbeddedStore, MemoryStore, Row, RowKey, RowWrite,
-    SHARD_MEMORY_BUDGETS, StatusChange, Store, Table,
+use zajil_storage_engines::{
+    Budgets, EmbeddedConfig, EmbeddedStore, MemoryStore, SHARD_MEMORY_BUDGETS,
 };
 #[cfg(feature = "cql")]
-use zajil_storage::{CqlConfig, CqlStore};
+use zajil_storage_engines::{CqlConfig, CqlStore};
 
 use crate::conformance::compare::assert_matches_model;
 use crate::conformance::history::{Both, Step, step};

@@ -6,8 +6,10 @@ use std::sync::Arc;
 
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::message::Queue;
-use zajil_storage::transfer::{self, ExportError, ImportError, unfinished_row_key};
-use zajil_storage::{MemoryStore, StageError, Store};
+use zajil_storage::Store;
+use zajil_storage::transfer::unfinished_row_key;
+use zajil_storage_engines::transfer::{self, ExportError, ImportError};
+use zajil_storage_engines::{MemoryStore, StageError};
 
 use crate::conformance::transfer::{Origin, checked, file, import};
 use crate::conformance::world::{Kind, SMALL, START, message, runtime};

@@ -1,7 +1,6 @@
 //! Fixtures for conformance tests: stores of every kind, sample messages, and helpers for appends.
 
-use std::sync::Arc;
-use std::sync::mpsc;
+use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use tempfile::TempDir;
@@ -12,12 +11,14 @@ use zajil_model::lifecycle::{MessageEvent, Outcome};
 use zajil_model::message::{Chunk, Message, OnAmbiguous, Payload, Queue};
 use zajil_model::phone::Phone;
 use zajil_model::time::{Clock, Mono, Timestamp};
-use zajil_storage::{
-    Append, Budgets, ChangePage, Cursor, EmbeddedConfig, EmbeddedStore, Entry, FeedQuery,
-    FeedStream, MemoryStore, StatusChange, Store, StoreError,
-};
 #[cfg(feature = "cql")]
-use zajil_storage::{CqlConfig, CqlStore, MessageLog as _};
+use zajil_storage::MessageLog as _;
+use zajil_storage::{
+    Append, ChangePage, Cursor, Entry, FeedQuery, FeedStream, StatusChange, Store, StoreError,
+};
+use zajil_storage_engines::{Budgets, EmbeddedConfig, EmbeddedStore, MemoryStore};
+#[cfg(feature = "cql")]
+use zajil_storage_engines::{CqlConfig, CqlStore};
 
 /// Monday, 2026-11-23 00:00 UTC.
 pub(crate) const START: Timestamp = Timestamp::from_seconds(1_795_392_000);

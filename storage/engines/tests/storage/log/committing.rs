@@ -5,12 +5,13 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Barrier};
 use std::time::Instant;
 
-use super::support::{SEGMENT, SmallDisk, config, dir, open};
 use zajil_model::pace::GATHER_TIME;
-use zajil_storage::embedded::log::{
+use zajil_storage_engines::embedded::log::{
     AppendClass, CommitItem, CommitStage, Committer, FileLog, Group, LogConfig, LogError, LogState,
     Lsn, PushError, QUEUE_BYTES, RECORD_OVERHEAD,
 };
+
+use super::support::{SEGMENT, SmallDisk, config, dir, open};
 
 #[derive(Debug)]
 struct Append {

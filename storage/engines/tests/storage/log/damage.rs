@@ -3,8 +3,9 @@
 use std::fs;
 use std::path::Path;
 
+use zajil_storage_engines::embedded::log::{LogError, Lsn};
+
 use super::support::{SEGMENT, config, dir, eventually, open, segment_file, try_open, write};
-use zajil_storage::embedded::log::{LogError, Lsn};
 
 /// Writes three groups of records to the first segment, at the offsets 4,096, 4,608 and 5,120, and
 /// one to the second segment.

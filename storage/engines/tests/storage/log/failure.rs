@@ -4,10 +4,13 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use zajil_storage_engines::embedded::log::{
+    AppendClass, Failpoints, LogConfig, LogError, LogState,
+};
+
 use super::support::{
     FaultyDisk, buffered, config, dir, eventually, open, other, segment_file, write,
 };
-use zajil_storage::embedded::log::{AppendClass, Failpoints, LogConfig, LogError, LogState};
 
 /// Counts the calls of `on_fatal`.
 fn counting(config: LogConfig) -> (LogConfig, Arc<AtomicU64>) {

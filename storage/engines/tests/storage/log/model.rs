@@ -6,9 +6,9 @@ use std::sync::atomic::Ordering;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngSeed, TestRunner};
 use rand::TryRngCore;
+use zajil_storage_engines::embedded::log::{FileLog, LogConfig, Lsn};
 
 use super::support::{FaultyDisk, Replayed, buffered, config, dir, open, other, try_open, write};
-use zajil_storage::embedded::log::{FileLog, LogConfig, Lsn};
 
 #[derive(Clone, Debug)]
 enum Step {

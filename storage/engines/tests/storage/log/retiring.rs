@@ -5,11 +5,12 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use zajil_storage_engines::embedded::log::{FileLog, LogConfig, LogError, Lsn};
+
 use super::support::{
     FaultyDisk, Replayed, SEGMENT, buffered, config, dir, eventually, open, segment_file, try_open,
     write,
 };
-use zajil_storage::embedded::log::{FileLog, LogConfig, LogError, Lsn};
 
 fn spares(dir: &Path) -> usize {
     let names = fs::read_dir(dir.join("log")).expect("it is there");

@@ -1,7 +1,8 @@
 //! Basic operations of the log: write records, read them, and replay them after a restart.
 
+use zajil_storage_engines::embedded::log::{AppendClass, LogError, Lsn, RECORD_OVERHEAD};
+
 use super::support::{SEGMENT, buffered, config, dir, open, other, try_open, write};
-use zajil_storage::embedded::log::{AppendClass, LogError, Lsn, RECORD_OVERHEAD};
 
 #[test]
 fn records_are_readable_at_once_and_replayed_by_every_open() {

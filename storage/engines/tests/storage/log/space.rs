@@ -5,10 +5,11 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use zajil_storage_engines::embedded::log::{AppendClass, LogConfig, LogError, LogState, Lsn};
+
 use super::support::{
     SEGMENT, SmallDisk, accept, config, dir, eventually, open, other, try_open, write,
 };
-use zajil_storage::embedded::log::{AppendClass, LogConfig, LogError, LogState, Lsn};
 
 #[test]
 fn full_disk_accepts_only_outcomes_until_the_reserve_is_full() {

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use tempfile::TempDir;
 use zajil_model::time::{Clock, Mono, Timestamp};
-use zajil_storage::embedded::log::{
+use zajil_storage_engines::embedded::log::{
     AppendClass, Disk, FileLog, LogConfig, LogError, LogIo, Lsn, NewRecord, Recovery,
 };
 

@@ -7,10 +7,10 @@ use anyhow::{Context, Result, ensure};
 use serde::{Deserialize, Serialize};
 use zajil_contract::proof::AnswerShape;
 use zajil_model::time::Clock;
+use zajil_node_host::clock::SystemClock;
 use zajil_transport::proof::TEMPLATE_PREFIX;
 
 use super::assumptions::Assumption;
-use crate::clock::SystemClock;
 use crate::exit::UsageError;
 use crate::input;
 
@@ -55,7 +55,7 @@ impl Report {
             wrong("exists: name a new file, or add --continue if its template awaits review")
         );
         Ok(Self {
-            zajil: concat!(env!("CARGO_PKG_VERSION"), " ", env!("ZAJIL_COMMIT")).to_owned(),
+            zajil: format!("{} {}", env!("CARGO_PKG_VERSION"), zajil_node_host::COMMIT),
             started_at: SystemClock::new().now().as_seconds(),
             waits_for_meta: false,
             failed_checks: Vec::new(),

@@ -4,7 +4,8 @@ use std::sync::mpsc;
 
 use zajil_model::lifecycle::{MessageEvent, Outcome, Status};
 use zajil_model::message::Queue;
-use zajil_storage::{Append, CqlStore, Entry, MessageLog as _, MessageQueries as _, StoreError};
+use zajil_storage::{Append, Entry, MessageLog as _, MessageQueries as _, StoreError};
+use zajil_storage_engines::CqlStore;
 
 use super::shard;
 use crate::conformance::shared::{Two, append, node, with_database};

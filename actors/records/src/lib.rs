@@ -1,0 +1,16 @@
+//! What the actors know and store apart from their messages: accounts, numbers, files, inbound
+//! messages and the change feed.
+//!
+//! Each module is one feature with one entry type. No feature here has an actor.
+
+pub mod audit;
+pub mod batch_parts;
+pub mod channel;
+pub mod channel_management;
+pub mod directory;
+pub mod drafts;
+pub mod feed;
+pub mod idempotency;
+pub mod identity;
+pub mod inbound;
+pub mod media;

@@ -73,9 +73,7 @@ class Chart(unittest.TestCase):
         shutil.copy(CHART / "Chart.yaml", chart)
         options |= {"prometheusRule": {}, "dashboards": {}}
         for values in ({}, CLUSTER, CLUSTER | {"maintenance": True}, options):
-            objects = render(values)
-            del objects["StatefulSet/zajil"]["metadata"]["annotations"]
-            self.assertEqual(objects, render(values, chart))
+            self.assertEqual(render(values), render(values, chart))
 
     def test_ingress_can_publish_only_the_callbacks(self) -> None:
         ingress = {"enabled": True, "host": "a.example.com", "callbacksOnly": True}

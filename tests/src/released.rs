@@ -7,6 +7,9 @@
 //! List its new command lines and settings. Copy the scripts of its predecessor, and add to them.
 //! Then run the ignored tests `manual_write_…` of the scenarios `released_…`, with the program of
 //! that version in `ZAJIL_TEST_PREVIOUS`. Check that `responses.ndjson` shows the new values.
+//!
+//! Remove from `metrics.txt` what not every node has: the metrics `process_alloc…` of test builds,
+//! and the labels of `zajil_instance_oldest_age_seconds`, which appear only while a message waits.
 
 use std::path::{Path, PathBuf};
 
@@ -17,7 +20,7 @@ pub mod meta_format;
 mod responses;
 mod script;
 
-pub const VERSIONS: [&str; 4] = ["0.1", "0.2", "0.3", "0.4"];
+pub const VERSIONS: [&str; 5] = ["0.1", "0.2", "0.3", "0.4", "0.5"];
 
 /// Returns the folder with the interfaces of a version.
 pub fn interface_folder(version: &str) -> PathBuf {

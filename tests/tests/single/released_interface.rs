@@ -22,9 +22,12 @@ use zajil_tests::program::Program;
 use zajil_tests::released::{VERSIONS, interface_folder, meta_format, read_text};
 use zajil_tests::test_run::temp_folder;
 
-/// The versions for which the two lists below excuse differences. Later versions have all of these
-/// changes already, so only [`WORDS_AFTER_0_4`] are excused for them.
-const EXCUSED_VERSIONS: [&str; 3] = ["0.1", "0.2", "0.3"];
+/// The versions for which [`INTENDED_CHANGES`] and [`NEW_WORDS`] excuse differences. Later versions
+/// have all of these changes already.
+const BEFORE_0_4: [&str; 3] = ["0.1", "0.2", "0.3"];
+
+/// The versions for which [`WORDS_AFTER_0_4`] and the body of a start are excused.
+const BEFORE_0_5: [&str; 4] = ["0.1", "0.2", "0.3", "0.4"];
 
 /// Differences from 0.1 that break no client. The change feed has new types of entries, which can
 /// lack these fields. But it returns these types only on request.
@@ -243,13 +246,16 @@ fn breaking_changes(version: &str, file: &str, today: &Interface) -> Result<Vec<
     } else {
         released.requests_broken_by(today)
     };
-    if EXCUSED_VERSIONS.contains(&version) {
+    if BEFORE_0_4.contains(&version) {
         changes.retain(|change| !INTENDED_CHANGES.contains(&change.as_str()));
         changes.retain(|change| !adds_only(&[NEW_WORDS, WORDS_AFTER_0_4].concat(), change));
     }
-    changes.retain(|change| !adds_only(WORDS_AFTER_0_4, change));
-    // The body is optional, and one without `max_people` is ignored as before.
-    changes.retain(|change| !change.ends_with("/start body: absent → application/json BatchStart"));
+    if BEFORE_0_5.contains(&version) {
+        changes.retain(|change| !adds_only(WORDS_AFTER_0_4, change));
+        // The body is optional, and one without `max_people` is ignored as before.
+        let new_body = "/start body: absent → application/json BatchStart";
+        changes.retain(|change| !change.ends_with(new_body));
+    }
     // The quick build has no linked phones, so only the full build checks their metrics.
     changes.retain(|change| cfg!(feature = "full") || !change.starts_with("zajil_web_"));
     let named = |change: &String| format!("{version}/{file}: {change}");

@@ -10,6 +10,8 @@
 //! | `responses.ndjson` | the responses of the version |
 //! | `linked_phone/` | the same files for a store with a linked phone, which only a full build opens |
 //! | `linked_phone/folder.tar.gz` | its data folder, because a restore or an import ends the session |
+//! | `blocks/` | an export with a block of the daily limit, which only a node with a database reserves |
+//! | `blocks/written_at` | the Unix time at which that node ran, with the real clock |
 //!
 //! Sessions, idempotency keys, files and waiting messages end within hours or days. So all
 //! processes run with a clock that is set back to the day on which the data was written. A node
@@ -42,12 +44,19 @@ mod write;
 /// Unix time at which the data is written: 2026-06-01 09:00 UTC, far from the end of a day.
 const WRITTEN_AT: i64 = 1_780_304_400;
 
-/// Unix time at which the data is read: after it was written, and before a quota's hour ends.
-const READ_AT: i64 = WRITTEN_AT + 600;
+/// Seconds after which the data is read: after it was written, and before a quota's hour ends.
+const READ_AFTER: i64 = 600;
+
+const BLOCKS: &str = "blocks";
+
+const TIME_FILE: &str = "written_at";
 
 const LASTING: &str = "read_lasting.txt";
 
 const PACKED_FOLDER: &str = "folder.tar.gz";
+
+/// The versions for which the two changes below are excused. Later versions have them already.
+const EXCUSED_VERSIONS: [&str; 3] = ["0.2", "0.3", "0.4"];
 
 /// A corrected result: the button of an authentication template needs no value of its own.
 const CORRECTED: &str = r#"/parameters: ["1","button.0"] → ["1"]"#;
@@ -66,6 +75,8 @@ pub struct StoredData {
     home: TempDir,
     /// Address of the test server for linked phones.
     whatsapp: Option<String>,
+    /// Whether the version is one of [`EXCUSED_VERSIONS`].
+    is_excused: bool,
 }
 
 impl StoredData {
@@ -74,7 +85,24 @@ impl StoredData {
     /// # Errors
     /// A temporary folder cannot be created.
     pub fn of(version: &str, program: &'static Program, options: NodeOptions) -> Result<Self> {
-        Self::at(READ_AT, version, program, options)
+        Self::at(WRITTEN_AT + READ_AFTER, version, program, options)
+    }
+
+    /// Prepares to read the data with a block of the daily limit, with a single node.
+    ///
+    /// # Errors
+    /// The version has no such data, or a temporary folder cannot be created.
+    pub fn with_blocks(version: &str, program: &'static Program) -> Result<Self> {
+        let files = data_folder(version).join(BLOCKS);
+        let written_at: i64 = read_text(&files.join(TIME_FILE))?.trim().parse()?;
+        let mut data = Self::at(
+            written_at + READ_AFTER,
+            version,
+            program,
+            NodeOptions::new(),
+        )?;
+        data.files = files;
+        Ok(data)
     }
 
     /// Selects the data with the linked phone. `whatsapp` is the HTTP URL of its test server.
@@ -137,10 +165,11 @@ impl StoredData {
     /// See [`Self::read`]. Or a response differs.
     pub async fn check(self) -> Result<()> {
         let released = read_text(&self.files.join("responses.ndjson"))?;
+        let is_excused = self.is_excused;
         let responses = self.read().await?;
         let is_complete = released.lines().count() == responses.len();
         ensure!(is_complete, "read.txt has changed: write the data again");
-        compare(&released, &responses)
+        compare(&released, &responses, is_excused)
     }
 
     /// Like [`Self::check`], for the rows that do not age, with the real clock.
@@ -151,14 +180,20 @@ impl StoredData {
         let options = self.options.run_as(Program::UnderTest);
         self.options = options.with("storage.retention", "3650d");
         let released = read_text(&self.files.join("responses.ndjson"))?;
-        compare(&released, &self.read_with(&[LASTING]).await?)
+        let is_excused = self.is_excused;
+        compare(&released, &self.read_with(&[LASTING]).await?, is_excused)
     }
 
-    async fn read_with(mut self, scripts: &[&str]) -> Result<Vec<Value>> {
+    fn with_stored_key(mut self) -> Result<Self> {
         let key = self.home.path().join("secrets.key");
         copy_secret(&self.files.join("secrets.key"), &key)?;
         self.options = self.options.with("secrets.keys", key.to_string_lossy());
-        let mut responses = self.run(scripts, self.names()?).await?.0;
+        Ok(self)
+    }
+
+    async fn read_with(self, scripts: &[&str]) -> Result<Vec<Value>> {
+        let data = self.with_stored_key()?;
+        let mut responses = data.run(scripts, data.names()?).await?.0;
         // Reading the reports adds entries to the audit log, and so does the new default.
         for lines in responses
             .iter_mut()
@@ -177,6 +212,7 @@ impl StoredData {
             options: options.run_as(Program::Shifted { of, seconds }),
             home: temp_folder()?,
             whatsapp: None,
+            is_excused: EXCUSED_VERSIONS.contains(&version),
         })
     }
 
@@ -237,14 +273,16 @@ impl StoredData {
     }
 }
 
-fn compare(released: &str, responses: &[Value]) -> Result<()> {
+fn compare(released: &str, responses: &[Value], is_excused: bool) -> Result<()> {
     let mut changes = Vec::new();
     for (released, today) in released.lines().zip(responses) {
         let request = format!("{} ", today["request"]);
         let released = serde_json::from_str(released)?;
         changes.extend(differences(&request, &released, today));
     }
-    changes.retain(|change| !change.ends_with(CORRECTED) && !change.ends_with(NEW_DEFAULT));
+    if is_excused {
+        changes.retain(|change| !change.ends_with(CORRECTED) && !change.ends_with(NEW_DEFAULT));
+    }
     ensure!(changes.is_empty(), "\n{}", changes.join("\n"));
     Ok(())
 }

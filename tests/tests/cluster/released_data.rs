@@ -39,6 +39,11 @@ async fn tables_of_0_4_are_read() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn tables_of_0_5_are_read() -> Result<()> {
+    check_tables("0.5").await
+}
+
+#[tokio::test(flavor = "multi_thread")]
 #[ignore = "writes tests/data with the previous version"]
 async fn manual_write_released_data() -> Result<()> {
     let cql = Cql::shared("released tables").await;
@@ -57,4 +62,17 @@ async fn manual_write_released_data() -> Result<()> {
         data_folder(VERSION).join("tables.cql"),
         statements,
     )?)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "writes tests/data with the previous version"]
+async fn manual_write_released_blocks() -> Result<()> {
+    let cql = Cql::shared("released blocks").await;
+    let config = ClusterConfig::new(cql, "released blocks");
+    let written = StoredData::fill_blocks(VERSION, config.node_options(1)).await?;
+
+    let data = || StoredData::with_blocks(VERSION, &Program::Previous);
+    let first = data()?.import().await?.read().await?;
+    let second = data()?.import().await?.read().await?;
+    written.write_responses(vec![first, second])
 }

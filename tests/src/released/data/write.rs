@@ -5,7 +5,8 @@ use std::fs;
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
-use super::{StoredData, WRITTEN_AT};
+use super::{BLOCKS, StoredData, TIME_FILE, WRITTEN_AT};
+use crate::clock::wall_micros;
 use crate::node::NodeOptions;
 use crate::program::Program;
 use crate::released::responses::common;
@@ -26,20 +27,25 @@ impl StoredData {
     /// A request or a command fails.
     pub async fn fill(&self) -> Result<()> {
         let (home, files) = (self.home.path(), &self.files);
-        let names = Names::from([("home".to_owned(), home.display().to_string())]);
-        let (responses, mut names) = self.run(&["fill.txt"], names).await?;
-        let is_refused = |response: &&Value| response["status"].as_u64() >= Some(300);
-        let refused: Value = responses.iter().filter(is_refused).cloned().collect();
-        ensure!(refused == json!([]), "refused: {refused:#}");
-        self.command(&["export", "--out", "export"]).await?;
-
-        for file in ["backup", "export"] {
-            fs::copy(home.join(file), files.join(file))?;
-        }
+        self.fill_and_export().await?;
+        fs::copy(home.join("backup"), files.join("backup"))?;
         fs::copy(home.join("data/secrets.key"), files.join("secrets.key"))?;
-        names.retain(|name, _| !["home", "receiver"].contains(&name.as_str()));
-        fs::write(files.join("names.json"), format!("{:#}\n", json!(names)))?;
         Ok(())
+    }
+
+    /// Replaces the data that [`Self::with_blocks`] reads. `options` select a database, which needs
+    /// the real clock. Such a node creates no `secrets.key`, so the file must exist.
+    ///
+    /// # Errors
+    /// A request or a command fails.
+    pub async fn fill_blocks(version: &str, options: NodeOptions) -> Result<Self> {
+        let now = wall_micros() / 1_000_000;
+        let mut data = Self::at(now, version, &Program::Previous, options)?;
+        data.files.push(BLOCKS);
+        let data = data.with_stored_key()?;
+        data.fill_and_export().await?;
+        fs::write(data.files.join(TIME_FILE), format!("{now}\n"))?;
+        Ok(data)
     }
 
     /// Replaces the archive that [`Self::unpack`] reads.
@@ -63,5 +69,20 @@ impl StoredData {
         let lines: Vec<_> = responses.iter().map(Value::to_string).collect();
         let file = self.files.join("responses.ndjson");
         Ok(fs::write(file, lines.join("\n") + "\n")?)
+    }
+
+    async fn fill_and_export(&self) -> Result<()> {
+        let (home, files) = (self.home.path(), &self.files);
+        let names = Names::from([("home".to_owned(), home.display().to_string())]);
+        let (responses, mut names) = self.run(&["fill.txt"], names).await?;
+        let is_refused = |response: &&Value| response["status"].as_u64() >= Some(300);
+        let refused: Value = responses.iter().filter(is_refused).cloned().collect();
+        ensure!(refused == json!([]), "refused: {refused:#}");
+        self.command(&["export", "--out", "export"]).await?;
+
+        fs::copy(home.join("export"), files.join("export"))?;
+        names.retain(|name, _| !["home", "receiver"].contains(&name.as_str()));
+        fs::write(files.join("names.json"), format!("{:#}\n", json!(names)))?;
+        Ok(())
     }
 }

@@ -105,11 +105,6 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    /// Starts a server whose responses are empty.
-    pub(crate) async fn start() -> Result<Self> {
-        Self::answering(|_, _| Bytes::new()).await
-    }
-
     /// Starts a server that calls `answer` for the body of each response.
     pub(crate) async fn answering(
         answer: impl Fn(&Parts, &[u8]) -> Bytes + Send + Sync + 'static,

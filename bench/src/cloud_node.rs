@@ -38,16 +38,13 @@ impl CloudNode {
         numbers: usize,
         rate: u32,
     ) -> Result<Self> {
+        let tls = graph.tls.as_ref().context("the simulator has no TLS")?;
         let options = NodeOptions::new()
             .run_as(Program::CurrentExecutable(ZAJIL_SUBCOMMAND))
             .with("node.first_run", "never")
-            .with("webhooks.allow_networks", "127.0.0.0/8");
-        let options = match &graph.tls {
-            Some(tls) => options
-                .with("cloud.base_url", format!("https://{}", tls.address))
-                .with("cloud.tls_ca", tls.certificate.to_string_lossy()),
-            None => options.with("cloud.base_url", format!("http://{}", graph.address)),
-        };
+            .with("webhooks.allow_networks", "127.0.0.0/8")
+            .with("cloud.base_url", format!("https://{}", tls.address))
+            .with("cloud.tls_ca", tls.certificate.to_string_lossy());
         let node = Node::start(&folder.join("data"), options).await?;
         let operator = node.operator();
         let account = operator.create_account("bench").await;
@@ -94,13 +91,8 @@ impl CloudNode {
         groups.context("the node does not count its syncs")
     }
 
-    /// Creates a batch over all numbers, uploads a list with the column `name`, and starts it.
-    /// Returns its path.
-    pub(crate) async fn start_batch(&self, batch: Value, messages: u32) -> Result<String> {
-        self.start_part(batch, &self.instances, 0..messages).await
-    }
-
-    /// Like [`Self::start_batch`], for more numbers than one batch may have.
+    /// Creates as many batches as the numbers need, uploads lists with the column `name`, and
+    /// starts the batches.
     pub(crate) async fn start_batches(&self, batch: &Value, messages: u32) -> Result<()> {
         let row = |number: usize| (number * messages as usize / self.instances.len()) as u32;
         for (index, instances) in self.instances.chunks(MAX_INSTANCES).enumerate() {
@@ -116,7 +108,7 @@ impl CloudNode {
         mut batch: Value,
         instances: &[u64],
         rows: Range<u32>,
-    ) -> Result<String> {
+    ) -> Result<()> {
         batch["instances"] = json!(instances);
         let created = self.customer.post("/batches", &batch).await;
         let path = format!("/batches/{}", created.expect_status(201).data()["id"]);
@@ -133,6 +125,6 @@ impl CloudNode {
             let done = self.customer.post(&path, &json!({})).await;
             done.expect_status(200);
         }
-        Ok(path)
+        Ok(())
     }
 }

@@ -10,11 +10,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
-use zajil_model::pace::{MAX_BURST, MAX_RATE};
-use zajil_simulator::script::INSTANT_SCRIPT;
 use zajil_tests::cluster::ClusterBuilder;
 use zajil_tests::operator::Pace;
 use zajil_tests::program::Program;
@@ -23,7 +21,6 @@ use crate::concurrent;
 use crate::measure::{cpu_of, now};
 use crate::progress::step;
 use crate::server::Server;
-use crate::test_node::Speed;
 use crate::workload::instance_name;
 
 mod cpu_usage;
@@ -41,24 +38,16 @@ const SHARDS: u64 = 1_024;
 /// Poll interval for the distribution of shards.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Poll interval for the number of sent messages. Each poll reads all metrics of the nodes.
-const SENT_POLL_INTERVAL: Duration = Duration::from_millis(500);
-
-/// Time limit for the start of all nodes, until their shards are balanced. A slow machine with
-/// three CQL servers needs a minute.
+/// Time limit for the start of all nodes, until their shards are balanced.
 const START_TIMEOUT: Duration = Duration::from_secs(240);
 
-/// Time limit for the creation of all instances (WhatsApp numbers), of which there are up to a
-/// thousand.
+/// Time limit for the creation of all instances (WhatsApp numbers).
 const CREATION_TIMEOUT: Duration = Duration::from_secs(240);
 
 /// Maximum number of instances that are created at the same time. All instances of an account share
 /// a database partition, in which conditional writes run one after the other. On a slow machine,
 /// dozens of concurrent writes time out repeatedly.
 const MAX_CONCURRENT_CREATIONS: usize = 4;
-
-/// If no message is sent for this long, [`Cluster::wait_for_sent`] returns an error.
-const STUCK_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Minimum and maximum latency of the simulated WhatsApp in milliseconds, similar to that of a
 /// nearby server.
@@ -70,35 +59,18 @@ pub(crate) struct Cluster {
     pub(crate) server: Server,
 }
 
-/// The simulated WhatsApp that instances use.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum WhatsAppKind {
-    /// A separate process with a ledger.
-    Ledger,
-    /// A simulator inside each node. It responds immediately.
-    Within,
-}
-
 /// Number of database requests by kind.
 pub(crate) type RequestCounts = BTreeMap<String, f64>;
 
 impl Cluster {
     /// Starts this many nodes and waits until each owns its share of the shards.
     pub(crate) async fn start(count: u8) -> Result<Self> {
-        Self::start_over(Server::start().await?, count).await
+        Self::start_with(ClusterBuilder::new(), count).await
     }
 
-    /// Like [`Self::start`], over a given CQL server.
-    pub(crate) async fn start_over(server: Server, count: u8) -> Result<Self> {
-        Self::start_with(ClusterBuilder::new(), server, count).await
-    }
-
-    /// Like [`Self::start_over`], with the settings of a builder.
-    pub(crate) async fn start_with(
-        builder: ClusterBuilder,
-        server: Server,
-        count: u8,
-    ) -> Result<Self> {
+    /// Like [`Self::start`], with the settings of a builder.
+    pub(crate) async fn start_with(builder: ClusterBuilder, count: u8) -> Result<Self> {
+        let server = Server::start().await?;
         let (min, max) = LATENCY_MS;
         let start = builder
             .run_as(Program::CurrentExecutable(ZAJIL_SUBCOMMAND))
@@ -115,17 +87,10 @@ impl Cluster {
         ClusterCpuUsage::begin(self.server.processes()?)
     }
 
-    pub(crate) async fn populate(
-        &mut self,
-        count: usize,
-        speed: Speed,
-        whatsapp: WhatsAppKind,
-    ) -> Result<()> {
-        let settings = match whatsapp {
-            WhatsAppKind::Ledger => json!({ "address": self.nodes.whatsapp.address().to_string() }),
-            WhatsAppKind::Within => json!({ "script": INSTANT_SCRIPT }),
-        };
-        let (account, pace) = (self.nodes.account.id, pace(speed));
+    /// Creates instances that each send `rate` messages a second to the simulated WhatsApp.
+    pub(crate) async fn populate(&mut self, count: usize, rate: f64) -> Result<()> {
+        let settings = json!({ "address": self.nodes.whatsapp.address().to_string() });
+        let (account, pace) = (self.nodes.account.id, Pace { rate, burst: 1 });
         let operators: Arc<Vec<_>> = Arc::new(
             self.nodes
                 .running()
@@ -213,47 +178,6 @@ impl Cluster {
         Ok(all)
     }
 
-    /// Returns how many messages the running nodes count as sent.
-    pub(crate) async fn sent(&self) -> u64 {
-        let mut sent = 0.0;
-        for node in self.nodes.running() {
-            let text = self.nodes.node(node).get("/metrics").await.text();
-            let acks = counted(&text, "zajil_acks_total", "level");
-            sent += acks.get("sent").copied().unwrap_or_default();
-        }
-        sent as u64
-    }
-
-    /// Waits until the running nodes count this many messages as sent.
-    pub(crate) async fn wait_for_sent(&self, messages: u64) -> Result<()> {
-        let (mut sent, mut last_progress) = (0, now());
-        loop {
-            let counted = self.sent().await;
-            if counted >= messages {
-                return Ok(());
-            }
-            if counted > sent {
-                (sent, last_progress) = (counted, now());
-            } else if now() - last_progress > STUCK_TIMEOUT {
-                bail!(
-                    "only {sent} of {messages} messages were sent, none in the last {} s",
-                    STUCK_TIMEOUT.as_secs()
-                );
-            }
-            tokio::time::sleep(SENT_POLL_INTERVAL).await;
-        }
-    }
-
-    /// Returns how many leases the running nodes have lost.
-    pub(crate) async fn lost_leases(&self) -> f64 {
-        let mut lost = 0.0;
-        for node in self.nodes.running() {
-            let count = self.nodes.node(node).metric("zajil_lease_lost_total").await;
-            lost += count.unwrap_or_default();
-        }
-        lost
-    }
-
     /// Returns the CPU time of all running nodes since their start.
     pub(crate) fn cpu(&self) -> Result<Duration> {
         let mut all = Duration::ZERO;
@@ -299,15 +223,6 @@ fn counted(text: &str, name: &str, label: &str) -> RequestCounts {
         }
     }
     sums
-}
-
-fn pace(speed: Speed) -> Pace {
-    let (rate, burst) = match speed {
-        Speed::Idle => (1.0 / 3_600.0, 1),
-        Speed::PerSecond(rate) => (rate, 1),
-        Speed::Unlimited => (MAX_RATE, MAX_BURST),
-    };
-    Pace { rate, burst }
 }
 
 #[cfg(test)]

@@ -6,48 +6,32 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 
 use anyhow::{Context, Result};
-use hdrhistogram::Histogram;
 
-use crate::measure::{Measurement, micros, now};
+use crate::measure::Measurement;
 
 /// Block size of a full group commit: 1,000 messages of 250 bytes.
 pub(crate) const BLOCK: usize = 250_000;
-
-/// Block size of a group commit of single messages.
-pub(crate) const SMALL_BLOCK: usize = 25_000;
 
 /// Size of the file. The file is filled before the measurement, so that the measured writes do not
 /// change its metadata.
 const FILE: u64 = 256 << 20;
 
-#[derive(Debug)]
-pub(crate) struct DiskResult {
-    /// Syncs per second.
-    pub(crate) rate: f64,
-    /// Duration of each write with its sync, in microseconds.
-    pub(crate) times: Histogram<u64>,
-}
-
 /// Overwrites an existing file block by block, with a sync after each.
-pub(crate) fn sync(dir: &Path, block: usize, seconds: f64) -> Result<DiskResult> {
+pub(crate) fn syncs_per_second(dir: &Path, seconds: f64) -> Result<f64> {
     let file = prepared(&dir.join("disk.bench"))?;
-    let bytes = vec![0x5a; block];
-    let mut times = micros();
+    let bytes = vec![0x5a; BLOCK];
     let (mut at, mut count) = (0, 0);
     let measurement = Measurement::begin()?;
     while measurement.elapsed().as_secs_f64() < seconds {
-        let began = now();
         file.write_all_at(&bytes, at).context("cannot write")?;
         file.sync_data().context("cannot sync")?;
-        times.saturating_record((now() - began).as_micros() as u64);
         count += 1;
-        at += block as u64;
-        if at + block as u64 > FILE {
+        at += BLOCK as u64;
+        if at + BLOCK as u64 > FILE {
             at = 0;
         }
     }
-    let rate = count as f64 / measurement.elapsed().as_secs_f64();
-    Ok(DiskResult { rate, times })
+    Ok(count as f64 / measurement.elapsed().as_secs_f64())
 }
 
 fn prepared(path: &Path) -> Result<File> {

@@ -9,16 +9,11 @@ use http::{Method, StatusCode};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
-use zajil_graph_simulator::credentials::{
-    ACCESS_TOKEN, APP_ID, APP_SECRET, VERIFY_TOKEN, WABA_ID, phone_number_id,
-};
+use zajil_graph_simulator::credentials::{APP_ID, VERIFY_TOKEN, WABA_ID, phone_number_id};
 use zajil_graph_simulator::{
-    Fault, GraphConfig, GraphScript, GraphServer, LedgerLine, Limits, Rule, StatusTimes, Wait,
-    read_ledger,
+    Fault, GraphConfig, GraphScript, GraphServer, Limits, Rule, StatusTimes, Wait,
 };
-use zajil_model::instance::TransportSettings;
 use zajil_node_host::clock::SystemClock;
-use zajil_transport::Secrets;
 
 use crate::bare::Client;
 use crate::tls::TlsFront;
@@ -32,8 +27,6 @@ pub(crate) struct GraphPlan {
     ledger: PathBuf,
     /// Number of phone numbers.
     numbers: u32,
-    /// Whether responses take as long as those of Meta, and each status is a post of its own.
-    is_like_meta: bool,
     /// If set, senders use TLS with the certificate in this file, and statuses follow the response to
     /// their message.
     certificate: Option<PathBuf>,
@@ -45,7 +38,6 @@ pub(crate) struct Graph {
     pub(crate) address: SocketAddr,
     /// Set if senders must use TLS.
     pub(crate) tls: Option<TlsFront>,
-    ledger: PathBuf,
     client: Client,
     _process: ChildProcess,
 }
@@ -54,9 +46,6 @@ pub(crate) struct Graph {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Counts {
     pub(crate) accepted: u64,
-    pub(crate) refused: u64,
-    /// Files that nodes uploaded.
-    pub(crate) uploads: u64,
     /// Posts to the receiver, with those that failed.
     pub(crate) callbacks: u64,
     pub(crate) failed_callbacks: u64,
@@ -95,11 +84,11 @@ impl GraphPlan {
             numbers: self.numbers,
             // Set no address for callbacks: any default address may belong to another program.
             webhook: None,
-            separate_posts: self.is_like_meta,
+            separate_posts: true,
             script: GraphScript {
                 limits: limits(),
                 statuses,
-                faults: Vec::from_iter(self.is_like_meta.then_some(slow)),
+                faults: vec![slow],
                 ..GraphScript::default()
             },
             ..GraphConfig::default()
@@ -121,42 +110,34 @@ pub(crate) async fn run(plan: GraphPlan) -> Result<()> {
 }
 
 impl Graph {
-    /// Starts a simulator with this many phone numbers, without rate limits and 24-hour windows. It
-    /// sends no status callbacks until [`Self::post_statuses_to`] sets their address.
+    /// Starts a simulator with this many phone numbers, without rate limits and 24-hour windows.
+    /// Responses take 150 ms, and each status is a post of its own. The simulator sends no status
+    /// callbacks until [`Self::post_statuses_to`] sets their address.
     pub(crate) async fn start(folder: &Path, numbers: usize) -> Result<Self> {
-        Self::start_with(folder, numbers, false, None).await
+        Self::start_with(folder, numbers, None).await
     }
 
-    /// Like [`Self::start`], but responses take 150 ms, and each status is a post of its own.
-    pub(crate) async fn start_like_meta(folder: &Path, numbers: usize) -> Result<Self> {
-        Self::start_with(folder, numbers, true, None).await
-    }
-
-    /// Like [`Self::start_like_meta`], but behind TLS, and with `sent` after the response.
+    /// Like [`Self::start`], but behind TLS, and with `sent` after the response.
     pub(crate) async fn start_for_campaign(folder: &Path, numbers: usize) -> Result<Self> {
-        Self::start_with(folder, numbers, true, Some(folder.join("graph.pem"))).await
+        Self::start_with(folder, numbers, Some(folder.join("graph.pem"))).await
     }
 
     async fn start_with(
         folder: &Path,
         numbers: usize,
-        is_like_meta: bool,
         certificate: Option<PathBuf>,
     ) -> Result<Self> {
         let plan = GraphPlan {
             ledger: folder.join("ledger.ndjson"),
             numbers: u32::try_from(numbers)?,
-            is_like_meta,
             certificate,
         };
-        let ledger = plan.ledger.clone();
         let mut process = ChildProcess::start(&ChildTask::Graph(plan)).await?;
         let addresses = serde_json::from_str(&process.read_line().await?);
         let (address, tls) = addresses.context("unexpected output of the simulator")?;
         Ok(Self {
             address,
             tls,
-            ledger,
             client: Client::new(address),
             _process: process,
         })
@@ -206,38 +187,11 @@ impl Graph {
         let read = |name: &str| counts[name].as_u64().context("a count is missing");
         Ok(Counts {
             accepted: read("accepted")?,
-            refused: read("refused")?,
-            uploads: read("uploads")?,
             callbacks: read("webhook_posts")?,
             failed_callbacks: read("webhook_posts_failed")?,
             events: read("updates_delivered")?,
         })
     }
-
-    /// Returns all accepted messages in order.
-    pub(crate) fn accepted(&self) -> Result<Vec<LedgerLine>> {
-        let lines = read_ledger(&self.ledger).context("cannot read the ledger")?;
-        let accepted =
-            |line: &std::io::Result<LedgerLine>| !matches!(line, Ok(line) if !line.accepted);
-        Ok(lines.filter(accepted).collect::<Result<_, _>>()?)
-    }
-}
-
-/// Settings of the instance that sends from number `n`.
-pub(crate) fn settings(n: usize) -> TransportSettings {
-    TransportSettings::default()
-        .with("phone_number_id", number(n))
-        .with("waba_id", WABA_ID)
-        .with("app_id", APP_ID)
-}
-
-/// Secrets, the same for every instance.
-pub(crate) fn secrets() -> Secrets {
-    let mut secrets = Secrets::default();
-    secrets.set("access_token", ACCESS_TOKEN);
-    secrets.set("app_secret", APP_SECRET);
-    secrets.set("verify_token", VERIFY_TOKEN);
-    secrets
 }
 
 /// Phone number id of number `n`.
@@ -258,7 +212,6 @@ mod tests {
         let plan = GraphPlan {
             ledger: folder.path().join("ledger.ndjson"),
             numbers: 1,
-            is_like_meta: false,
             certificate: None,
         };
         let server = GraphServer::bind(plan.config(), Arc::new(SystemClock::new())).await;

@@ -1,83 +1,39 @@
-//! Test transport that acknowledges messages immediately, and records when they were submitted.
+//! Test transport that acknowledges messages immediately, and counts them.
 //!
 //! This transport does not use the simulated WhatsApp, because the CPU time of that simulator would
 //! be included in the measurements.
 
-use std::collections::HashMap;
+use std::collections::HashSet;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Instant;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use async_trait::async_trait;
-use parking_lot::{Mutex, RwLock};
+use parking_lot::Mutex;
+use zajil_tasks::Tasks;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::time::Clock;
-use zajil_tasks::Tasks;
 use zajil_transport::sink::TryPushError;
 use zajil_transport::{
     Capabilities, EventSink, OpenError, Outbound, SessionEvent, StopMode, Transport,
     TransportEvent, TransportFactory, TransportSpec,
 };
 
-use crate::measure;
-
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct SubmitRecord {
-    /// Time since the start of the log, in microseconds.
-    pub(crate) at: u64,
-    /// Time since the message was accepted, in microseconds.
-    pub(crate) wait: u64,
-}
-
-/// Submissions of one instance (WhatsApp number).
-pub(crate) type InstanceLog = Arc<Mutex<Vec<SubmitRecord>>>;
-
-/// Submissions of all instances.
-#[derive(Debug)]
+/// Submissions of all instances (WhatsApp numbers).
+#[derive(Debug, Default)]
 pub(crate) struct SubmitLog {
-    zero: Instant,
-    logs: RwLock<HashMap<InstanceId, InstanceLog>>,
+    senders: Mutex<HashSet<InstanceId>>,
     count: AtomicU64,
 }
 
 impl SubmitLog {
-    fn new() -> Self {
-        Self {
-            zero: measure::now(),
-            logs: RwLock::default(),
-            count: AtomicU64::new(0),
-        }
-    }
-
-    /// Current time, in the same unit as the records.
-    pub(crate) fn now(&self) -> u64 {
-        (measure::now() - self.zero).as_micros() as u64
-    }
-
-    /// Returns the submissions of an instance in order.
-    pub(crate) fn of(&self, instance: InstanceId) -> Vec<SubmitRecord> {
-        self.log(instance).lock().clone()
-    }
-
     pub(crate) fn count(&self) -> u64 {
         self.count.load(Ordering::Relaxed)
     }
 
     /// Returns how many instances have submitted a message.
     pub(crate) fn senders(&self) -> usize {
-        self.logs
-            .read()
-            .values()
-            .filter(|log| !log.lock().is_empty())
-            .count()
-    }
-
-    fn log(&self, instance: InstanceId) -> InstanceLog {
-        if let Some(log) = self.logs.read().get(&instance) {
-            return log.clone();
-        }
-        self.logs.write().entry(instance).or_default().clone()
+        self.senders.lock().len()
     }
 }
 
@@ -91,7 +47,7 @@ pub(crate) struct InstantTransports {
 impl InstantTransports {
     pub(crate) fn new(clock: Arc<dyn Clock>, tasks: Tasks) -> Self {
         Self {
-            submit_log: Arc::new(SubmitLog::new()),
+            submit_log: Arc::default(),
             clock,
             tasks,
         }
@@ -121,7 +77,8 @@ impl TransportFactory for InstantTransports {
         // If the sink is closed, the instance no longer needs the event.
         events.push(vec![online]).await.ok();
         Ok(Arc::new(InstantTransport {
-            log: self.submit_log.log(spec.instance),
+            instance: spec.instance,
+            has_submitted: AtomicBool::new(false),
             submit_log: self.submit_log.clone(),
             clock: self.clock.clone(),
             tasks: self.tasks.clone(),
@@ -132,7 +89,9 @@ impl TransportFactory for InstantTransports {
 
 #[derive(Debug)]
 struct InstantTransport {
-    log: InstanceLog,
+    instance: InstanceId,
+    /// Saves the lock that all instances share, after the first submission.
+    has_submitted: AtomicBool,
     submit_log: Arc<SubmitLog>,
     clock: Arc<dyn Clock>,
     tasks: Tasks,
@@ -142,15 +101,10 @@ struct InstantTransport {
 #[async_trait]
 impl Transport for InstantTransport {
     fn submit(&self, frames: Vec<Outbound>) -> Vec<Outbound> {
-        let (at, now) = (self.submit_log.now(), self.clock.now());
-        let stamp = |frame: &Outbound| {
-            let created = frame.message.get().chunk().created_at;
-            SubmitRecord {
-                at,
-                wait: now.since(created).as_micros() as u64,
-            }
-        };
-        self.log.lock().extend(frames.iter().map(stamp));
+        let now = self.clock.now();
+        if !frames.is_empty() && !self.has_submitted.swap(true, Ordering::Relaxed) {
+            self.submit_log.senders.lock().insert(self.instance);
+        }
         self.submit_log
             .count
             .fetch_add(frames.len() as u64, Ordering::Relaxed);

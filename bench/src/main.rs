@@ -24,7 +24,6 @@ mod disk;
 mod driver;
 mod graph;
 mod instant_transport;
-mod jitter;
 mod measure;
 mod node;
 mod progress;
@@ -56,10 +55,10 @@ struct Arguments {
     /// Zajil is.
     #[arg(long)]
     quick: bool,
-    /// Number of rows in the benchmarks `audience` and `cql_campaign`.
+    /// Number of rows in the benchmarks `cql_campaign` and `cql_limits`.
     #[arg(long)]
     rows: Option<u32>,
-    /// Instances in `cql_callbacks`, `cql_reads`, `cql_replies`, `cql_campaign` and `web_idle`.
+    /// Number of instances in the benchmarks `cql_campaign` and `cql_limits`.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     numbers: Option<u32>,
     /// Folder for temporary data. Its disk is the one that is measured.

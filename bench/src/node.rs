@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 use zajil_model::lifecycle::Status;
 
 use crate::measure::{self, Measurement};
-use crate::runs::sending_hours;
 use crate::test_node::{Speed, StoreKind, TestNode, TestTransport};
 use crate::worker::{ChildProcess, ChildTask, next_command};
 
@@ -19,7 +18,6 @@ use crate::worker::{ChildProcess, ChildTask, next_command};
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct NodePlan {
     pub(crate) dir: PathBuf,
-    pub(crate) transport: TestTransport,
     /// Address and API key of the HTTP server, or `None` for a node without one.
     pub(crate) listen: Option<(SocketAddr, String)>,
 }
@@ -34,8 +32,6 @@ pub(crate) enum NodeCommand {
     /// Accept messages and distribute them evenly over the first instances. The first number counts
     /// the instances, the second counts all messages.
     Fill(usize, usize),
-    /// Start a batch with this many rows in 20 zones. With `true`, half of them are closed.
-    Zones(u64, bool),
     /// Pause (`true`) or resume all instances.
     Pause(bool),
     /// Wait until this many messages were sent.
@@ -98,7 +94,7 @@ const TOTALS_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Runs the node in the child process.
 pub(crate) async fn run(plan: NodePlan) -> Result<()> {
-    let mut node = TestNode::open(&StoreKind::Folder(plan.dir), plan.transport).await?;
+    let mut node = TestNode::open(&StoreKind::Folder(plan.dir), TestTransport::Instant).await?;
     if let Some((address, key)) = plan.listen {
         node.listen(address, key).await?;
     }
@@ -146,10 +142,7 @@ async fn execute(node: &mut Arc<TestNode>, command: NodeCommand) -> Result<Strin
                 per_second => Speed::PerSecond(per_second),
             };
             let node = Arc::get_mut(node).context("the node is still in use")?;
-            node.populate(count, speed, false).await?;
-        }
-        NodeCommand::Zones(rows, has_hours) => {
-            sending_hours::start_batch(node, rows, has_hours).await?
+            node.populate(count, speed).await?;
         }
         NodeCommand::Key => return node.new_key().await,
         NodeCommand::Fill(instances, messages) => {

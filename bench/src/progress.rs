@@ -7,8 +7,7 @@ use anyhow::{Context, Result, bail};
 
 use crate::measure::now;
 
-/// Additional time for a step that includes a load. After the planned end of the load, its last
-/// requests are repeated for up to 90 s, and their messages must then be sent.
+/// How much longer than planned a step with a load may take, or stand still, before it fails.
 pub(crate) const LOAD_MARGIN: Duration = Duration::from_secs(180);
 
 /// Runs one step of a benchmark. Reports its start and how long it took.

@@ -17,14 +17,7 @@ pub(crate) use server::run;
 /// thread were busier, webhooks would wait for it, and the measured delays would be too long.
 const MAX_CPU_SHARE: f64 = 0.5;
 
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct ReceiversPlan {
-    pub(crate) count: usize,
-    /// Number of receivers that never respond. They are the last ones in the list of addresses.
-    pub(crate) dead: usize,
-}
-
-/// Webhooks that arrived in a period, without those to dead receivers.
+/// Webhooks that arrived in a period.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct PostReport {
     pub(crate) posts: u64,
@@ -52,8 +45,8 @@ pub(crate) struct Receivers {
 }
 
 impl Receivers {
-    pub(crate) async fn start(plan: ReceiversPlan) -> Result<Self> {
-        let mut process = ChildProcess::start(&ChildTask::Receive(plan)).await?;
+    pub(crate) async fn start(count: usize) -> Result<Self> {
+        let mut process = ChildProcess::start(&ChildTask::Receive(count)).await?;
         let addresses = process.read().await?;
         Ok(Self { process, addresses })
     }

@@ -3,12 +3,12 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use zajil_tests_cql::{Cql, CqlServer, Plan};
 
 use crate::progress::step;
 
-/// Time limit for the start of all servers. The limit is longer than the 180 s after which the
+/// Time limit for the start of the server. The limit is longer than the 180 s after which the
 /// script `tests/cql/server` gives up, because the script reports the reason.
 const START_TIMEOUT: Duration = Duration::from_secs(240);
 
@@ -22,32 +22,15 @@ pub(crate) struct Server {
 impl Server {
     /// Starts a server, or uses the one that `ZAJIL_TEST_CQL` names.
     pub(crate) async fn start() -> Result<Self> {
-        match Cql::given() {
-            Some(cql) => Ok(Self { cql, own: None }),
-            None => Self::of_own("start a CQL server", Plan::one_node()).await,
+        if let Some(cql) = Cql::given() {
+            return Ok(Self { cql, own: None });
         }
-    }
-
-    /// Starts three servers with three replicas of all data.
-    pub(crate) async fn start_three() -> Result<Self> {
-        Self::of_own("start three CQL servers", Plan::three_nodes()).await
-    }
-
-    async fn of_own(name: &str, plan: Plan) -> Result<Self> {
-        let start = async { Ok(CqlServer::start("bench", plan.fast()).await) };
-        let own = step(name, START_TIMEOUT, start).await?;
+        let start = async { Ok(CqlServer::start("bench", Plan::one_node().fast()).await) };
+        let own = step("start a CQL server", START_TIMEOUT, start).await?;
         Ok(Self {
             cql: own.cql().clone(),
             own: Some(own),
         })
-    }
-
-    /// Freezes one server for a while: its connections stay open, but it does not respond.
-    pub(crate) async fn freeze_for(&self, node: u8, time: Duration) -> Result<()> {
-        let own = self.own.as_ref().context("not started by this run")?;
-        own.freeze(node).await?;
-        tokio::time::sleep(time).await;
-        own.thaw(node).await
     }
 
     /// Returns the process ids of the servers that were started for this run.

@@ -12,36 +12,34 @@ use tokio::net::TcpListener;
 use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
+use zajil_tasks::Tasks;
 use zajil_actors::accept::{AcceptError, AcceptRequest};
 use zajil_actors::directory::{NewInstance, NewKey, Permission};
 use zajil_actors::engine::{Engine, EnginePorts};
 use zajil_actors::runtime::shard_router::ClusterAccess;
 use zajil_api::{ApiConfig, ApiState, ServerLimits, ServerReport};
 use zajil_model::id::{AccountId, RequestId};
-use zajil_model::instance::Instance;
+use zajil_model::instance::{Instance, TransportKind, TransportSettings};
 use zajil_model::lifecycle::Status;
 use zajil_model::message::{Lane, Message};
 use zajil_model::pace::{MAX_BURST, MAX_RATE, PaceSpec, Per};
 use zajil_model::time::Clock;
+use zajil_node_host::clock::SystemClock;
 use zajil_node::runtime::{build_node_runtime, build_sending_runtime};
 use zajil_node::telemetry;
-use zajil_node_host::clock::SystemClock;
 use zajil_simulator::SimulatorFactory;
+use zajil_simulator::script::INSTANT_SCRIPT;
+use zajil_storage_engines::embedded::{EmbeddedConfig, EmbeddedStore};
 use zajil_storage::{Store, StoreError, Totals, TotalsFilter};
 use zajil_storage_engines::MemoryStore;
-use zajil_storage_engines::embedded::{EmbeddedConfig, EmbeddedStore};
-use zajil_tasks::Tasks;
-use zajil_transport::TransportFactory;
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
+use zajil_transport::{Secrets, TransportFactory};
 
 use crate::concurrent;
 use crate::instant_transport::{InstantTransports, SubmitLog};
 use crate::workload::{BULK, MessageGenerator, instance_name};
 
 mod batch;
-mod transport;
-
-pub(crate) use transport::{TestTransport, cloud_factory};
 
 /// Hourly quota of the API key, far more than any benchmark uses.
 const HOURLY_QUOTA: u64 = 1_000_000_000;
@@ -61,6 +59,15 @@ pub(crate) enum StoreKind {
     Nothing,
     /// The embedded store in this folder.
     Folder(PathBuf),
+}
+
+/// The simulated WhatsApp of a node.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum TestTransport {
+    /// A simulator in this process. It responds immediately.
+    Simulator,
+    /// A transport that acks immediately and counts submissions.
+    Instant,
 }
 
 /// Send rate of an instance (a WhatsApp number).
@@ -98,7 +105,6 @@ pub(crate) struct TestNode {
     pub(crate) account: AccountId,
     pub(crate) instances: Vec<Arc<Instance>>,
     pub(crate) submit_log: Arc<SubmitLog>,
-    test_transport: TestTransport,
     tasks: Tasks,
     http_server: Option<HttpListener>,
 }
@@ -161,7 +167,6 @@ impl TestNode {
                 tasks.clone(),
                 crate::SEED,
             )),
-            TestTransport::Cloud(address) => Arc::new(cloud_factory(address, &clock, &tasks)?),
         };
         let ports = EnginePorts {
             store,
@@ -183,7 +188,6 @@ impl TestNode {
             account,
             instances: Vec::new(),
             submit_log,
-            test_transport,
             tasks,
             http_server: None,
         })
@@ -197,45 +201,30 @@ impl TestNode {
         speed: Speed,
     ) -> Result<Self> {
         let mut node = Self::open(store_kind, test_transport).await?;
-        node.populate(instances, speed, false).await?;
+        node.populate(instances, speed).await?;
         let key = node.new_key().await?;
         node.listen(SocketAddr::from((Ipv4Addr::LOCALHOST, 0)), key)
             .await?;
         Ok(node)
     }
 
-    pub(crate) async fn populate(
-        &mut self,
-        count: usize,
-        speed: Speed,
-        paused: bool,
-    ) -> Result<()> {
+    pub(crate) async fn populate(&mut self, count: usize, speed: Speed) -> Result<()> {
         let created = Arc::new(Mutex::new(vec![None; count]));
-        let (engine, account, test_transport) =
-            (self.engine.clone(), self.account, self.test_transport);
+        let (engine, account) = (self.engine.clone(), self.account);
         let first = self.instances.len();
         let result = created.clone();
         concurrent::for_each_concurrent(0..count, move |n| {
             let (engine, created) = (engine.clone(), created.clone());
             async move {
-                let (transport, settings, secrets) = test_transport.instance(first + n);
                 let new = NewInstance {
                     name: instance_name(first + n),
-                    transport,
-                    settings,
-                    secrets,
+                    transport: TransportKind::SIMULATOR,
+                    settings: TransportSettings::default().with("script", INSTANT_SCRIPT),
+                    secrets: Secrets::default(),
                     pace: speed.pace(),
                     queue_while_disconnected: true,
                 };
-                let mut instance = engine.directory().create_instance(account, new).await?;
-                if paused {
-                    let pause = |instance: &mut Instance| instance.paused = true;
-                    let id = instance.id;
-                    instance = engine
-                        .directory()
-                        .update_instance(account, id, pause)
-                        .await?;
-                }
+                let instance = engine.directory().create_instance(account, new).await?;
                 created.lock()[n] = Some(instance);
                 Ok(())
             }
@@ -324,7 +313,7 @@ impl TestNode {
     }
 
     /// Changes an instance, and waits until the change applies.
-    pub(crate) async fn change(
+    async fn change(
         &self,
         instance: &Instance,
         change: impl Fn(&mut Instance) + Send + Sync,

@@ -19,7 +19,7 @@ use zajil_node::runtime::build_runtime;
 use crate::driver::{self, LoadPlan};
 use crate::graph::{self, GraphPlan};
 use crate::node::{self, NodePlan};
-use crate::receivers::{self, ReceiversPlan};
+use crate::receivers;
 use crate::test_node;
 
 /// The hidden subcommand of child processes.
@@ -31,8 +31,8 @@ pub(crate) enum ChildTask {
     Drive(LoadPlan),
     /// Runs a node until it is stopped or killed.
     Node(NodePlan),
-    /// Receives webhooks and reports their delays.
-    Receive(ReceiversPlan),
+    /// Receives webhooks on this many addresses, and reports their delays.
+    Receive(usize),
     /// Simulates the Graph API.
     Graph(GraphPlan),
 }
@@ -126,7 +126,7 @@ pub(crate) fn run() -> Result<()> {
             Ok(())
         }
         ChildTask::Node(plan) => test_node::runtime(false)?.block_on(node::run(plan)),
-        ChildTask::Receive(plan) => one_thread()?.block_on(receivers::run(plan)),
+        ChildTask::Receive(count) => one_thread()?.block_on(receivers::run(count)),
         ChildTask::Graph(plan) => build_runtime()?.block_on(graph::run(plan)),
     }
 }

@@ -73,7 +73,6 @@ pub(crate) struct LoadSender {
     customer: Customer,
     next: Arc<AtomicU32>,
     stats: Arc<Mutex<RequestStats>>,
-    has_keys: bool,
 }
 
 /// A running load of single messages. Runs until it is stopped.
@@ -89,46 +88,7 @@ impl LoadSender {
             customer,
             next: Arc::default(),
             stats: Arc::default(),
-            has_keys: true,
         }
-    }
-
-    /// Returns a client that sends an `Idempotency-Key` with each request if `has_keys` is set.
-    /// Every client repeats a request after a connection error. Without a key, this repetition may
-    /// send the message twice.
-    pub(crate) fn with_keys(&self, has_keys: bool) -> Self {
-        Self {
-            has_keys,
-            ..self.clone()
-        }
-    }
-
-    pub(crate) const fn has_keys(&self) -> bool {
-        self.has_keys
-    }
-
-    /// Returns the results since the last call.
-    pub(crate) fn take_stats(&self) -> RequestStats {
-        std::mem::take(&mut self.stats.lock())
-    }
-
-    /// Sends single messages to these instances (WhatsApp numbers) for a while. Keeps `at_once`
-    /// requests in flight.
-    pub(crate) async fn press(&self, instances: &[u64], at_once: usize, time: Duration) {
-        let until = now() + time;
-        let mut senders = JoinSet::new();
-        for first in 0..at_once {
-            let (sender, instances) = (self.clone(), instances.to_vec());
-            senders.spawn(async move {
-                for instance in instances.into_iter().cycle().skip(first) {
-                    if now() >= until {
-                        break;
-                    }
-                    sender.send(instance, 1).await;
-                }
-            });
-        }
-        senders.join_all().await;
     }
 
     /// Reads the results so far.
@@ -197,10 +157,7 @@ impl LoadSender {
         let began = now();
         let mut last = String::new();
         while now() - began < REQUEST_TIMEOUT {
-            let mut options = RequestOptions::json(&body);
-            if self.has_keys {
-                options = options.with("idempotency-key", &key);
-            }
+            let options = RequestOptions::json(&body).with("idempotency-key", &key);
             let response = self.customer.call(Method::POST, path, options).await;
             let (status, wait) = match &response {
                 Ok(answer) if answer.is_success() => {

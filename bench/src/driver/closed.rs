@@ -10,7 +10,7 @@ use tokio::net::TcpStream;
 use tokio::task::{JoinSet, LocalSet};
 
 use super::requests::answer;
-use super::{Counts, LoadEnd, LoadPlan, RequestOutcome, Requests};
+use super::{Counts, LoadPlan, RequestOutcome, Requests};
 use crate::measure;
 
 /// Size of the read buffer. The response to a full bulk has about 12 KiB.
@@ -25,22 +25,12 @@ struct Shared {
     requests: Requests,
     began: Instant,
     next: Cell<u64>,
-    accepted: Cell<u64>,
     counts: RefCell<Counts>,
 }
 
 impl Shared {
     fn is_over(&self, now: Instant) -> bool {
-        match self.plan.until {
-            LoadEnd::Seconds(seconds) => now >= self.began + Duration::from_secs_f64(seconds),
-            LoadEnd::Accepted(count) => self.accepted.get() >= count || self.has_failed(),
-        }
-    }
-
-    /// Returns whether a request was rejected or failed with a connection error.
-    fn has_failed(&self) -> bool {
-        let counts = self.counts.borrow();
-        counts.broken > 0 || !counts.refused.is_empty()
+        now >= self.began + Duration::from_secs_f64(self.plan.seconds)
     }
 
     /// Returns the number of the next request.
@@ -51,11 +41,8 @@ impl Shared {
     }
 
     fn note(&self, outcome: RequestOutcome, sent: Instant, at: Instant) {
-        if matches!(outcome, RequestOutcome::Answered(200 | 201)) {
-            self.accepted.set(self.accepted.get() + 1);
-        }
         if at >= self.began {
-            self.counts.borrow_mut().note(outcome, at - sent, at);
+            self.counts.borrow_mut().note(outcome, at - sent);
         }
     }
 }
@@ -66,7 +53,6 @@ pub(super) async fn run(plan: &LoadPlan, requests: Requests, began: Instant) -> 
         requests,
         began,
         next: Cell::new(0),
-        accepted: Cell::new(0),
         counts: RefCell::new(Counts::new(began)),
     });
     let all = shared.clone();

@@ -1,9 +1,5 @@
 //! HTTP requests that the load generator creates in advance, and a minimal HTTP/1.1 parser.
 
-use std::path::Path;
-
-use anyhow::Result;
-
 use crate::driver::LoadPlan;
 use crate::workload::{MessageGenerator, path};
 
@@ -17,10 +13,7 @@ pub(crate) struct Requests {
 const MIN_REQUESTS: usize = 1_000;
 
 impl Requests {
-    pub(crate) fn prepare(plan: &LoadPlan) -> Result<Self> {
-        if let Some(file) = &plan.prepared {
-            return Self::read(file);
-        }
+    pub(crate) fn prepare(plan: &LoadPlan) -> Self {
         let request = |n: usize| {
             let name = &plan.instances[n % plan.instances.len()];
             let body = MessageGenerator::new(n as u64).body(name, plan.messages);
@@ -37,13 +30,7 @@ impl Requests {
         let bytes = (0..plan.instances.len().max(MIN_REQUESTS))
             .map(request)
             .collect();
-        Ok(Self { bytes })
-    }
-
-    fn read(file: &Path) -> Result<Self> {
-        let texts: Vec<String> = serde_json::from_slice(&std::fs::read(file)?)?;
-        let bytes = texts.into_iter().map(String::into_bytes).collect();
-        Ok(Self { bytes })
+        Self { bytes }
     }
 
     /// Returns request `n`. Starts over after the last one.

@@ -14,8 +14,8 @@ use tokio::task::JoinSet;
 use zajil_model::time::Clock;
 use zajil_node_host::clock::SystemClock;
 
+use super::Command;
 use super::arrivals::Arrivals;
-use super::{Command, ReceiversPlan};
 use crate::driver::http_message;
 use crate::measure;
 use crate::worker::next_command;
@@ -29,17 +29,16 @@ const READ: usize = 4 << 10;
 #[derive(Clone, Debug)]
 struct Receiver {
     number: usize,
-    is_dead: bool,
     arrivals: Arc<Mutex<Arrivals>>,
     clock: Arc<SystemClock>,
 }
 
 /// Runs the receivers in the child process.
-pub(crate) async fn run(plan: ReceiversPlan) -> Result<()> {
+pub(crate) async fn run(count: usize) -> Result<()> {
     let arrivals = Arc::new(Mutex::new(Arrivals::new()));
     let clock = Arc::new(SystemClock::new());
     let (mut addresses, mut serving) = (Vec::new(), JoinSet::new());
-    for number in 0..plan.count {
+    for number in 0..count {
         // Give each receiver its own address, as in reality. The node reuses only a few connections
         // to the same address.
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await;
@@ -47,7 +46,6 @@ pub(crate) async fn run(plan: ReceiversPlan) -> Result<()> {
         addresses.push(listener.local_addr()?);
         let receiver = Receiver {
             number,
-            is_dead: number >= plan.count - plan.dead,
             arrivals: arrivals.clone(),
             clock: clock.clone(),
         };
@@ -79,11 +77,6 @@ impl Receiver {
     }
 
     async fn serve(self, mut stream: TcpStream) -> io::Result<()> {
-        if self.is_dead {
-            // Read until the node closes the connection.
-            tokio::io::copy(&mut stream, &mut tokio::io::sink()).await?;
-            return Ok(());
-        }
         stream.set_nodelay(true)?;
         let mut buffer = Vec::with_capacity(READ);
         while stream.read_buf(&mut buffer).await? > 0 {

@@ -8,8 +8,8 @@ use std::time::Duration;
 use anyhow::Result;
 use serde_json::{Value, json};
 
-use crate::disk::{BLOCK, sync};
-use crate::driver::{LoadEnd, LoadPace, LoadPlan, LoadResult, RunningLoad};
+use crate::disk::{BLOCK, syncs_per_second};
+use crate::driver::{LoadPlan, LoadResult, RunningLoad};
 use crate::measure::{Measurement, each};
 use crate::result::{BenchResult, Goal};
 use crate::runs::{BenchOptions, WARM_UP, print_result};
@@ -17,25 +17,25 @@ use crate::test_node::{Speed, StoreKind, TestNode, TestTransport};
 use crate::workload::BULK;
 
 /// Number of connections of the load.
-pub(super) const CONNECTIONS: usize = 64;
+const CONNECTIONS: usize = 64;
 
 /// Number of instances (WhatsApp numbers), used in turn.
-pub(super) const INSTANCES: usize = 1_000;
+const INSTANCES: usize = 1_000;
 
 /// Results of a server under load.
 #[derive(Debug)]
-pub(super) struct ServerLoadResult {
-    pub(super) driven: LoadResult,
+struct ServerLoadResult {
+    driven: LoadResult,
     /// CPU time of the server per message, in microseconds.
-    pub(super) cpu_each: f64,
+    cpu_each: f64,
     /// CPU time of the server per message by thread name, in microseconds.
-    pub(super) threads: BTreeMap<String, f64>,
+    threads: BTreeMap<String, f64>,
     /// Share of the machine's CPU time that other programs used.
-    pub(super) other_cpu_share: f64,
+    other_cpu_share: f64,
 }
 
 impl ServerLoadResult {
-    pub(super) fn details(&self, connections: usize, instances: usize) -> Value {
+    fn details(&self, connections: usize, instances: usize) -> Value {
         json!({
             "seconds": self.driven.seconds, "connections": connections, "instances": instances,
             "p50_us": self.driven.p50_us, "p99_us": self.driven.p99_us,
@@ -46,7 +46,7 @@ impl ServerLoadResult {
 }
 
 /// Plans a closed load: each connection sends its next request after the previous response.
-pub(super) fn closed(node: &TestNode, messages: usize, seconds: f64) -> Result<LoadPlan> {
+fn closed(node: &TestNode, messages: usize, seconds: f64) -> Result<LoadPlan> {
     let names = node.instances.iter().map(|instance| instance.name.clone());
     Ok(LoadPlan {
         address: node.address()?,
@@ -54,15 +54,13 @@ pub(super) fn closed(node: &TestNode, messages: usize, seconds: f64) -> Result<L
         connections: CONNECTIONS,
         messages,
         instances: names.collect(),
-        pace: LoadPace::Closed,
-        until: LoadEnd::Seconds(seconds),
+        seconds,
         warm_up: WARM_UP,
-        prepared: None,
     })
 }
 
 /// Runs a load and measures this process meanwhile.
-pub(super) async fn load(plan: LoadPlan) -> Result<ServerLoadResult> {
+async fn load(plan: LoadPlan) -> Result<ServerLoadResult> {
     let driving = RunningLoad::start(plan).await?;
     let measurement = Measurement::begin()?;
     let driven = driving.end().await?.all_accepted()?;
@@ -157,8 +155,8 @@ pub(super) async fn bulk(run: BenchOptions) -> Result<()> {
             .with_goal(Goal::AtMost(3.0)),
     );
     let folder = run.folder()?;
-    let disk = sync(folder.path(), BLOCK, run.seconds(3.0, 1.0).min(3.0))?;
-    let limit = disk.rate * (BLOCK / 250) as f64;
+    let syncs = syncs_per_second(folder.path(), run.seconds(3.0, 1.0).min(3.0))?;
+    let limit = syncs * (BLOCK / 250) as f64;
     let rate = measured.ours.driven.rate();
     print_result(
         &BenchResult::new(BENCH, "beside_disk", rate, "messages/s", measured.details())
@@ -183,10 +181,4 @@ pub(super) async fn single(run: BenchOptions) -> Result<()> {
         .with_goal(Goal::AtMost(10.0)),
     );
     Ok(())
-}
-
-/// Measures the highest rate at which a node accepts single messages. Other benchmarks send at half
-/// of this rate.
-pub(super) async fn highest_single(node: &TestNode, seconds: f64) -> Result<f64> {
-    Ok(load(closed(node, 1, seconds)?).await?.driven.rate())
 }

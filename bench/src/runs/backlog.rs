@@ -7,7 +7,6 @@ use serde_json::json;
 use crate::node::{Node, NodeCommand, NodePlan, NodeReport};
 use crate::result::{BenchResult, Goal};
 use crate::runs::{BenchOptions, print_result};
-use crate::test_node::TestTransport;
 
 const BENCH: &str = "backlog";
 
@@ -42,7 +41,6 @@ pub(super) async fn run(run: BenchOptions) -> Result<()> {
     let folder = run.folder()?;
     let plan = NodePlan {
         dir: folder.path().join("data"),
-        transport: TestTransport::Instant,
         listen: None,
     };
     let mut node = Node::start(plan).await?;

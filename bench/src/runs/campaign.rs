@@ -15,7 +15,7 @@ use crate::graph::{Counts, Graph};
 use crate::measure::{
     Measurement, bytes_written_by, cpu_of, cpu_of_children, each, median, now, peak_memory_of,
 };
-use crate::receivers::{Receivers, ReceiversPlan};
+use crate::receivers::Receivers;
 use crate::result::{BenchResult, Goal};
 use crate::runs::{BenchOptions, print_result};
 
@@ -84,21 +84,10 @@ pub(super) async fn thousand_numbers(run: BenchOptions) -> Result<()> {
     .await
 }
 
-pub(super) async fn peak(run: BenchOptions) -> Result<()> {
-    let campaign = Campaign::new(&run, 8, run.count(1_000, 20));
-    measure(
-        "campaign_peak",
-        &run,
-        campaign,
-        &[("rate", Goal::AtLeast(0.9))],
-    )
-    .await
-}
-
 /// Compares a campaign that has a webhook with one that has none, and with the floor.
 pub(super) async fn webhook(run: BenchOptions) -> Result<()> {
     let campaign = Campaign::new(&run, 1, run.count(1_000, 100));
-    let receiver = || Receivers::start(ReceiversPlan { count: 1, dead: 0 });
+    let receiver = || Receivers::start(1);
     let (mut node, mut without) = (Vec::new(), Vec::new());
     let (mut floor, mut bare_floor) = (Vec::new(), Vec::new());
     for _ in 0..run.count(3, 1) {

@@ -7,7 +7,6 @@ use http::Method;
 use serde_json::json;
 use tokio::time::sleep;
 use zajil_actors::directory::Role;
-use zajil_model::batch::BatchRules;
 use zajil_model::id::BatchId;
 use zajil_model::phone::Phone;
 use zajil_tasks::try_join_all;
@@ -44,8 +43,7 @@ pub(super) async fn run(run: BenchOptions) -> Result<()> {
     let data = StoreKind::Folder(folder.path().join("data"));
     let mut node =
         TestNode::open_with_http(&data, TestTransport::Instant, SENDERS, Speed::Unlimited).await?;
-    node.populate(instances - SENDERS, Speed::Unlimited, false)
-        .await?;
+    node.populate(instances - SENDERS, Speed::Unlimited).await?;
     let browser = Browser::sign_in(&node).await?;
     send(&node, instances, each / 10).await?;
     let batch = browser.start_campaign(&node).await?;
@@ -168,9 +166,7 @@ impl Browser {
     /// Returns a campaign that is slow enough to run until the end.
     async fn start_campaign(&self, node: &TestNode) -> Result<BatchId> {
         let people = (0..1_000).filter_map(|row| Phone::from_number(966_501_110_000 + row));
-        let id = node
-            .upload(&node.instances[..1], BatchRules::default(), people)
-            .await?;
+        let id = node.upload(&node.instances[..1], people).await?;
         let rate = "name=bench&rate=10&per=minute".to_owned();
         self.post(&format!("/campaigns/{id}/change"), rate).await?;
         self.post(&format!("/campaigns/{id}/start"), String::new())

@@ -10,12 +10,11 @@ use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-use crate::driver::{LoadEnd, LoadPace, LoadPlan, Requests};
+use crate::driver::{LoadPlan, Requests};
 use crate::measure::now;
 use crate::node::{Node, NodeCommand, NodePlan};
 use crate::result::{BenchResult, Goal};
 use crate::runs::{BenchOptions, print_result};
-use crate::test_node::TestTransport;
 use crate::workload::instance_name;
 
 const BENCH: &str = "restart";
@@ -50,7 +49,6 @@ async fn once(run: &BenchOptions, messages: usize, figures: [&'static str; 3]) -
     let (address, key, pending) = prepare(&folder, messages).await?;
     let plan = NodePlan {
         dir: folder.path().join("data"),
-        transport: TestTransport::Instant,
         listen: Some((address, key.clone())),
     };
     let began = now();
@@ -84,11 +82,7 @@ async fn once(run: &BenchOptions, messages: usize, figures: [&'static str; 3]) -
 /// and the number of queued messages.
 async fn prepare(folder: &TempDir, messages: usize) -> Result<(SocketAddr, String, u64)> {
     let dir = folder.path().join("data");
-    let plan = NodePlan {
-        dir,
-        transport: TestTransport::Instant,
-        listen: None,
-    };
+    let plan = NodePlan { dir, listen: None };
     let mut node = Node::start(plan).await?;
     node.send(NodeCommand::Populate(INSTANCES, RATE)).await?;
     let key = node.send(NodeCommand::Key).await?.text;
@@ -112,12 +106,10 @@ async fn accepted(address: SocketAddr, key: String) -> Result<()> {
         connections: 1,
         messages: 1,
         instances: vec![instance_name(0)],
-        pace: LoadPace::Closed,
-        until: LoadEnd::Accepted(1),
+        seconds: 0.0,
         warm_up: 0.0,
-        prepared: None,
     };
-    let requests = Requests::prepare(&plan)?;
+    let requests = Requests::prepare(&plan);
     loop {
         if attempt(address, requests.get(0)).await.unwrap_or(false) {
             return Ok(());

@@ -11,14 +11,13 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 use zajil_tests::clock::wall_micros;
 
+use crate::cluster::Cluster;
 use crate::cluster::ledger_view::LedgerView;
 use crate::cluster::load::{BackgroundLoad, LoadSender, RequestStats};
-use crate::cluster::{Cluster, WhatsAppKind};
 use crate::measure::now;
 use crate::progress::step;
 use crate::result::{BenchResult, Goal};
 use crate::runs::{BenchOptions, print_result};
-use crate::test_node::Speed;
 
 /// Number of nodes. Each owns a third of the shards.
 pub(super) const NODES: u8 = 3;
@@ -48,7 +47,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub(super) struct FailoverBench {
     pub(super) cluster: Cluster,
     pub(super) ledger: LedgerView,
-    pub(super) sender: LoadSender,
+    sender: LoadSender,
     /// Number of messages in the queue of each instance at the start of a round.
     pub(super) queued: usize,
 }
@@ -69,9 +68,7 @@ impl FailoverBench {
     /// Starts the cluster. Each queue gets messages for `seconds` of sending.
     pub(super) async fn set_up(instances: usize, seconds: f64) -> Result<Self> {
         let mut cluster = Cluster::start(NODES).await?;
-        cluster
-            .populate(instances, Speed::PerSecond(RATE), WhatsAppKind::Ledger)
-            .await?;
+        cluster.populate(instances, RATE).await?;
         Ok(Self {
             ledger: LedgerView::of(cluster.nodes.whatsapp.ledger())?,
             sender: LoadSender::new(cluster.nodes.customer.clone()),

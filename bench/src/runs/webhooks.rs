@@ -1,5 +1,4 @@
-//! Benchmarks `webhook_delivery` and `webhook_dead`: delay and CPU time of event webhooks, and the
-//! effect of receivers that never respond.
+//! Benchmark `webhook_delivery`: delay and CPU time of event webhooks.
 
 use std::time::Duration;
 
@@ -7,10 +6,10 @@ use anyhow::Result;
 use serde_json::{Value, json};
 
 use crate::measure::{Measurement, cpu_of_children, each};
-use crate::receivers::{PostReport, Receivers, ReceiversPlan};
+use crate::receivers::{PostReport, Receivers};
 use crate::result::{BenchResult, Goal};
 use crate::runs::{BenchOptions, WARM_UP, print_result};
-use node::{NodeUsage, WebhookNode};
+use node::WebhookNode;
 
 mod bare;
 mod node;
@@ -26,7 +25,7 @@ const MIN_ARRIVED: f64 = 0.98;
 pub(super) async fn delivery(run: BenchOptions) -> Result<()> {
     const BENCH: &str = "webhook_delivery";
     let (count, seconds) = (webhooks(&run), run.seconds(30.0, 3.0));
-    let mut receivers = Receivers::start(ReceiversPlan { count, dead: 0 }).await?;
+    let mut receivers = Receivers::start(count).await?;
     let node = WebhookNode::start(&run, count, 2.0 * (WARM_UP + seconds)).await?;
     let (measurement, children) = (Measurement::begin()?, cpu_of_children()?);
     // First measure the CPU time of the same messages without webhooks. It is subtracted later.
@@ -52,42 +51,6 @@ pub(super) async fn delivery(run: BenchOptions) -> Result<()> {
             .with_goal(Goal::AtMost(2.0)),
     );
     Ok(())
-}
-
-pub(super) async fn dead(run: BenchOptions) -> Result<()> {
-    const BENCH: &str = "webhook_dead";
-    let (count, seconds) = (webhooks(&run), run.seconds(60.0, 3.0));
-    let dead = count / 10;
-    let (measurement, children) = (Measurement::begin()?, cpu_of_children()?);
-    let (healthy, _) = posts(&run, ReceiversPlan { count, dead: 0 }, seconds).await?;
-    let (others, usage) = posts(&run, ReceiversPlan { count, dead }, seconds).await?;
-    let children = cpu_of_children()?.saturating_sub(children);
-    let mut details = details(&others, count, seconds);
-    details["dead"] = json!(dead);
-    details["without_dead"] = self::details(&healthy, count, seconds);
-    details["foreign_cpu"] = json!(measurement.other_cpu_share(children)?);
-    let events_of_others = usage.sent as f64 * (count - dead) as f64 / count as f64;
-    print_arrived(BENCH, &others, events_of_others, &details);
-    let p99 = BenchResult::new(BENCH, "p99_of_others", p99_ms(&others), "ms", details);
-    print_result(
-        &p99.with_baseline("without dead receivers", p99_ms(&healthy))
-            .with_goal(Goal::AtMost(1.2)),
-    );
-    Ok(())
-}
-
-/// Measures a new node and the webhooks that it sends.
-async fn posts(
-    run: &BenchOptions,
-    plan: ReceiversPlan,
-    seconds: f64,
-) -> Result<(PostReport, NodeUsage)> {
-    let mut receivers = Receivers::start(plan).await?;
-    let node = WebhookNode::start(run, plan.count, WARM_UP + seconds).await?;
-    node.create_webhooks(&receivers.addresses).await?;
-    let measured = node.measure(receivers.measure(seconds)).await?;
-    node.kill().await;
-    Ok(measured)
 }
 
 async fn pause(seconds: f64) -> Result<()> {

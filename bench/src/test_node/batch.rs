@@ -18,7 +18,6 @@ impl TestNode {
     pub(crate) async fn upload(
         &self,
         instances: &[Arc<Instance>],
-        rules: BatchRules,
         people: impl Iterator<Item = Phone>,
     ) -> Result<BatchId> {
         let new = NewBatch {
@@ -36,7 +35,7 @@ impl TestNode {
             country: None,
             recipient_column: None,
             exclude: Audience::default(),
-            rules,
+            rules: BatchRules::default(),
         };
         let batches = self.engine.batches();
         let batch = batches.create(self.account, new).await?.record.id;

@@ -1,45 +1,31 @@
-//! Benchmarks `cql_callbacks`, `cql_reads` and `cql_campaign`: three nodes with many numbers of one
-//! account and one Meta app.
+//! Benchmark `cql_campaign`: three nodes with many numbers of one account and one Meta app.
 
 use std::ops::Range;
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
-use http::Method;
-use rand::SeedableRng as _;
-use rand::rngs::StdRng;
-use rand::seq::SliceRandom as _;
+use anyhow::{Context, Result};
 use serde_json::json;
 use tempfile::TempDir;
 use tokio::time::sleep;
-use tokio_util::sync::CancellationToken;
 use zajil_graph_simulator::Limits;
 use zajil_tests::cloud_api::many;
 use zajil_tests::cluster::ClusterBuilder;
-use zajil_tests::http::RequestOptions;
 use zajil_tests::operator::Pace;
-use zajil_tests::wait::{await_with_progress, millis, seconds};
+use zajil_tests::wait::{await_with_progress, seconds};
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 
 use super::requests::{FLUSHED, RequestCounter, at_rest};
-use super::{plan, time_limit};
 use crate::cluster::Cluster;
-use crate::driver::{LoadEnd, LoadPace, LoadPlan, RunningLoad};
 use crate::graph::{self, Graph};
 use crate::measure::{cpu_of, each};
 use crate::progress::{LOAD_MARGIN, step};
-use crate::result::{BenchResult, Goal};
-use crate::runs::{BenchOptions, cloud_statuses, print_result};
-use crate::server::Server;
+use crate::result::BenchResult;
+use crate::runs::{BenchOptions, print_result};
 
 pub(in crate::runs) mod limits;
-pub(in crate::runs) mod replies;
 
-const CALLBACKS_A_SECOND: f64 = 300.0;
-
-/// Rate of the messages that a measurement needs beforehand. Each takes five requests or more, and
-/// an overloaded database costs the nodes their leases.
-const FILL_RATE: f64 = 400.0;
+/// Statuses of each message: `sent`, `delivered` and `read`.
+const STATUSES: u64 = 3;
 
 /// Time limit for a step of the set-up: ten times what two cores need.
 const SETUP_TIMEOUT: Duration = seconds(1_800);
@@ -48,97 +34,11 @@ const SETUP_TIMEOUT: Duration = seconds(1_800);
 /// load.
 const QUIET: Duration = seconds(2);
 
-/// Requests that are counted together, so that those of timers hardly matter.
-const REPEATS: u32 = 20;
-
 /// The fields are dropped in this order, so that the nodes end first.
 struct Sender {
     cluster: Cluster,
     graph: Graph,
-    folder: TempDir,
-}
-
-/// Posts three statuses for each of many sent messages, all to one node.
-pub(in crate::runs) async fn callbacks(run: BenchOptions) -> Result<()> {
-    let (numbers, span) = (
-        run.numbers.unwrap_or(run.count(2_000, 20)),
-        run.seconds(300.0, 5.0),
-    );
-    let sender = Sender::start(&run, numbers).await?;
-    sender
-        .send(
-            0..(CALLBACKS_A_SECOND * span / 3.0).ceil() as u32,
-            FILL_RATE,
-            0,
-        )
-        .await?;
-    let (mut sent, file) = (
-        sender.graph.accepted()?,
-        sender.folder.path().join("callbacks.json"),
-    );
-    sent.shuffle(&mut StdRng::seed_from_u64(crate::SEED));
-    std::fs::write(&file, serde_json::to_vec(&cloud_statuses::requests(&sent))?)?;
-    let plan = LoadPlan {
-        // Enough for the rate if each callback waits for the 3 s after which it is refused.
-        connections: 900,
-        pace: LoadPace::Open(CALLBACKS_A_SECOND),
-        prepared: Some(file),
-        ..plan(&sender.cluster, 0, 1, LoadEnd::Seconds(span))?
-    };
-    let counting = RequestCounter::begin(&sender.cluster).await?;
-    let posting = async { RunningLoad::start(plan).await?.end().await };
-    let driven = step("post callbacks", time_limit(span), posting).await?;
-    let requests = counting.end(&sender.cluster, driven.messages).await?;
-    let details = json!({
-        "numbers": numbers, "seconds": driven.seconds, "confirmed": driven.messages,
-        "slowest_second": driven.by_second.iter().map(|second| second.messages).min(),
-        "p50_us": driven.p50_us, "p99_us": driven.p99_us, "refused": driven.refused,
-        "requests_per_callback": requests.by_kind(driven.messages as f64),
-        "statuses": sender.cluster.statuses().await, "lost_leases": sender.cluster.lost_leases().await,
-    });
-    let refused = (driven.refused.values().sum::<u64>() + driven.broken) as f64;
-    let result = BenchResult::new("cql_callbacks", "refused", refused, "callbacks", details);
-    print_result(&result.with_goal(Goal::AtMost(0.0)));
-    Ok(())
-}
-
-pub(in crate::runs) async fn reads(run: BenchOptions) -> Result<()> {
-    let numbers = run.numbers.unwrap_or(run.count(1_000, 20));
-    let mut sender = Sender::start(&run, numbers).await?;
-    sender.send(0..numbers * 5 + REPEATS, FILL_RATE, 0).await?;
-    let (cluster, customer) = (&sender.cluster, sender.cluster.nodes.customer_at(1));
-    let idle = at_rest(cluster, run.seconds(15.0, 2.0)).await?;
-    let idle = idle.of(|_| true) / idle.seconds;
-    for (kind, figure) in ["page", "stats", "person"].into_iter().enumerate() {
-        let mut counted = Vec::new();
-        for turns in [0..1, 1..REPEATS + 1] {
-            let (counting, count) = (RequestCounter::begin(cluster).await?, turns.len() as u64);
-            for turn in turns {
-                customer.must_get(&paths(turn)[kind]).await;
-            }
-            counted.push(counting.end(cluster, count).await?);
-        }
-        let (cold, warm) = (&counted[0], &counted[1]);
-        let details = json!({
-            "numbers": numbers, "first": cold.of(|_| true), "first_seconds": cold.seconds,
-            "seconds_each": warm.seconds / f64::from(REPEATS), "requests_per_second_at_rest": idle,
-            "by_kind": warm.by_kind(f64::from(REPEATS)),
-        });
-        let result = BenchResult::new(
-            "cql_reads",
-            figure,
-            warm.of(|_| true) / f64::from(REPEATS),
-            "requests",
-            details,
-        );
-        print_result(&result.with_goal(Goal::AtMost(60.0)));
-    }
-    step(
-        "read during a restart",
-        SETUP_TIMEOUT,
-        read_during_restart(&mut sender.cluster),
-    )
-    .await
+    _folder: TempDir,
 }
 
 pub(in crate::runs) async fn campaign(run: BenchOptions) -> Result<()> {
@@ -156,12 +56,12 @@ pub(in crate::runs) async fn campaign(run: BenchOptions) -> Result<()> {
         let (cluster, _balancer) = (&sender.cluster, sender.receive_statuses().await?);
         // Starts the actors, and lets Cassandra compile its code.
         let first = rows / 4;
-        sender.send(0..first, rate, 3).await?;
+        sender.send(0..first, rate).await?;
 
         let began = sender.cpu()?;
         let idle = at_rest(cluster, run.count(15.0, 2.0)).await?;
         let (rested, counting) = (sender.cpu()?, RequestCounter::begin(cluster).await?);
-        sender.send(first..first + rows, rate, 3).await?;
+        sender.send(first..first + rows, rate).await?;
         let (ended, loaded) = (sender.cpu()?, counting.end(cluster, rows.into()).await?);
 
         let statuses = cluster.statuses().await;
@@ -182,12 +82,7 @@ pub(in crate::runs) async fn campaign(run: BenchOptions) -> Result<()> {
                 details,
             ));
         };
-        print(
-            "requests",
-            "requests/message",
-            loaded.of(|_| true),
-            idle.of(|_| true),
-        );
+        print("requests", "requests/message", loaded.total(), idle.total());
         for (at, figure) in ["nodes_cpu", "database_cpu"]
             .into_iter()
             .enumerate()
@@ -204,57 +99,6 @@ pub(in crate::runs) async fn campaign(run: BenchOptions) -> Result<()> {
     Ok(())
 }
 
-/// Each turn asks for another person.
-fn paths(turn: u32) -> [String; 3] {
-    let person = format!("/people/{}", &zajil_tests::load::phone_number(turn)[1..]);
-    ["/messages".to_owned(), "/stats".to_owned(), person]
-}
-
-async fn read_during_restart(cluster: &mut Cluster) -> Result<()> {
-    let (customer, nodes) = (cluster.nodes.customer_at(1), &mut cluster.nodes);
-    let (mut count, mut failed, mut longest) = (0, Vec::new(), Duration::ZERO);
-    let end = CancellationToken::new();
-    let restarting = async {
-        let _ending = end.clone().drop_guard();
-        ensure!(nodes.stop(3).await?.success(), "node 3 has failed");
-        nodes.start(3).await?;
-        nodes.await_balanced(LOAD_MARGIN).await;
-        anyhow::Ok(())
-    };
-    let reading = async {
-        for path in (0..REPEATS)
-            .cycle()
-            .flat_map(paths)
-            .take_while(|_| !end.is_cancelled())
-        {
-            let (began, options) = (
-                crate::measure::now(),
-                RequestOptions::empty().timeout(LOAD_MARGIN),
-            );
-            let status = customer
-                .call(Method::GET, &path, options)
-                .await
-                .ok()
-                .map(|response| response.status);
-            failed.extend((status != Some(200)).then_some((path, status)));
-            (count, longest) = (count + 1, longest.max(began.elapsed()));
-            sleep(millis(300)).await;
-        }
-    };
-    tokio::join!(restarting, reading).0?;
-    let details =
-        json!({ "requests": count, "longest_seconds": longest.as_secs_f64(), "failed": failed });
-    let result = BenchResult::new(
-        "cql_reads",
-        "failed_in_restart",
-        failed.len() as f64,
-        "requests",
-        details,
-    );
-    print_result(&result.with_goal(Goal::AtMost(0.0)));
-    Ok(())
-}
-
 impl Sender {
     async fn start(run: &BenchOptions, numbers: u32) -> Result<Self> {
         Self::start_with_limit(run, numbers, None).await
@@ -266,7 +110,7 @@ impl Sender {
         people_a_day: Option<u32>,
     ) -> Result<Self> {
         let folder = run.folder()?;
-        let graph = Graph::start_like_meta(folder.path(), numbers as usize).await?;
+        let graph = Graph::start(folder.path(), numbers as usize).await?;
         let limits = Limits {
             people_a_day,
             ..graph::limits()
@@ -278,7 +122,7 @@ impl Sender {
         let builder = ClusterBuilder::new()
             .with("cloud.base_url", format!("http://{}", graph.address))
             .with("secrets.keys", keys.to_string_lossy());
-        let mut cluster = Cluster::start_with(builder, Server::start().await?, 3).await?;
+        let mut cluster = Cluster::start_with(builder, 3).await?;
         let creating = async {
             many::create_instances(
                 &mut cluster.nodes,
@@ -296,30 +140,23 @@ impl Sender {
         Ok(Self {
             cluster,
             graph,
-            folder,
+            _folder: folder,
         })
     }
 
-    /// Sends to the next people, and waits until this many `statuses` of each are stored and
-    /// flushed.
-    async fn send(&self, people: Range<u32>, rate: f64, statuses: u64) -> Result<()> {
+    /// Sends to the next people, and waits until their statuses are stored and flushed.
+    async fn send(&self, people: Range<u32>, rate: f64) -> Result<()> {
         let name = format!("send {} messages", people.len());
         let all = u64::from(people.end);
         let sending = async {
-            // A number that gets no callbacks holds its marketing back.
-            let template = if statuses == 0 {
-                "appointment"
-            } else {
-                "autumn_offer"
-            };
-            many::start_campaign(&self.cluster.nodes, template, people, rate).await;
+            many::start_campaign(&self.cluster.nodes, "autumn_offer", people, rate).await;
             await_with_progress("all are sent", LOAD_MARGIN, async || {
                 let before = self.graph.counts().await.map_err(|_| None)?.accepted;
                 sleep(QUIET).await;
                 let counts = self.graph.counts().await.map_err(|_| None)?;
                 // After a lost lease, some settle as `unknown`, and never arrive.
                 let is_done = counts.accepted == before
-                    && counts.events >= statuses * before
+                    && counts.events >= STATUSES * before
                     && (before >= all || self.is_settled().await);
                 is_done
                     .then_some(())

@@ -82,7 +82,7 @@ impl Sender {
     async fn cost(&self, run: &BenchOptions, earlier_campaigns: u32, rows: u32) -> Result<Cost> {
         let (warm_up, cluster) = (rows / 4, &self.cluster);
         let first = earlier_campaigns * (warm_up + rows) + warm_up;
-        self.send(first - warm_up..first, RATE, 3).await?;
+        self.send(first - warm_up..first, RATE).await?;
 
         let began = self.partitions().await?;
         let idle = at_rest(cluster, run.seconds(30.0, 15.0)).await?;
@@ -90,7 +90,7 @@ impl Sender {
             self.partitions().await?,
             RequestCounter::begin(cluster).await?,
         );
-        self.send(first..first + rows, RATE, 3).await?;
+        self.send(first..first + rows, RATE).await?;
         let (loaded, ended) = (
             counting.end(cluster, rows.into()).await?,
             self.partitions().await?,
@@ -98,7 +98,7 @@ impl Sender {
 
         let above_rest = |total: f64, at_rest: f64| loaded.above(total, at_rest / idle.seconds);
         Ok(Cost {
-            requests: above_rest(loaded.of(|_| true), idle.of(|_| true)),
+            requests: above_rest(loaded.total(), idle.total()),
             partitions: (began.zip(rested).zip(ended))
                 .map(|((began, rested), ended)| above_rest(ended - rested, rested - began)),
         })

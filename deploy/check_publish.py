@@ -13,7 +13,15 @@ IMAGE = "registry.invalid/owner/zajil"
 STAND_IN = """#!/bin/sh
 echo "$1 $2" >>calls
 [ "$1 $2" != "release list" ] || cat published
-while [ $# -gt 1 ]; do [ "$1" != --digestfile ] || printf sha256:abc >"$2"; shift; done
+while [ $# -gt 1 ]; do
+  [ "$1" != --digestfile ] || printf sha256:abc >"$2"
+  [ "$1" != --notes-file ] || cp "$2" notes
+  shift
+done
+"""
+PAGE = """# Zajil 1.2
+
+[a](../UPGRADE.md#cluster) [b](../../README.md) [c](1.1.md) [d](#new) [e](https://semver.org/)
 """
 
 
@@ -23,6 +31,15 @@ class Release(unittest.TestCase):
         for tool in ("gh", "buildah"):
             (self.folder / tool).write_text(STAND_IN)
             (self.folder / tool).chmod(0o755)
+        # The scripts take the folder above their own for the repository.
+        (self.folder / "deploy").mkdir()
+        for script in ("publish", "release"):
+            (self.folder / "deploy" / script).symlink_to(DEPLOY / script)
+        self.write("Cargo.toml", 'version = "1.2.3"\n')
+        self.write("clients/python/src/zajil/__init__.py", '__version__ = "1.2.3"\n')
+        self.write("clients/typescript/package.json", '"version": "1.2.3",\n')
+        self.write("deploy/helm/Chart.yaml", "version: 1.2.3\nappVersion: 1.2.3\n")
+        self.write("docs/releases/1.2.md", PAGE)
         self.errors_of(
             """mkdir zajil built && echo "  repository: $IMAGE" >zajil/values.yaml
             echo v1.2.30 >published
@@ -30,11 +47,16 @@ class Release(unittest.TestCase):
             cd built && touch zajil-1.2.3-image.tar && sha256sum zajil* >SHA256SUMS"""
         )
 
+    def write(self, path: str, text: str) -> None:
+        (self.folder / path).parent.mkdir(parents=True, exist_ok=True)
+        (self.folder / path).write_text(text)
+
     def errors_of(self, script: str) -> str:
-        names = ("GH_TOKEN", "GITHUB_ACTOR", "GITHUB_REPOSITORY", "GITHUB_SERVER_URL")
+        names = ("GH_TOKEN", "GITHUB_ACTOR", "GITHUB_REPOSITORY")
         env = dict.fromkeys(names, "test") | {"TAG": "v1.2.3", "IMAGE": IMAGE}
         env["GITHUB_OUTPUT"] = "outputs"
-        env["PATH"] = f"{self.folder}:{DEPLOY}:{os.environ['PATH']}"
+        env["GITHUB_SERVER_URL"] = "https://github.invalid"
+        env["PATH"] = f"{self.folder}:{self.folder}/deploy:{os.environ['PATH']}"
         done = subprocess.run(
             script, shell=True, cwd=self.folder, env=env, capture_output=True, text=True
         )
@@ -71,9 +93,31 @@ class Release(unittest.TestCase):
         self.assertIn("REGISTRY/OWNER/NAME", self.errors_of("IMAGE=owner/zajil release out"))
 
     def test_version_has_no_suffix(self) -> None:
-        (self.folder / "Cargo.toml").write_text('version = "1.2.3-rc.1"\n')
-        (self.folder / "built/release").symlink_to(DEPLOY / "release")
-        self.assertIn("without a suffix", self.errors_of("built/release out"))
+        self.write("Cargo.toml", 'version = "1.2.3-rc.1"\n')
+        self.assertIn("without a suffix", self.errors_of("release out"))
+
+    def test_page_of_the_release_becomes_its_notes(self) -> None:
+        self.assertEqual(self.errors_of("publish built"), "")
+        base = "https://github.invalid/test/blob/v1.2.3"
+        self.assertEqual(
+            (self.folder / "notes").read_text().splitlines()[0],
+            f"[a]({base}/docs/UPGRADE.md#cluster) [b]({base}/README.md) "
+            f"[c]({base}/docs/releases/1.1.md) [d]({base}/docs/releases/1.2.md#new) "
+            "[e](https://semver.org/)",
+        )
+
+    def test_nothing_is_built_or_published_without_the_page(self) -> None:
+        (self.folder / "docs/releases/1.2.md").unlink()
+        self.assertIn("docs/releases/1.2.md is missing", self.errors_of("release out"))
+        self.assertIn("docs/releases/1.2.md", self.errors_of("publish built"))
+        self.assertEqual(self.calls(), ["release list"])
+
+    def test_tagged_version_needs_a_date(self) -> None:
+        self.write("CHANGELOG.md", "- [1.2.3](docs/releases/1.2.md) (unreleased)\n")
+        self.assertIn("(YYYY-MM-DD)", self.errors_of("release built"))
+        # With a date, the script gets as far as the next check.
+        self.write("CHANGELOG.md", "- [1.2.3](docs/releases/1.2.md) (2027-01-15): a summary\n")
+        self.assertRegex(self.errors_of("release built"), "installs the tools|is not empty")
 
 
 if __name__ == "__main__":

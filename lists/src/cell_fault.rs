@@ -2,6 +2,9 @@
 //!
 //! A cell that Zajil cannot show gets an error value, as a failed formula does in a spreadsheet. So
 //! it is still refused after its row has been through `refused.csv`.
+//!
+//! Zajil's own error values are `#NO_RESULT!`, `#CALENDAR!`, `#NO_DATE!` and `#FORMAT!`. A row that
+//! needs such a cell is refused even if the placeholder has a default.
 
 use zajil_model::problem::{self, Problem};
 

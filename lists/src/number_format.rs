@@ -1,6 +1,20 @@
 //! Shows a value as a spreadsheet does, by a format code such as `#,##0.00 "SAR"`.
 //!
 //! A code that is not understood gives a [`CellFault`], never a guess: the text goes to a customer.
+//!
+//! Formats apply to .xlsx and .xls workbooks, without their conditional formatting. An .ods
+//! workbook already contains the text as it is displayed.
+//!
+//! - A number without a format has up to 15 digits, and never an exponent.
+//! - The language in the format comes first: 1500 as `[$R$-416] #,##0` is `R$ 1.500`. A format
+//!   without a language uses that of the list.
+//! - A date becomes `2027-03-05` if it has the computer's default short or long format, or names of
+//!   months or days in a language that `languages.tsv` lacks.
+//! - A time in the computer's default format uses the format that is stored in the file, such as
+//!   `2:31:03 PM`.
+//! - The calendars are the Gregorian, the Thai and Umm al-Qura.
+//! - `B1`, `bbbb` and language tags such as `[$-es-MX]` are supported, although LibreOffice 7.4
+//!   does not understand them.
 
 use std::cmp::Ordering;
 

@@ -2,6 +2,12 @@
 //!
 //! Two numbers that a channel names together are one address in effect. A link between a number and
 //! a user id leads only one step, because the number can pass to somebody else.
+//!
+//! So two user ids that were named with the same phone number are not linked to each other, and
+//! neither are two phone numbers that were named with the same user id. A shared parent id, which
+//! Meta gives a person for several related businesses, does not carry an opt-out from a user id to
+//! a phone number. The addresses in a quoted message, and in the statuses of messages that another
+//! app sent, are not linked. A link applies only within one account.
 
 use serde::{Deserialize, Serialize};
 

@@ -2,6 +2,21 @@
 //!
 //! A reply counts if it consists of one such phrase, and polite words around it, or is a sentence
 //! that asks for the same. Punctuation is ignored, and so is all that [folding](crate::fold) removes.
+//!
+//! ```text
+//! "Stop. Thank you"           opt-out           a stop word and polite words
+//! "START please"              opt-in            unless it is a question or also says "no thanks"
+//! "please remove my number"   opt-out           a form in demands.txt that is not a question
+//! "Who is this? Stop"         possible opt-out  the request stands beside a question or a "no"
+//! "Stip"                      possible opt-out  a stop word with one typo
+//! "Cancel"                    possible opt-out  the word is ambiguous
+//! "Don't stop", "bus stop"    nothing           ordinary replies
+//! ```
+//!
+//! A sentence that mentions offers or advertising stops only marketing. The new text of an edited
+//! message counts as a new reply. A tap on a button or a row of a list can opt out only if it was
+//! part of a template. There, the label "Sair", "Baja" or "Basta" stops marketing, and "Cancel" or
+//! "End" has no effect.
 
 use std::collections::BTreeMap;
 use std::iter::successors;

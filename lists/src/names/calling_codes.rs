@@ -1,4 +1,9 @@
 //! Names of columns that have the calling codes of the phone numbers.
+//!
+//! A column that clearly has calling codes decides, and a code that does not fit the phone number
+//! refuses the row. A column whose name only hints at them decides only with a code such as `+971`.
+//! A value such as `971` or `AE` there refuses the row if it would give another phone number than
+//! the campaign's country does.
 
 use zajil_model::column::{is_among, mentions_country};
 

@@ -1,5 +1,14 @@
 //! Recognizes columns of yes and no by their values, because no dictionary knows the question of a
 //! web form.
+//!
+//! A column looks like yes and no in these cases:
+//!
+//! - At least a third of its distinct values are answers or statuses, such as `No` or `pending`.
+//! - Most of its distinct values are short marks, such as `Y`, `0` or `x`.
+//! - Its name is a question, and it has at most two distinct values.
+//! - Each cell is either empty or has the same label, as the checkbox of a form does.
+//!
+//! A column with more distinct values than are kept needs two clear answers among the kept ones.
 
 use super::consent::{says_stop, yes_or_no};
 use super::consent_words::{ACTIVE, AGREEMENT, DECLINED, NEGATIONS, NO, TOPICS, UNDECIDED, YES};

@@ -1,4 +1,8 @@
 //! The columns that an import of contacts reads, and the name that they give a person.
+//!
+//! A full name wins over its parts. In some lists, `Name` has only the first or only the last name,
+//! so it is joined with a column such as `Surname`, unless it contains that part already. If `Name`
+//! has no letters, like the order number `#1001`, the name comes from another column.
 
 use std::sync::LazyLock;
 

@@ -1,4 +1,7 @@
 //! Recognizes the cells in which exports say when something happened, or that it never did.
+//!
+//! Dates can be written as `2024-03-01`, `3/1/24`, `1-Mar-24`, `March 1, 2024` or `1709251200`. The
+//! values `NULL` and `0000-00-00` count as empty.
 
 use std::sync::LazyLock;
 

@@ -1,4 +1,8 @@
 //! Quick replies of templates that opt a person out: by a declaration of the sender, or by their label.
+//!
+//! After eight days, the template of a tapped message is no longer known, and the label alone
+//! decides. If the label has different scopes in different templates, the tap stops only marketing.
+//! If it is an ordinary button in one of the number's templates, the tap is a possible opt-out.
 
 use serde::{Deserialize, Serialize};
 

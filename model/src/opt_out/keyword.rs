@@ -3,6 +3,12 @@
 //! A reply with such a keyword is a clear stop, which only the person can lift. So an offer counts
 //! only if its purpose has a form in `purposes.txt`. "Reply CANCEL to cancel your visit" is none.
 //! If the purpose goes on, as in "to opt out of the insurance", the reply is only a possible opt-out.
+//!
+//! A keyword is a clear stop only if it was offered in the message that the person answers: the one
+//! that the reply quotes, or else the number's latest message to the person. If staff wrote that
+//! message in the WhatsApp Business app, it is not searched. An offer in an earlier message gives
+//! only a possible opt-out. The fixed text of a template can offer any word. Other messages can
+//! offer only a word that is already known as a possible request to stop.
 
 use std::sync::LazyLock;
 

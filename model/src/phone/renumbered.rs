@@ -3,6 +3,10 @@
 //!
 //! This is no part of [`Phone::opt_out_key`], because that key is stored: rows of earlier versions
 //! would no longer be found.
+//!
+//! The countries are Benin, Cameroon, Côte d'Ivoire and Gabon. Both notations count as one person
+//! for opt-outs, and for consent and duplicates in a list. For all other purposes, they do so only
+//! after WhatsApp has reported them together.
 
 use super::Phone;
 

@@ -41,7 +41,7 @@ fn examples_for_the_rules_are_read_as_labelled() {
 }
 
 /// These replies were written apart from the rules. Never change a rule because of one of them: add
-/// examples to `development.tsv`. `docs/OPT_OUTS.md` states the figures.
+/// examples to `development.tsv`. `docs/CONSENT.md` states the figures.
 #[test]
 fn held_out_replies_have_the_stated_errors() {
     let mut replies = Vec::from_iter(read(include_str!("replies/held-out.tsv")));

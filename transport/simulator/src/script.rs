@@ -1,9 +1,21 @@
 //! JSON script for the simulated WhatsApp: delays, receipts, refusals, lost acks and disconnects.
-//! `docs/SIMULATOR.md` describes its fields.
 //!
 //! A frame is one attempt to send a message. Missing fields have the values of [`Script::default`].
 //! [`SeededRandom`](super::seeded_random::SeededRandom) makes the random decisions, so that a run
-//! can be repeated with its seed.
+//! can be repeated with its seed. But `every`, `after_frames` and `every_frames` depend on the
+//! order in which frames arrive, and `throttle`, `at_ms` and `for_ms` depend on the clock.
+//!
+//! An ack is the simulator's acknowledgement of a frame, which gives the message the status `sent`.
+//! In JSON, the names of variants are in snake case. Some examples:
+//!
+//! ```text
+//! {"receipts": null, "throttle": {"per_second": 20, "wait_ms": 2000, "code": 429}}
+//! {"refusals": [{"class": "temporary", "code": 500, "first_attempts": 2}]}
+//! {"missing_acks": {"probability": 0.01, "lost": 0.5}}
+//! {"disconnects": [{"every_frames": 1000, "for_ms": 3000}]}
+//! {"restrictions": [{"after_frames": 50, "for_ms": 60000}]}
+//! {"endings": [{"session": "banned", "after_frames": 500}]}
+//! ```
 
 use serde::{Deserialize, Serialize};
 use zajil_model::refusal::{Reason, Refusal};
@@ -27,7 +39,8 @@ pub struct Script {
     /// Whether the recipient sees a message only once if its id is sent again. If `false`, it is
     /// shown each time.
     pub idempotent: bool,
-    /// Refused frames. The first matching rule applies.
+    /// Refused frames. The first matching rule applies. A repeated id that the recipient has
+    /// already seen is acked, even if a rule matches.
     pub refusals: Vec<RefusalRule>,
     /// Rate limit.
     pub throttle: Option<Throttle>,
@@ -40,7 +53,8 @@ pub struct Script {
     pub unknown_acks: Option<UnknownAcks>,
     /// Failures reported after the ack.
     pub nacks_after_sent: Option<NackAfterSent>,
-    /// Temporary disconnects.
+    /// Temporary disconnects. Frames that were not acked yet count as having reached their
+    /// recipients. Frames are counted for each instance, across its reconnects.
     pub disconnects: Vec<Disconnect>,
     /// Periods in which the instance may not send.
     pub restrictions: Vec<Restriction>,

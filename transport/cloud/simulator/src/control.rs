@@ -1,5 +1,27 @@
 //! HTTP routes under `/simulator` that control the Graph API simulator: inbound messages, account
 //! events, faults and counters.
+//!
+//! The routes accept JSON and need no access token. Each has an example body here:
+//!
+//! ```text
+//! POST /inbound      {"from": "+966501234567", "text": "Hello"}
+//! POST /preferences  {"from": "+966501234567", "value": "stop"}
+//! POST /template     {"name": "autumn_offer", "status": "PAUSED"}
+//! PUT  /templates    {"count": 6000}
+//! POST /account      {"restriction": "RESTRICTED_BIZ_INITIATED_MESSAGING", "for_s": 3600}
+//! POST /event        {"field": "business_capability_update", "value": {}}
+//! POST /forget       {"media_id": "900000000000001"}
+//! POST /verify       {}
+//! PUT  /setup        {"is_on_biz_app": true}
+//! PUT  /faults       [{"fault": "answer_lost", "probability": 0.01}]
+//! PUT  /script       {"limits": {"window": false}}
+//! GET  /script
+//! GET  /counts
+//! ```
+//!
+//! `/verify` verifies the callback URL as Meta does, and `/counts` returns how many messages and
+//! callbacks the simulator has handled. `setup.rs` has the fields of `/setup`, and `script.rs`
+//! those of `/faults` and `/script`. The files in `control/` describe the other routes.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -6,6 +6,9 @@
 //! It is as strict as Meta where a client can lose or duplicate a message. No request is
 //! idempotent, the response to an accepted message can be lost, and callbacks arrive repeatedly and
 //! in any order. The [ledger](read_ledger) shows which messages the recipients really got.
+//!
+//! It has no groups, and does not check that a quoted message exists. It does not download files
+//! that are sent as links: a link whose host ends in `.invalid` fails with 131053 in a callback.
 
 pub use config::GraphConfig;
 pub use ledger::{LedgerLine, read_ledger};

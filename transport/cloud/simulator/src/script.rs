@@ -2,6 +2,16 @@
 //!
 //! All fields are optional. Unknown fields and invalid values are errors: otherwise a test with a
 //! misspelled fault would pass without that fault.
+//!
+//! In JSON, the names of faults are in snake case. For example:
+//!
+//! ```text
+//! {"limits": {"per_second": 20, "window": false}, "statuses": {"read_share": 0.5}}
+//! {"faults": [{"fault": "statuses_reversed", "probability": 0.1}]}
+//! {"faults": [{"fault": {"answer_slow": {"min_ms": 5000, "max_ms": 9000}}, "first_attempts": 1}]}
+//! {"faults": [{"fault": {"error": {"code": 131000, "retry_after_s": 5}}, "every": 100}]}
+//! {"outage": "messages"}
+//! ```
 
 use std::time::Duration;
 
@@ -12,9 +22,10 @@ use serde::{Deserialize, Serialize};
 pub struct GraphScript {
     pub limits: Limits,
     pub statuses: StatusTimes,
-    /// All rules that match a send apply to it.
+    /// All rules that match a send apply to it. Of several errors, the first in the list counts.
     pub faults: Vec<Rule>,
-    /// Requests that a gateway answers with 502, before they reach Meta.
+    /// Requests that a gateway answers with 502, before they reach Meta. They are not in the
+    /// ledger.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub outage: Option<Outage>,
     /// Whether the ledger has the body of each request.
@@ -35,7 +46,8 @@ pub enum Outage {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Limits {
-    /// Maximum number of messages per second and phone number; error 130429 above it.
+    /// Maximum number of messages per second and phone number; error 130429 above it. From
+    /// 1,000 on, the numbers report the throughput level `HIGH`.
     pub per_second: u32,
     /// Once a number has sent `pair_burst` messages to a person, it may send one more after each
     /// interval of this length.
@@ -46,7 +58,7 @@ pub struct Limits {
     /// Whether free-form messages need an inbound message in the last 24 hours (error 131047).
     pub window: bool,
     /// Maximum number of people that all numbers together may write to in 24 hours, outside of open
-    /// windows (error 131048).
+    /// windows (error 131048; Meta does not document its code). Failed messages do not count.
     pub people_a_day: Option<u32>,
 }
 

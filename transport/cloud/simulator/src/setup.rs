@@ -27,8 +27,9 @@ pub(crate) struct Setup {
     pub(crate) health: Vec<Value>,
     /// What `health_status` says of the account under an enforced restriction.
     pub(crate) restricted_health: String,
-    /// Whether reads of the account's templates and apps are refused.
+    /// Whether reads of the account's templates and apps are refused, with error 80008.
     pub(crate) is_call_limit_reached: bool,
+    /// Whether the WhatsApp Business app uses the numbers, too, which lowers their rate.
     pub(crate) is_on_biz_app: bool,
     /// "Require App Secret": requests need `appsecret_proof`.
     pub(crate) requires_proof: bool,
@@ -38,7 +39,8 @@ pub(crate) struct Setup {
     pub(crate) requires_marketing_api: bool,
     /// Fields of callbacks to which the app has subscribed. `None`: all.
     pub(crate) webhook_fields: Option<Vec<String>>,
-    /// Whether each event has its own POST, which waits for the one before.
+    /// Whether each event has its own POST, which waits for the one before. pywa needs this,
+    /// because it reads only the first event of a POST.
     pub(crate) posts_serially: bool,
     pub(crate) deviation: Option<Deviation>,
 }

@@ -55,6 +55,7 @@ pub(super) async fn preferences(State(simulator): State<Arc<Simulator>>, body: B
 struct Restriction {
     restriction: String,
     for_s: u32,
+    /// Whether `health_status` shows the restriction, and messages are refused with error 368.
     #[serde(default)]
     enforced: bool,
 }

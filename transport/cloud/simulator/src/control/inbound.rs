@@ -1,4 +1,16 @@
 //! `POST /simulator/inbound`: simulates an inbound message.
+//!
+//! The body has exactly one of these contents:
+//!
+//! - `text`.
+//! - `button`, with `payload` and `text`: a tap on a template's quick-reply button.
+//! - `button_reply` or `list_reply`, with `id` and `title`.
+//! - `reaction`, with `message_id` and `emoji`.
+//! - `media`, with `type`, `mime_type`, `content`, and optionally `caption` and `filename`.
+//! - `message`, in Meta's format.
+//!
+//! `to` is the `phone_number_id` of the receiving number, `reply_to` the id of a quoted message,
+//! and `user_id` the sender's business-scoped user id.
 
 use std::sync::Arc;
 

@@ -1,5 +1,12 @@
 //! Reduces an answer of Meta to its shape, which a user may publish: one line for each path, with
 //! the type of its value. Only error codes, booleans and listed words keep their values.
+//!
+//! ```text
+//! .messages[].id: string         a path and the type of its value
+//! .error.code = 132001           a path and its value
+//! .contacts[].wa_id: the phone   the phone number of the proof
+//! .value.?extra: object          a key that is not listed; its content is left out
+//! ```
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,6 @@
 //! The size of a picture and the length of a voice note, from the two ends of its file.
+//!
+//! The size ignores any rotation in the picture's EXIF data.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,6 @@
 //! The outcome of an attempt: what the server's codes and the library's errors mean.
+//!
+//! The codes 500 and 503 are retried. A code without a rule fails the message as `invalid_content`.
 
 use std::borrow::Cow;
 use std::error::Error;

@@ -122,6 +122,8 @@ async fn sweep(connection: &Connection) -> whatsapp_rust::anyhow::Result<()> {
 }
 
 /// The library announces the account as "online", and then the phone shows no notifications.
+/// So the account is online only briefly at each connection. According to users of other clients,
+/// only that counts as activity, without which WhatsApp logs a device out after 30 days.
 fn withdraw_presence(connection: &Connection, wait: Duration) {
     let client = connection.client.clone();
     connection.scope.start(async move {

@@ -16,7 +16,8 @@ use zajil_transport::device::DeviceWrite;
 use super::{Store, Table};
 
 /// Covers this many skipped flushes in a row. Small, because it adds up over connections that only
-/// read a session, and phones follow a jump of at most 2,000 keys.
+/// read a session, and phones follow a jump of at most 2,000 keys. So after about 240 connections
+/// with an unanswered message each, a phone must ask for the first reply again.
 const SKIPPED_KEYS: u32 = 8;
 
 /// About 1 MB. A forgotten session only skips keys once more.

@@ -1,4 +1,7 @@
 //! Keys of the Signal protocol. They are durable when a call returns, so none is used twice.
+//!
+//! If an inbound message is never decrypted, a few unused keys of about 80 bytes each stay in the
+//! store until the phone is unlinked. They are harmless.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,4 +1,6 @@
 //! The timer of a chat for disappearing messages, as its latest message or the history shows it.
+//!
+//! So after somebody has changed the timer of a group, the old one applies until a member writes.
 
 use serde::{Deserialize, Serialize};
 use whatsapp_rust::Jid;

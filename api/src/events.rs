@@ -1,4 +1,4 @@
-//! JSON bodies of the events that webhook endpoints get. `docs/WEBHOOKS.md` describes them.
+//! JSON bodies of the events that webhook endpoints get. `docs/reference/events.md` lists them.
 
 use bytes::Bytes;
 use http::Uri;

@@ -1,4 +1,8 @@
 //! Routes that read a number or a file by its id, and the numbers of a business.
+//!
+//! `status` and `health_status` of a number describe its state in Zajil. Under a hold that somebody
+//! has to fix, the health is `BLOCKED` if all messages wait, and `LIMITED` if only marketing or
+//! only templates do.
 
 use std::sync::Arc;
 

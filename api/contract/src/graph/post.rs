@@ -1,4 +1,8 @@
 //! The body of `POST /graph/{id}/messages` in Meta's format: a message, or a read mark.
+//!
+//! A request is refused if Zajil and Meta could read it differently: a name occurs twice in one
+//! object, or has other characters than lower-case letters, digits and `_`. It is also refused if a
+//! field could change the recipient or the kind of request, such as `recipients` or `batch`.
 
 use zajil_model::message::limits::{MAX_CALLBACK_DATA, MAX_KEY_ID};
 

@@ -1,4 +1,7 @@
 //! Translates a status without a stored change to Meta's format.
+//!
+//! Unlike Meta's own, such a status has no `conversation`, and no username or parent id in
+//! `contacts`. A voice message that was played is reported as `read`.
 
 use serde_json::{Value, json};
 use zajil_actors::engine::StatusChange;

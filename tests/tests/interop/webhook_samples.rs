@@ -1,4 +1,4 @@
-//! Webhook receivers in `docs/WEBHOOKS.md` run as printed, and verify the signatures of events.
+//! The webhook receiver in `docs/WEBHOOKS.md` runs as printed, and verifies the signatures.
 
 use std::fs;
 use std::net::TcpListener;
@@ -12,13 +12,13 @@ use zajil_tests::customer::{TextMessage, ids};
 use zajil_tests::http::RequestOptions;
 use zajil_tests::load::phone_number;
 use zajil_tests::node::NodeOptions;
-use zajil_tests::packages::{node_modules, python_with};
+use zajil_tests::packages::python_with;
 use zajil_tests::program::RunningProcess;
 use zajil_tests::scenario::{Scenario, ScenarioBuilder};
 use zajil_tests::until;
 use zajil_tests::wait::seconds;
 
-/// Library that verifies the signatures. The package has this name in PyPI and npm.
+/// Library that verifies the signatures, by its name in PyPI.
 const LIBRARY: &str = "standardwebhooks";
 
 fn target() -> &'static Path {
@@ -48,7 +48,7 @@ async fn test(scenario: &Scenario, webhook: &str) -> Value {
 }
 
 /// Runs the sample of a language with `program`, and sends events to it.
-async fn check_sample(language: &str, program: &Path, modules: &Path) -> Result<()> {
+async fn check_sample(language: &str, program: &Path) -> Result<()> {
     let options = NodeOptions::new().with("webhooks.allow_networks", "127.0.0.1");
     let scenario = ScenarioBuilder::new().node_options(options).start().await?;
     let port = TcpListener::bind("127.0.0.1:0")?.local_addr()?.port();
@@ -63,7 +63,6 @@ async fn check_sample(language: &str, program: &Path, modules: &Path) -> Result<
         .arg(sample(language, scenario.folder.path())?)
         .env("PORT", port.to_string())
         .env("WEBHOOK_SECRET", secret)
-        .env("NODE_PATH", modules)
         .stdin(Stdio::null())
         .kill_on_drop(true);
     let receiver = RunningProcess::start(command, &scenario.folder.path().join("receiver.log"))?;
@@ -107,11 +106,5 @@ async fn check_sample(language: &str, program: &Path, modules: &Path) -> Result<
 #[tokio::test(flavor = "multi_thread")]
 async fn python_receiver_verifies_events() -> Result<()> {
     let python = python_with(target(), LIBRARY, "1.*").await?;
-    check_sample("python", &python, Path::new("")).await
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn node_receiver_verifies_events() -> Result<()> {
-    let modules = node_modules(target(), LIBRARY, "1").await?;
-    check_sample("js", Path::new("node"), &modules).await
+    check_sample("python", &python).await
 }

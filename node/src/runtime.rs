@@ -84,6 +84,8 @@ fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
 
+/// Keeps Tokio's default of one worker for each core. With half as many, the benchmark
+/// `accept_bulk` lost about a third of its rate, and with twice as many almost a tenth.
 fn workers() -> Builder {
     disable_huge_pages();
     let mut builder = Builder::new_multi_thread();

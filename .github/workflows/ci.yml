@@ -1,4 +1,5 @@
-# Runs the tests. The nightly run and the release call this workflow too. See docs/RELEASE.md.
+# Runs the tests. The nightly run and the release call this workflow too.
+# See docs/internals/RELEASE.md.
 name: CI
 
 on:

@@ -1,4 +1,4 @@
-# Runs the long form of the tests every night, and for each release. See docs/RELEASE.md.
+# Runs the long form of the tests every night, and for each release. See docs/internals/RELEASE.md.
 name: Nightly
 
 on:

@@ -1,5 +1,5 @@
 # A tag publishes a release once the short and the long tests have passed. A start by hand does
-# everything except attest and publish. See docs/RELEASE.md.
+# everything except attest and publish. See docs/internals/RELEASE.md.
 name: Release
 
 on:

@@ -5,7 +5,7 @@
 #
 # The APIs are on 127.0.0.1:8080, :8180 and :8280, operations on :8081, :8181 and :8281,
 # Prometheus on :9090, Grafana on :3000. For production, run each Zajil node and each ScyllaDB node
-# on its own machine. There is no load balancer here: docs/DEPLOY.md has the health checks for one.
+# on its own machine. There is no load balancer here: docs/CLUSTER.md has the health checks for one.
 #
 # THIS FILE HAS NEVER BEEN RUN, because no container engine was available. `deploy/check` checks its
 # references.
@@ -41,7 +41,7 @@ x-settings: &settings
   ZAJIL__STORAGE__CONTACT_POINTS: scylla-1:9042,scylla-2:9042,scylla-3:9042
   ZAJIL__STORAGE__KEYSPACE: zajil
   # The connections to the database stay on this machine. Between machines, encrypt them: see
-  # docs/DEPLOY.md. Containers change their addresses, so let all certificates share a name.
+  # docs/CLUSTER.md. Containers change their addresses, so let all certificates share a name.
   # ZAJIL__STORAGE__TLS_CA: /keys/database/ca.pem
   # ZAJIL__STORAGE__TLS_CERTIFICATE: /keys/database/client.pem
   # ZAJIL__STORAGE__TLS_KEY: /keys/database/client-key.pem

@@ -5,7 +5,8 @@
 //! arrives at the plain socket as bytes. Bytes that the plain socket sends arrive at the library's
 //! socket as a message. Both sockets ignore datagrams of other processes.
 //!
-//! Cost and alternatives: `docs/decisions/0006-gossip-is-sealed-through-a-pair-of-sockets.md`.
+//! Cost and alternatives:
+//! `docs/internals/decisions/0006-gossip-is-sealed-through-a-pair-of-sockets.md`.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};

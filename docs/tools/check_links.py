@@ -3,6 +3,7 @@
 People read the documents in two forms, and a link can be broken in only one of them. So this script
 checks all Markdown files of the repository, as GitHub shows them. If the folder of the built book
 is given, the script also checks its HTML pages, which must be readable without a network.
+It also checks the links in released-links.txt, which nobody can change any more.
 """
 
 import os
@@ -15,6 +16,7 @@ from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
 ROOT = Path(__file__).resolve().parents[2]
+RELEASED_LINKS = ROOT / "docs/tools/released-links.txt"
 
 # Folders that builds, package managers and nodes create in a checkout.
 GENERATED = {"target", "node_modules", "zajil-data"}
@@ -87,6 +89,12 @@ def repository_pages() -> dict[Path, Page]:
     return pages
 
 
+def released_page() -> Page:
+    """Returns the links that released versions print, as if they stood in their list."""
+    lines = RELEASED_LINKS.read_text().splitlines()
+    return Page(links=[f"../../{line}" for line in lines if line and not line.startswith("#")])
+
+
 def book_pages(book: Path) -> dict[Path, Page]:
     # The page for wrong addresses has links that begin at the root of a web server.
     files = (file for file in book.rglob("*.html") if file.name != "404.html")
@@ -107,9 +115,10 @@ def broken_links(pages: dict[Path, Page], may_be_folder: bool) -> Iterator[tuple
 
 
 def main() -> None:
+    pages = repository_pages() | {RELEASED_LINKS: released_page()}
     faults = [
         f"{file.relative_to(ROOT)}: {url} leads to no file or heading"
-        for file, url in broken_links(repository_pages(), may_be_folder=True)
+        for file, url in broken_links(pages, may_be_folder=True)
     ]
     for book in (Path(folder).resolve() for folder in sys.argv[1:]):
         faults += [

@@ -19,7 +19,7 @@ CONDITIONS = {"service_started", "service_healthy", "service_completed_successfu
 path = pathlib.Path(sys.argv[1])
 compose = yaml.safe_load(path.read_text())
 services = compose["services"]
-settings = (path.parent / "../docs/CONFIGURATION.md").read_text()
+settings = (path.parent / "../docs/reference/settings.md").read_text()
 faults = []
 
 

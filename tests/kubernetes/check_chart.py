@@ -47,7 +47,8 @@ class Chart(unittest.TestCase):
             one["name"].removeprefix("ZAJIL__").replace("__", ".").lower(): one.get("value")
             for one in container["env"][1:]
         }
-        known = re.findall(r"^\| `(\S+)`", (ROOT / "docs/CONFIGURATION.md").read_text(), re.M)
+        page = (ROOT / "docs/reference/settings.md").read_text()
+        known = re.findall(r"^\| `(\S+)`", page, re.M)
 
         self.assertEqual(set(settings) - set(known), {"operations.token_file"})
         self.assertEqual(settings["api.max_connections"], "1000000")

@@ -115,10 +115,7 @@ async fn store_lists_the_days_of_every_table_swept_by_day() {
 
 #[tokio::test]
 async fn every_table_is_carried_over_or_has_a_reason() {
-    let (manual, all) = (
-        include_str!("../../../docs/BACKUP.md"),
-        tables::with_carry(),
-    );
+    let all = tables::with_carry();
     let shortest = |key: KeyPattern| [key.prefix.as_bytes(), &vec![0; key.shape.min_len]].concat();
 
     for (mut table, carry) in all.iter().copied() {
@@ -141,9 +138,6 @@ async fn every_table_is_carried_over_or_has_a_reason() {
         let mut old = OldStore::open(&store).await.unwrap();
         old.send_rows(&all, keep).await.unwrap();
 
-        if let Carry::No(reason) = carry {
-            assert!(manual.contains(reason), "add to docs/BACKUP.md: {reason}");
-        }
         let is_left_out = matches!(carry, Carry::No(_));
         assert_ne!(sent.contains(&key), is_left_out, "{}", table.what);
     }

@@ -210,9 +210,9 @@ fn shells_get_completions() {
 }
 
 #[test]
-fn configuration_page_lists_every_setting() {
+fn settings_page_lists_every_setting() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let page = std::fs::read_to_string(root.join("docs/CONFIGURATION.md")).unwrap();
+    let page = std::fs::read_to_string(root.join("docs/reference/settings.md")).unwrap();
 
     let table = stdout(&run(&root, &["check", "--table"]));
 

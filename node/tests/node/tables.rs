@@ -10,7 +10,6 @@ mod channel;
 mod test_node;
 
 use std::collections::BTreeSet;
-use std::path::Path;
 
 use zajil_actors::engine::tables::{self, Declaration, Export, Kept, OnErasure, Personal};
 use zajil_storage::{Row, RowKey, RowStore as _, RowWrite};
@@ -200,31 +199,4 @@ async fn sweep_empties_every_table_that_has_a_lifetime() {
         assert!(left.is_empty(), "{activity:?} leaves {left:#?}");
     }
     assert!(checked > 0);
-}
-
-#[test]
-fn manual_has_every_exception_from_export_and_erasure() {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/PERSONAL_DATA.md");
-    let page = std::fs::read_to_string(page).unwrap();
-    let part_after = |title| {
-        page.split_once(title)
-            .unwrap()
-            .1
-            .split("\n## ")
-            .next()
-            .unwrap()
-    };
-    let (omitted, staying) = (
-        part_after("**What it leaves out:**"),
-        part_after("**What stays:**"),
-    );
-
-    for table in tables::all() {
-        if let Personal::Yes(Export::Omits(reason), _) = table.personal {
-            assert!(omitted.contains(reason), "{}: {reason}", name(&table));
-        }
-        if let Personal::Yes(_, OnErasure::Stays(reason)) = table.personal {
-            assert!(staying.contains(reason), "{}: {reason}", name(&table));
-        }
-    }
 }

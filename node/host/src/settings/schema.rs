@@ -1,5 +1,5 @@
 //! Schema of the settings: valid values and descriptions. The checks, `zajil check` and
-//! `docs/CONFIGURATION.md` use it.
+//! `docs/reference/settings.md` use it.
 
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::num::NonZeroU16;

@@ -75,7 +75,7 @@ pub(super) enum Personal {
     Deleted,
     /// The keys have another form, so the erasure has code for this table.
     DeletedByOwnCode,
-    /// An erasure leaves the rows. `docs/PERSONAL_DATA.md` lists them.
+    /// An erasure leaves the rows. `docs/reference/stored-data.md` lists them.
     Stays,
 }
 

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # Runs three nodes on this machine, sends a batch to 100,000 recipients, and kills one node meanwhile.
-# docs/CLUSTER.md describes the steps.
 #
 # Needs Java 17 and Maven. Data and logs are in target/three, which each run replaces.
 set -euo pipefail

@@ -35,6 +35,9 @@ def is_picture(file: Path) -> bool:
 
 
 def place_in_book(file: Path) -> Path:
+    # mdBook makes no page of the summary, but writes the same list to toc.html.
+    if file == DOCS / "SUMMARY.md":
+        return Path("toc.html")
     if is_document(file) or is_picture(file):
         return file.relative_to(DOCS if file.is_relative_to(DOCS) else ROOT)
     return Path("source", f"{file.relative_to(ROOT)}.md")

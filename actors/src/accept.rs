@@ -34,7 +34,7 @@ pub use keyed::KeyedError;
 pub use request::{ACCEPT_DEADLINE, AcceptError, AcceptRequest};
 
 /// Maximum size of the messages in one chunk, before they are encoded. A chunk is stored as one
-/// record of up to 64 KiB (`docs/ARCHITECTURE.md#limits`), and encoding adds some overhead. A
+/// record of up to 64 KiB (`docs/internals/ARCHITECTURE.md#limits`), and encoding adds some overhead. A
 /// message that exceeds this limit gets a chunk of its own.
 const CHUNK_BYTES: usize = 48 << 10;
 

@@ -2,7 +2,7 @@
 //!
 //! `zajil-contract` declares the routes and their types. Each feature has its handlers in one
 //! folder here, and `routes` puts them together. `call` has what a handler receives.
-//! `docs/ARCHITECTURE.md#the-path-of-a-message` follows a request through the files.
+//! `docs/internals/ARCHITECTURE.md#the-path-of-a-message` follows a request through the files.
 
 mod accounts;
 mod audit;

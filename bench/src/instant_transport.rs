@@ -9,10 +9,10 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
-use zajil_tasks::Tasks;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::time::Clock;
+use zajil_tasks::Tasks;
 use zajil_transport::sink::TryPushError;
 use zajil_transport::{
     Capabilities, EventSink, OpenError, Outbound, SessionEvent, StopMode, Transport,

@@ -9,7 +9,7 @@ use super::BatchPorts;
 use super::zones::RowZones;
 
 /// Maximum size of a chunk: messages that are stored together as one record
-/// (`docs/ARCHITECTURE.md#limits`). The size is estimated from the messages.
+/// (`docs/internals/ARCHITECTURE.md#limits`). The size is estimated from the messages.
 const CHUNK_BYTES: usize = 64 * 1_024;
 
 /// Estimated size of a message without its texts.

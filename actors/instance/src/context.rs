@@ -32,7 +32,7 @@ use super::uptime::KnownUptime;
 use crate::devices::Devices;
 
 /// Maximum total size of the messages in the send windows of this node. A send window is the part
-/// of the queues that an instance keeps in memory (`docs/ARCHITECTURE.md#limits`).
+/// of the queues that an instance keeps in memory (`docs/internals/ARCHITECTURE.md#limits`).
 pub const WINDOW_BYTES: usize = 64 << 20;
 
 /// Maximum number of concurrent scans for expired messages. After a start, every instance with a

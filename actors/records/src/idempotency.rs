@@ -3,7 +3,10 @@
 //! For a request that sends messages, the response is stored before the messages, together with
 //! their reserved ids. After a crash, the owner of these ids determines whether the messages exist.
 //! So a crash can neither repeat the request nor lose its response
-//! (`docs/ARCHITECTURE.md#idempotency-keys`).
+//! (`docs/internals/ARCHITECTURE.md#idempotency-keys`).
+//!
+//! Each key has its own database requests. Combining up to ten keys in one request was measured,
+//! and was slower.
 
 use std::sync::Arc;
 use std::time::Duration;

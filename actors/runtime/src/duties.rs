@@ -96,6 +96,8 @@ impl Duties {
 
     /// Starts a periodic duty: calls `work` with a clone of `context`, now and once in each
     /// `interval`. After an error or a panic, the next call comes earlier.
+    /// After a failure, the first retry comes after one sixtieth of the interval, or after 5
+    /// seconds if that is longer. Each further failure doubles the wait, up to the interval.
     pub fn every<C, F>(
         &self,
         name: &'static str,

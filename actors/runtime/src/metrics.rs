@@ -25,6 +25,8 @@ zajil_model::metric_names! {
          not counted.";
     counter FAILED = "zajil_messages_failed_total",
         "Messages that failed or that WhatsApp rejected, by `reason`.";
+    // A status that Meta sends twice is counted twice if the node has restarted or handled 100,000
+    // other messages since the first report.
     counter ACKS = "zajil_acks_total",
         "Messages that WhatsApp reported as `sent`, `delivered` or `read`, by `level`. A message \
          counts once at each level that it reaches.";
@@ -40,6 +42,8 @@ zajil_model::metric_names! {
          create.";
     counter INBOUND = "zajil_inbound_messages_total",
         "Messages that people sent to your WhatsApp numbers.";
+    // Omits callbacks that were rejected because `api.max_in_flight` was reached. Those are counted
+    // in `zajil_http_rejected_total`.
     counter REFUSED_REPLIES = "zajil_inbound_refused_total",
         "Inbound messages that Zajil refused because too many were already waiting to be \
          processed. WhatsApp delivers these messages again.";

@@ -2,7 +2,7 @@
 
 A *place* says where to search. It is a top-level folder, such as `actors`. If a name occurs there
 more than once, add folders or files that the path must contain, in their order: `actors/contacts`
-covers `actors/src/directory/contacts.rs` and all files in a folder `contacts`, and
+covers `actors/records/src/directory/contacts.rs` and all files in a folder `contacts`, and
 `model/batch.rs` covers only files with that name. Tests are never searched.
 """
 

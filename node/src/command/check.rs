@@ -16,7 +16,7 @@ use crate::left_out;
 /// Check the settings.
 #[derive(Args, Debug)]
 pub struct CheckArgs {
-    /// Print the table of all settings for `docs/CONFIGURATION.md`, without checking anything.
+    /// Print the table of all settings for `docs/reference/settings.md`, without checking anything.
     #[arg(long)]
     pub table: bool,
     /// Print the settings and the errors as JSON.

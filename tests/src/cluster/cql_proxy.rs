@@ -237,7 +237,7 @@ impl CqlFrame {
     }
 
     /// Whether this request commits a flush of the shard. It has the values of the statement `flush`
-    /// in `storage/src/cql/statements.rs`.
+    /// in `storage/engines/src/cql/statements.rs`.
     fn flushes(&self, shard: Shard) -> bool {
         match self.values().as_deref() {
             Some([_epoch, _seq, _head, _redo, number, _old_epoch, _old_seq]) => {

@@ -23,7 +23,7 @@ use crate::actor::appender::{AppendContent, AppendResult, Appender};
 use crate::actor::outbox::{Outbox, PreparedMessage};
 use crate::actor::requests::answer;
 
-/// Maximum delay of an outcome, so that many share one append (`docs/ARCHITECTURE.md#limits`).
+/// Maximum delay of an outcome, so that many share one append (`docs/internals/ARCHITECTURE.md#limits`).
 pub(super) const FLUSH_AFTER: Duration = Duration::from_millis(50);
 
 /// Delay before outcomes are written again after a failure.

@@ -7,7 +7,7 @@
 //!
 //! Messages whose ids were reserved in advance can be out of order: they may be stored after
 //! messages with higher ids that were already read
-//! (`docs/decisions/0001-accepting-bypasses-the-mailbox.md`).
+//! (`docs/internals/decisions/0001-accepting-bypasses-the-mailbox.md`).
 
 use std::sync::Arc;
 

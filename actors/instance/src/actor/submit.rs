@@ -1,4 +1,7 @@
 //! Submits prepared messages to the transport, as fast as the pacing allows.
+//!
+//! A message gets a second verdict just before it is submitted, because the recipient can opt out,
+//! or WhatsApp can restrict the number, after the message was prepared.
 
 use rand::Rng;
 use zajil_model::batch::rate::GRACE;

@@ -1,6 +1,9 @@
 //! The record of a device: its data key, and whether it is paired. Opens and discards devices.
 //!
 //! Every instance that can be paired has a record, so the records of a shard say whom to start.
+//!
+//! Each pairing gets a random data key. Deleting that key destroys the device's data, and also
+//! makes the copies in the log unreadable.
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;

@@ -2,6 +2,9 @@
 //!
 //! A row never changes. A message that asks again gets a new row, and then deletes the old one. So
 //! the withdrawal of one request cannot undo another request.
+//!
+//! A row takes 32 bytes. It is kept for 93 days, so that its message still counts if the account
+//! later extends the cap's period.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

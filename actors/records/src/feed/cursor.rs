@@ -1,4 +1,7 @@
 //! Cursor of the change feed: a position among the statuses, and one among the other events.
+//!
+//! The positions among statuses and among other events are separate, so that the event for a
+//! person's reply does not wait behind a backlog of statuses.
 
 use std::fmt::Write as _;
 

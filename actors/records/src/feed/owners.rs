@@ -5,6 +5,9 @@
 //!
 //! What an owner has said stays true. So only the shards that were moving are asked for again, and
 //! a page needs no moment at which all have an owner: a restart has hardly any.
+//!
+//! If a shard stays unavailable, the page has no events at all. Otherwise, the client's cursor
+//! could move past events of that shard.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -33,6 +33,8 @@ zajil_model::metric_names! {
     gauge FAULTY = "zajil_instances_faulty",
         "WhatsApp numbers that have a fault, by `cause`. A number has a fault when it cannot send, \
          receives no callbacks, or sees nearly all of its messages fail.";
+    // Omits single messages that are scheduled, and the messages of a campaign that is paused, is
+    // outside its sending hours, or has its own rate limit.
     gauge LATE = "zajil_queue_late_messages",
         "Pending messages of WhatsApp numbers that have a fault or are restricted by WhatsApp. \
          Only queues that have been waiting for more than 30 seconds are counted.";

@@ -84,7 +84,7 @@ pub enum Export {
     Includes,
     /// The rows only repeat what the export reads from messages or from other tables.
     HasTheOriginal,
-    /// The text says why. `docs/PERSONAL_DATA.md` must have the same words.
+    /// The text says why. `docs/tools/reference/stored-data.toml` must quote it.
     Omits(&'static str),
 }
 
@@ -94,7 +94,7 @@ pub enum OnErasure {
     Deleted,
     /// No response has the rows any more. They are deleted at the end of their lifetime.
     Hidden,
-    /// The text says why. `docs/PERSONAL_DATA.md` must have the same words.
+    /// The text says why. `docs/tools/reference/stored-data.toml` must quote it.
     Stays(&'static str),
 }
 

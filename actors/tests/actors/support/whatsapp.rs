@@ -112,7 +112,8 @@ impl WhatsApp {
         self.inside.lock().crashed_nodes.insert(node);
     }
 
-    /// Sets the script of sessions that open from now on. `docs/SIMULATOR.md` describes its fields.
+    /// Sets the script of sessions that open from now on.
+    /// The simulator's `script.rs` has its fields.
     /// By default, acks take 10 ms and there are no receipts.
     pub(crate) fn set_script(&self, script: Value) {
         let mut whole = json!({ "latency": { "min_ms": 10, "max_ms": 10 }, "receipts": null });

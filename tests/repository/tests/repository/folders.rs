@@ -1,4 +1,5 @@
-//! The folders of `actors` and those of `api` import each other in one direction only.
+//! The folders of a crate with several features import each other in one direction only. Cargo
+//! checks the same for the crates.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -9,14 +10,13 @@ use crate::{files, repository};
 
 type Imports = BTreeMap<String, BTreeSet<String>>;
 
-/// Returns for each folder the others that it names. Unit tests may start a whole engine, so they
-/// do not count.
+/// Returns for each folder the others that it names. Unit tests do not count.
 fn imports(source: &str) -> Result<Imports> {
     let source = repository().join(source);
     let mut imports = Imports::new();
     for file in files(&source, "rs")? {
         let path = file.strip_prefix(&source)?.to_string_lossy();
-        if path.contains("tests") || path.ends_with("test_engine.rs") {
+        if path.contains("tests") {
             continue;
         }
         let text = fs::read_to_string(&file)?;
@@ -52,10 +52,11 @@ fn in_circles(mut imports: Imports) -> Imports {
 
 #[test]
 fn folders_of_actors_form_no_circle() -> Result<()> {
-    let imports = imports("actors/src")?;
+    assert!(imports("actors/src")?["callbacks"].contains("accept"));
 
-    assert!(imports["accept"].contains("instance"));
-    assert_eq!(in_circles(imports), Imports::new());
+    for source in ["actors/src", "actors/limits/src", "actors/records/src"] {
+        assert_eq!(in_circles(imports(source)?), Imports::new());
+    }
     Ok(())
 }
 

@@ -7,6 +7,7 @@ mod documents;
 mod features;
 mod folders;
 mod guarantees;
+mod requests;
 mod tables;
 
 fn repository() -> PathBuf {

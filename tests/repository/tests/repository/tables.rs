@@ -7,7 +7,7 @@ use anyhow::Result;
 use crate::{files, repository};
 
 /// These files build tables from others, or are the list itself.
-const WITHOUT_OWN_TABLES: [&str; 2] = ["rows/expiring.rs", "engine/tables.rs"];
+const WITHOUT_OWN_TABLES: [&str; 2] = ["runtime/src/rows/expiring.rs", "src/engine/tables.rs"];
 
 /// Returns the path by which the list must name each table that a module constructs.
 fn tables_of(module: &str, text: &str) -> Vec<String> {
@@ -31,17 +31,26 @@ fn tables_of(module: &str, text: &str) -> Vec<String> {
     tables
 }
 
+/// Returns the path by which the list names the module in a file below `actors`.
+fn module_of(file: &str) -> String {
+    let path = file.trim_end_matches(".rs").trim_end_matches("/lib");
+    let inner = ["src/engine/", "src/", "limits/src/", "records/src/"];
+    let inner = inner.iter().find_map(|folder| path.strip_prefix(folder));
+    let path = inner.unwrap_or(path).replace("/src", "");
+    path.replace("instance/devices", "devices")
+        .replace('/', "::")
+}
+
 #[test]
 fn every_table_is_in_the_list_of_tables() -> Result<()> {
-    let source = repository().join("actors/src");
-    let list = fs::read_to_string(source.join("engine/tables.rs"))?;
+    let source = repository().join("actors");
+    let list = fs::read_to_string(source.join("src/engine/tables.rs"))?;
     let mut tables = Vec::new();
     for file in files(&source, "rs")? {
         let path = file.strip_prefix(&source)?.to_string_lossy();
         if !path.contains("tests") && !WITHOUT_OWN_TABLES.contains(&&*path) {
-            let module = path.trim_start_matches("engine/").trim_end_matches(".rs");
             let text = fs::read_to_string(&file)?;
-            tables.extend(tables_of(&module.replace('/', "::"), &text));
+            tables.extend(tables_of(&module_of(&path), &text));
         }
     }
     assert!(tables.len() > 100, "the search finds the declarations");

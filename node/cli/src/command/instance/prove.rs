@@ -2,6 +2,9 @@
 //!
 //! Messages and templates take the ordinary routes. Meanwhile the nodes record the shapes of Meta's
 //! answers, and each assumption is judged by its own, so that one difference is reported once.
+//!
+//! The three faulty messages skip the queue, and so its limits and holds. They are not sent if the
+//! person has opted out or the number is paused.
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -7,12 +7,11 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use async_trait::async_trait;
 use parking_lot::Mutex;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::time::Clock;
-use zajil_tasks::Tasks;
+use zajil_tasks::{Tasks, boxed};
 use zajil_transport::sink::TryPushError;
 use zajil_transport::{
     Capabilities, EventSink, OpenError, Outbound, SessionEvent, StopMode, Transport,
@@ -58,7 +57,7 @@ impl InstantTransports {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl TransportFactory for InstantTransports {
     fn kind(&self) -> TransportKind {
         TransportKind::SIMULATOR
@@ -98,7 +97,7 @@ struct InstantTransport {
     events: EventSink,
 }
 
-#[async_trait]
+#[boxed]
 impl Transport for InstantTransport {
     fn submit(&self, frames: Vec<Outbound>) -> Vec<Outbound> {
         let now = self.clock.now();

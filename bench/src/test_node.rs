@@ -10,7 +10,6 @@ use anyhow::{Context, Result, bail};
 use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::runtime::Runtime;
-use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use zajil_actors::accept::{AcceptError, AcceptRequest};
 use zajil_actors::directory::{NewInstance, NewKey, Permission};
@@ -31,7 +30,7 @@ use zajil_simulator::script::INSTANT_SCRIPT;
 use zajil_storage::{Store, StoreError, Totals, TotalsFilter};
 use zajil_storage_engines::MemoryStore;
 use zajil_storage_engines::embedded::{EmbeddedConfig, EmbeddedStore};
-use zajil_tasks::Tasks;
+use zajil_tasks::{Task, Tasks};
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 use zajil_transport::{Secrets, TransportFactory};
 
@@ -115,7 +114,7 @@ struct HttpListener {
     address: SocketAddr,
     key: String,
     stop: CancellationToken,
-    server: JoinHandle<ServerReport>,
+    server: Task<ServerReport>,
 }
 
 /// Creates the runtime and starts the metrics, as in `zajil serve`.

@@ -11,11 +11,11 @@
 use std::fmt;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use zajil_model::id::{Epoch, Shard};
 use zajil_model::lease::NodeId;
+use zajil_tasks::boxed;
 
 use crate::membership::Protocols;
 
@@ -65,7 +65,7 @@ pub const MAX_BULK_BYTES: usize = 16 << 20;
 pub const DEAD_AFTER: Duration = Duration::from_secs(3);
 
 /// Client side of the link.
-#[async_trait]
+#[boxed]
 pub trait Link: Send + Sync + fmt::Debug {
     /// Sends a request and waits for the reply, at most until the deadline of the call. Dropping
     /// the future cancels the request at the other node.
@@ -82,7 +82,7 @@ pub trait Link: Send + Sync + fmt::Debug {
 }
 
 /// Server side of the link.
-#[async_trait]
+#[boxed]
 pub trait CallHandler: Send + Sync + fmt::Debug {
     /// Handles one request. The future is dropped when the deadline passes, when the caller gives
     /// up and when its connection ends. Work that has to finish must run in its own task.

@@ -6,15 +6,15 @@
 use std::fmt;
 use std::net::SocketAddr;
 
-use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 use zajil_model::id::Shard;
 use zajil_model::lease::shard::ShardRow;
 use zajil_model::lease::{LeaseRow, NodeId};
 use zajil_model::time::Timestamp;
+use zajil_tasks::boxed;
 
 /// Store for the rows that decide ownership.
-#[async_trait]
+#[boxed]
 pub trait OwnershipStore: Send + Sync + fmt::Debug {
     /// Reads the lease row of a node.
     ///

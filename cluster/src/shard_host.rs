@@ -2,14 +2,14 @@
 
 use std::fmt;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use zajil_model::id::{Epoch, Shard};
 use zajil_model::lease::NodeId;
+use zajil_tasks::boxed;
 
 /// Opens and closes shards on this node. For each shard, at most one of `open`, `stop_sending`
 /// and `close` runs at a time.
-#[async_trait]
+#[boxed]
 pub trait ShardHost: Send + Sync + fmt::Debug {
     /// Called when this node has joined the cluster, before it acquires shards. Has to discard
     /// cached data, which may be outdated: other nodes notify this one of changes only from now on.

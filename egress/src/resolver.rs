@@ -4,7 +4,7 @@ use std::fmt::Debug;
 use std::io;
 use std::net::{IpAddr, ToSocketAddrs};
 
-use async_trait::async_trait;
+use zajil_tasks::boxed;
 
 use crate::lookups::Lookups;
 
@@ -12,7 +12,7 @@ use crate::lookups::Lookups;
 /// tries only the first few.
 const MAX_ADDRESSES: usize = 64;
 
-#[async_trait]
+#[boxed]
 pub trait Resolver: Send + Sync + Debug {
     /// Returns all addresses of a host name.
     ///
@@ -31,7 +31,7 @@ pub struct SystemResolver {
     lookups: Lookups,
 }
 
-#[async_trait]
+#[boxed]
 impl Resolver for SystemResolver {
     async fn resolve(&self, host: &str) -> io::Result<Vec<IpAddr>> {
         let found = self.lookups.find(host, addresses).await;

@@ -6,10 +6,10 @@
 use std::fmt;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 use zajil_model::id::{AccountId, Shard};
 use zajil_model::time::Timestamp;
+use zajil_tasks::boxed;
 
 use crate::{Blob, ChangePage, Cursor, StatusChange, StoreError};
 
@@ -20,7 +20,7 @@ pub const FEED_RETENTION: Duration = Duration::from_secs(7 * 86_400);
 /// Reads the change feed from the logs of the shards that this node serves. A store with one log
 /// for all shards always reads all of it.
 #[warn(missing_docs)]
-#[async_trait]
+#[boxed]
 pub trait ChangeFeed: Send + Sync + fmt::Debug {
     /// Returns a page of a stream. The changes of one message are in order. If the cursor is older
     /// than the feed ([`FEED_RETENTION`]), the page begins with the oldest item. A read that finds

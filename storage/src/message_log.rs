@@ -8,18 +8,18 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use zajil_model::id::{AccountId, Epoch, InstanceId, MessageId, Shard, Tick};
 use zajil_model::lifecycle::{MessageState, Outcome};
 use zajil_model::message::limits::is_scheduled;
 use zajil_model::message::{Chunk, Queue};
 use zajil_model::time::Timestamp;
+use zajil_tasks::boxed;
 
 use crate::{Cursor, FeedItem, LoggedEvent, MessageRecord, RowWrite, StoreError};
 
 /// What the owner of a shard needs to send its messages: appends to the log, and reads of queues.
 #[warn(missing_docs)]
-#[async_trait]
+#[boxed]
 pub trait MessageLog: Send + Sync + fmt::Debug {
     /// Starts to serve a shard. Appends that former owners have stored by now are valid. Appends
     /// that they store later are ignored.

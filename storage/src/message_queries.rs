@@ -2,16 +2,16 @@
 
 use std::fmt;
 
-use async_trait::async_trait;
 use zajil_model::address::Address;
 use zajil_model::id::{BatchId, InstanceId, MessageId};
+use zajil_tasks::boxed;
 
 use crate::{ListPage, ListRequest, MessageRecord, StoreError, Totals, TotalsFilter};
 
 /// Reads the messages of any shard. For a shard that another node owns, a store returns the stored
 /// state, which may be slightly older than the state in the memory of the owner.
 #[warn(missing_docs)]
-#[async_trait]
+#[boxed]
 pub trait MessageQueries: Send + Sync + fmt::Debug {
     /// Returns a message with its state.
     async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError>;

@@ -2,9 +2,8 @@
 
 use std::fmt;
 
-use async_trait::async_trait;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
-use zajil_tasks::try_join_all;
+use zajil_tasks::{boxed, try_join_all};
 
 use crate::{DiskPressure, Row, RowKey, RowWrite, StoreError, Table, WriteResult};
 
@@ -18,7 +17,7 @@ const CONCURRENT_READS: usize = 32;
 
 /// Stores rows: accounts, API keys, contacts and all other data except messages.
 #[warn(missing_docs)]
-#[async_trait]
+#[boxed]
 pub trait RowStore: Send + Sync + fmt::Debug {
     /// Writes all rows if every condition holds, otherwise none. If a write without conditions
     /// fails, some of its partitions may be written: rows that belong together go into an append.

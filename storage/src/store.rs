@@ -3,10 +3,10 @@
 use std::path::Path;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::time::Timestamp;
+use zajil_tasks::boxed;
 
 use crate::{
     ChangeFeed, Contents, DatedPartition, MessageLog, MessageQueries, RowStore, StoreError, Table,
@@ -14,7 +14,7 @@ use crate::{
 
 /// A whole store. Code that needs only one of its parts asks for the trait of that part.
 #[warn(missing_docs)]
-#[async_trait]
+#[boxed]
 pub trait Store: RowStore + MessageLog + MessageQueries + ChangeFeed {
     /// Deletes expired data and returns the number of deleted periods, which are weeks of messages:
     /// - periods that ended `retention` before `now` and have no unsettled message;

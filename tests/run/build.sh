@@ -42,7 +42,7 @@ compile() {
   local name='"name":"\([^"]*\)"' is_test='"test":true},"features"' file='"executable":"\([^"]*\)"'
   sed -n "s|.*$folder.*$kind.*$name.*$is_test.*$file.*|\1\t\2\t\3\t\4|p" \
     "$ZAJIL_TEST_RUN/artifacts" |
-    awk -F '\t' -v OFS='\t' -v root="$PWD/" '{
+    awk -F '\t' -v OFS='\t' -v root="$PWD/" '$2 != "proc-macro" {
       print substr($1, length(root) + 1), $2 == "test" ? $3 : "unit", $4
     }' | sort >"$ZAJIL_TEST_RUN/programs"
   [ -s "$ZAJIL_TEST_RUN/programs" ] || fail "Cargo has named no test program"

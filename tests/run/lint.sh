@@ -67,6 +67,7 @@ check_documentation() {
 # To check that it compiles takes a fraction of the time that it takes to build it.
 # Of the tests, only those of the crates that have features can differ.
 check_quick_build() {
-  cargo clippy --locked --no-default-features --package=zajil-{node,storage,cluster,tests,repository} \
+  cargo clippy --locked --no-default-features \
+    --package=zajil-{node,node-cli,storage-engines,cluster,tests,repository} \
     --lib --bins --tests --no-deps -- -D warnings
 }

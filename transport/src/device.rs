@@ -3,13 +3,13 @@
 
 use std::fmt;
 
-use async_trait::async_trait;
 use tokio::sync::OwnedSemaphorePermit;
 use zajil_model::inbound::{InboundMessage, Sender};
 use zajil_model::message::{MediaFile, Purpose};
 use zajil_model::pairing::PairingFailure;
 use zajil_model::phone::Phone;
 use zajil_model::time::Timestamp;
+use zajil_tasks::boxed;
 
 use crate::{MediaBytes, MediaIdError, TransportEvent};
 
@@ -55,7 +55,7 @@ pub struct ConnectPermit(pub Vec<OwnedSemaphorePermit>);
 /// The device of one instance. Only one transport has it at a time, on all nodes together. Keys and
 /// values are stored encrypted.
 #[warn(missing_docs)]
-#[async_trait]
+#[boxed]
 pub trait Device: Send + Sync + fmt::Debug {
     /// The number of the phone. `None` if the store is new, and the transport has to pair.
     fn phone(&self) -> Option<Phone>;

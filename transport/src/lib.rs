@@ -9,9 +9,9 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use zajil_model::address::Address;
 use zajil_model::advice::Advice;
+use zajil_model::channel_template::ChannelTemplate;
 use zajil_model::fault::CallbackNeed;
 use zajil_model::first_contacts::Budget;
 use zajil_model::id::{AccountId, Epoch, InstanceId};
@@ -24,9 +24,9 @@ use zajil_model::problem::Problem;
 use zajil_model::refusal::Failure;
 use zajil_model::suppression::Cleared;
 use zajil_model::wa_id::WaId;
+use zajil_tasks::boxed;
 
 use device::{CallError, Device, DeviceAnswer, DeviceCall};
-use zajil_model::channel_template::ChannelTemplate;
 
 pub mod callback;
 pub mod device;
@@ -137,7 +137,7 @@ pub struct TransportSpec {
 }
 
 /// Source of the ids that a channel has reported with [`TransportEvent::Named`].
-#[async_trait]
+#[boxed]
 pub trait MessageIds: Send + Sync + fmt::Debug {
     /// Returns `None` if the channel has reported no id, or if it is no longer stored.
     async fn channel_id(
@@ -177,7 +177,7 @@ pub enum OpenError {
 
 /// Open connection of one instance to its channel.
 #[warn(missing_docs)]
-#[async_trait]
+#[boxed]
 pub trait Transport: Send + Sync + fmt::Debug {
     /// Submits messages in order, without waiting. If the queue of the transport is full or the
     /// instance is offline, returns the messages that were not accepted. These messages were
@@ -219,7 +219,7 @@ pub trait Transport: Send + Sync + fmt::Debug {
 
 /// Opens the transports of one channel and describes the channel.
 #[warn(missing_docs)]
-#[async_trait]
+#[boxed]
 pub trait TransportFactory: Send + Sync + fmt::Debug {
     /// The kind of transport that this factory opens.
     fn kind(&self) -> TransportKind;

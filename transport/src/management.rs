@@ -4,7 +4,6 @@
 
 use std::fmt;
 
-use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 use zajil_model::channel_template::{ChannelTemplate, TemplateCommand};
 use zajil_model::hold::review::Health;
@@ -12,6 +11,7 @@ use zajil_model::instance::TransportSettings;
 use zajil_model::message::MediaFile;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
+use zajil_tasks::boxed;
 
 use crate::{ChangeSubject, MediaBytes, Secrets, UploadedMedia};
 
@@ -55,7 +55,7 @@ impl From<ManagementError> for Problem {
 
 /// Functions of a channel other than sending.
 #[warn(missing_docs)]
-#[async_trait]
+#[boxed]
 pub trait Management: Send + Sync + fmt::Debug {
     /// Checks everything that an instance needs to send and to receive. `last_callback` is when one
     /// last arrived for it, to within a few minutes.

@@ -1,21 +1,20 @@
 //! Media files of messages: a trait that returns their ids at the messaging service (channel), and
 //! a stream of their bytes for uploads and downloads.
 
-use std::fmt;
-use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
+use std::{fmt, io};
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::stream::{self, Stream, StreamExt};
 use zajil_model::id::InstanceId;
 use zajil_model::message::MediaFile;
 use zajil_model::time::Timestamp;
+use zajil_tasks::boxed;
 
 /// Returns the channel's ids of files, and uploads files that the channel does not have.
 #[warn(missing_docs)]
-#[async_trait]
+#[boxed]
 pub trait MediaIds: Send + Sync + fmt::Debug {
     /// Returns the id under which the channel knows a file of an instance. Uploads the file first
     /// if necessary. If the caller stops waiting, the upload continues, and a later call gets its
@@ -55,7 +54,7 @@ pub enum MediaIdError {
 #[derive(Clone, Copy, Debug)]
 pub struct NoMedia;
 
-#[async_trait]
+#[boxed]
 impl MediaIds for NoMedia {
     async fn id_of(
         &self,

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 use zajil_model::instance::Instance;
 use zajil_model::phone::Phone;
+use zajil_tasks::boxed;
 
 use crate::{ManagementError, Secrets};
 
@@ -84,7 +84,7 @@ pub enum ProbeOutcome {
 }
 
 /// A channel whose behaviour `zajil number prove` can compare with Zajil's assumptions.
-#[async_trait]
+#[boxed]
 pub trait Prover: Send + Sync + fmt::Debug {
     /// Returns what this node has recorded since the last call, and records for a while longer.
     fn collect(&self, instance: &Instance, secrets: &Secrets, run: ProofRun) -> Collected;

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use zajil_actors_records::batch_parts::{PartState, StoredBatches};
 use zajil_actors_runtime::context::NodeContext;
 use zajil_model::id::{BatchId, InstanceId, MessageId};
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
 use super::attempts::earlier;
 use super::store;
@@ -15,7 +15,7 @@ use super::store;
 #[derive(Debug)]
 pub struct BatchReader(pub Arc<NodeContext>);
 
-#[async_trait]
+#[boxed]
 impl StoredBatches for BatchReader {
     async fn part_state(
         &self,

@@ -3,7 +3,6 @@
 use std::fmt;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use zajil_actors_records::audit::{AuditLine, AuditLog};
 use zajil_actors_records::feed::Feed;
 use zajil_actors_records::feed::events::{AccountEvent, BatchReport};
@@ -12,6 +11,7 @@ use zajil_model::batch::auto_pause::PauseCause;
 use zajil_model::batch::{Batch, BatchState};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::{RowWrite, StatusCounts, StoreError, WriteResult};
+use zajil_tasks::boxed;
 
 use super::record::BatchRecord;
 
@@ -19,7 +19,7 @@ use super::record::BatchRecord;
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Adds events to the change feed of an account. Neither method waits for another node.
-#[async_trait]
+#[boxed]
 pub trait BatchEvents: Send + Sync + fmt::Debug {
     /// Writes the rows of a batch, and its new state as an event: both or neither.
     async fn write_change(
@@ -41,7 +41,7 @@ pub struct BatchReporter {
     pub metrics: Metrics,
 }
 
-#[async_trait]
+#[boxed]
 impl BatchEvents for BatchReporter {
     async fn write_change(
         &self,

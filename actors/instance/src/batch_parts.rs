@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use zajil_actors_records::batch_parts::{BatchInstances, PartContent, PartOutlook, PartState};
 use zajil_actors_records::media::upload_ahead::UploadAhead;
 use zajil_model::first_contacts::FirstContactUsage;
@@ -11,11 +10,12 @@ use zajil_model::instance::Instance;
 use zajil_model::message::MediaFile;
 use zajil_model::problem::Problem;
 use zajil_model::refusal::Reason;
+use zajil_tasks::boxed;
 
 use super::Instances;
 use super::commands::parts::{GetPartOutlook, PartAppended, SetPartState};
 
-#[async_trait]
+#[boxed]
 impl BatchInstances for Instances {
     fn is_sending_held(&self) -> bool {
         self.node.is_sending_held()

@@ -1,13 +1,13 @@
 //! Confirms a changed opt-out with the running instances of an account.
 
-use async_trait::async_trait;
 use zajil_actors_limits::opt_outs::Senders;
 use zajil_model::id::AccountId;
+use zajil_tasks::boxed;
 
 use super::actor::InstanceMsg;
 use super::{Instances, call_actor};
 
-#[async_trait]
+#[boxed]
 impl Senders for Instances {
     async fn confirm(&self, account: AccountId) -> Vec<String> {
         let running = self.registry.all();

@@ -10,7 +10,6 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use zajil_actors_records::feed::Feed;
 use zajil_actors_records::identity::Identity;
 use zajil_actors_runtime::context::NodeContext;
@@ -48,7 +47,7 @@ pub use set::SuppressionSet;
 pub use without_erased::WithoutErased;
 
 /// The running instances of this node.
-#[async_trait]
+#[boxed]
 pub trait Senders: Send + Sync + fmt::Debug {
     /// Waits until each instance of an account has submitted or dropped the messages that it had
     /// checked before. Returns the names of those that have not confirmed this in time.

@@ -4,7 +4,6 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 use zajil_model::batch::hours::{LocalHours, SendingHours};
 use zajil_model::batch::rate::PartRate;
@@ -21,6 +20,7 @@ use zajil_model::time::Timestamp;
 use zajil_model::wait::WaitStatus;
 use zajil_model::zone::Zone;
 use zajil_storage::StoreError;
+use zajil_tasks::boxed;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -149,7 +149,7 @@ impl PartOutlook {
 }
 
 /// The instances that send rows of batches.
-#[async_trait]
+#[boxed]
 pub trait BatchInstances: Send + Sync + fmt::Debug {
     /// Notifies an instance that its part of a batch has new rows. The rows must be durable.
     /// Returns at once, and is cheap if the instance was already notified.
@@ -197,7 +197,7 @@ pub trait BatchInstances: Send + Sync + fmt::Debug {
 }
 
 /// What instances read from the stored batches.
-#[async_trait]
+#[boxed]
 pub trait StoredBatches: Send + Sync + fmt::Debug {
     /// Returns the state of a batch for one of its instances, or `None` if there is no such batch.
     async fn part_state(

@@ -5,7 +5,6 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use zajil_actors_runtime::EngineError;
 use zajil_actors_runtime::context::NodeContext;
 use zajil_model::channel_template::{ChannelTemplate, HeaderFile, TemplateCommand};
@@ -250,7 +249,7 @@ impl ChannelManagement {
 #[derive(Debug)]
 pub struct ChannelIds(pub Arc<NodeContext>);
 
-#[async_trait]
+#[boxed]
 impl MessageIds for ChannelIds {
     async fn channel_id(
         &self,

@@ -3,11 +3,11 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use async_trait::async_trait;
 use tokio::time::timeout;
 use zajil_cluster::ShardLocation;
 use zajil_cluster::link::{CallHandler, IncomingCall, Reply};
 use zajil_model::lease::NodeId;
+use zajil_tasks::boxed;
 
 use super::{Engine, dispatch};
 use crate::runtime::shard_router::CALL_RETRY_DELAY;
@@ -28,7 +28,7 @@ impl OwnerRequestServer {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl CallHandler for OwnerRequestServer {
     async fn serve(&self, _from: NodeId, call: IncomingCall) -> Reply {
         let Some(engine) = self.0.get() else {

@@ -3,12 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use zajil_cluster::{ClosedShard, Handover, ShardError, ShardHost, ShardLocation};
 use zajil_model::id::{Epoch, Shard};
 use zajil_model::lease::NodeId;
-use zajil_tasks::AbortOnDrop;
+use zajil_tasks::{AbortOnDrop, boxed};
 
 use super::Engine;
 use crate::runtime::duties;
@@ -50,7 +49,7 @@ impl Engine {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl ShardHost for EngineShards {
     fn on_joined(&self) {
         self.0.directory().forget_all();

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use parking_lot::Mutex;
 use tokio::time::{sleep, timeout};
 use zajil_actors::directory::NewInstance;
@@ -14,7 +13,7 @@ use zajil_model::first_contacts::Budget;
 use zajil_model::instance::{PauseCause, TransportKind, TransportSettings};
 use zajil_model::lifecycle::Status;
 use zajil_model::time::Clock;
-use zajil_tasks::join_all;
+use zajil_tasks::{boxed, join_all};
 use zajil_transport::device::{Device, DeviceError, DeviceWrite, RowKind};
 use zajil_transport::{
     Capabilities, EventSink, OpenError, Transport, TransportFactory, TransportSpec,
@@ -38,7 +37,7 @@ struct Phone(
     Mutex<Option<Arc<dyn Device>>>,
 );
 
-#[async_trait]
+#[boxed]
 impl TransportFactory for Phone {
     fn kind(&self) -> TransportKind {
         self.0.kind()

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use tokio::time::{Instant, sleep};
 use zajil_actors::engine::dispatch::GetStoredFormat;
@@ -14,6 +13,7 @@ use zajil_cluster::link::{Call, HandshakeError, Link, LinkError};
 use zajil_cluster::membership::Peer;
 use zajil_cluster::membership::fake::peer;
 use zajil_model::lease::{EXPIRY_TIMEOUT, NodeId};
+use zajil_tasks::boxed;
 
 use crate::support::test_cluster::{CallFault, TestCluster};
 
@@ -24,7 +24,7 @@ const NEW: NodeId = NodeId(9);
 #[derive(Debug)]
 struct WithOldNode(Box<dyn Link>, Option<NodeId>);
 
-#[async_trait]
+#[boxed]
 impl Link for WithOldNode {
     async fn call(&self, node: NodeId, call: Call) -> Result<Bytes, LinkError> {
         let reply = self.0.call(node, call).await?;

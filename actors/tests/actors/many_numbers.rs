@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use parking_lot::Mutex;
 use tokio::time::{sleep, timeout};
 use zajil_actors::callbacks::{AppKey, STORE_TIMEOUT};
@@ -14,7 +13,7 @@ use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::{Clock, Timestamp};
 use zajil_model::wa_id::WaIdKey;
-use zajil_tasks::join_all;
+use zajil_tasks::boxed;
 use zajil_transport::{
     Callback, CallbackRoute, Capabilities, EventSink, Notice, OpenError, Secrets, Transport,
     TransportEvent, TransportFactory, TransportSpec, Verifier,
@@ -41,7 +40,7 @@ impl Verifier for Secret {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl TransportFactory for Channel {
     fn kind(&self) -> TransportKind {
         self.0.kind()
@@ -170,13 +169,16 @@ impl Sender {
     }
 
     /// Returns the rows that were read for 100 requests at once, which all have this result.
+    #[expect(clippy::disallowed_methods, reason = "the futures are not `Send`")]
     async fn cost<T: PartialEq + std::fmt::Debug>(
         &self,
         expected: T,
         request: impl AsyncFn(usize) -> T,
     ) -> usize {
         let before = self.store.read_cost();
-        for result in join_all((0..100).map(|number| request(number + 1))).await {
+        for result in
+            futures_util::future::join_all((0..100).map(|number| request(number + 1))).await
+        {
             assert_eq!(result, expected);
         }
         self.store.read_cost() - before

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
@@ -17,7 +16,7 @@ use zajil_cluster::link::{
     Call, CallHandler, DEAD_AFTER, IncomingCall, Link, LinkError, Reply, RequestOutcome,
 };
 use zajil_model::lease::NodeId;
-use zajil_tasks::SpawnBoxed as _;
+use zajil_tasks::{SpawnBoxed as _, boxed};
 
 use crate::rare::{Rare, Reached};
 use crate::wire::{End, Lateness, Wire};
@@ -102,7 +101,7 @@ pub(crate) struct SimLink {
     process: u32,
 }
 
-#[async_trait]
+#[boxed]
 impl Link for SimLink {
     async fn call(&self, to: NodeId, call: Call) -> Result<Bytes, LinkError> {
         let (method, wait) = (call.method, call.timeout);

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use http::{HeaderMap, StatusCode};
 use parking_lot::Mutex;
@@ -13,6 +12,7 @@ use zajil_actors::webhooks::{EndpointClient, EndpointPorts, EventDetails, EventF
 use zajil_egress::{EgressError, Limits, PostResponse, Target};
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{EventKind, WebhookFormat};
+use zajil_tasks::boxed;
 
 use crate::wire::Wire;
 
@@ -70,7 +70,7 @@ impl EventFormat for Receiver {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl EndpointClient for Receiver {
     async fn check(&self, _: &Target) -> Result<(), EgressError> {
         Ok(())

@@ -4,7 +4,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use tokio::time::timeout;
 use zajil_actors::runtime::shard_router::StoredOwnership;
 use zajil_cluster::membership::Membership;
@@ -13,6 +12,7 @@ use zajil_model::id::Shard;
 use zajil_model::lease::shard::ShardRow;
 use zajil_model::lease::{LeaseRow, NodeId, NodeState, RENEWAL_TIMEOUT};
 use zajil_model::time::Timestamp;
+use zajil_tasks::boxed;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Variant {
@@ -37,7 +37,7 @@ pub(crate) struct VariantRows {
     pub(crate) membership: Arc<dyn Membership>,
 }
 
-#[async_trait]
+#[boxed]
 impl OwnershipStore for VariantRows {
     async fn read_lease(&self, node: NodeId) -> Result<Option<LeaseRow>, OwnershipStoreError> {
         let row = self.inner.read_lease(node).await?;

@@ -10,7 +10,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use parking_lot::Mutex;
 use serde_json::json;
 use tokio::runtime::Handle;
@@ -20,7 +19,7 @@ use zajil_model::phone::Phone;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_model::wa_id::WaId;
 use zajil_simulator::SimulatorFactory;
-use zajil_tasks::{SpawnBoxed as _, Tasks};
+use zajil_tasks::{SpawnBoxed as _, Tasks, boxed};
 use zajil_transport::{
     Callback, CallbackRoute, Capabilities, EventSink, OpenError, Outbound, SessionEvent, StopMode,
     Transport, TransportEvent, TransportFactory, TransportSpec,
@@ -211,7 +210,7 @@ pub(crate) struct ProcessTransport {
     pub(crate) clock: Arc<SimClock>,
 }
 
-#[async_trait]
+#[boxed]
 impl TransportFactory for ProcessTransport {
     fn kind(&self) -> TransportKind {
         TransportKind::SIMULATOR
@@ -277,7 +276,7 @@ struct ConnectionState {
 #[derive(Debug)]
 struct Connection(Arc<ConnectionState>);
 
-#[async_trait]
+#[boxed]
 impl Transport for Connection {
     fn submit(&self, frames: Vec<Outbound>) -> Vec<Outbound> {
         for outbound in frames {

@@ -2,12 +2,12 @@
 
 use std::fmt;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use http::{HeaderMap, StatusCode};
 use zajil_egress::{Egress, EgressError, Limits, PostResponse, Target};
+use zajil_tasks::boxed;
 
-#[async_trait]
+#[boxed]
 pub trait EndpointClient: Send + Sync + fmt::Debug {
     /// See [`Egress::check`].
     async fn check(&self, url: &Target) -> Result<(), EgressError>;
@@ -30,7 +30,7 @@ pub trait EndpointClient: Send + Sync + fmt::Debug {
     ) -> Result<PostResponse, EgressError>;
 }
 
-#[async_trait]
+#[boxed]
 impl EndpointClient for Egress {
     async fn check(&self, url: &Target) -> Result<(), EgressError> {
         Self::check(self, url).await

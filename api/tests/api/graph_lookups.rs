@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
@@ -15,6 +14,7 @@ use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::problem::Problem;
 use zajil_model::time::Timestamp;
 use zajil_simulator::SimulatorFactory;
+use zajil_tasks::boxed;
 use zajil_transport::{
     Capabilities, Check, EventSink, Management, ManagementError, MediaBytes, OpenError, Secrets,
     Transport, TransportEvent, TransportFactory, TransportSpec,
@@ -30,7 +30,7 @@ const TEMPLATES: &str = "/graph/v23.0/my-instance/message_templates";
 #[derive(Debug)]
 struct SlowFiles(SimulatorFactory);
 
-#[async_trait]
+#[boxed]
 impl TransportFactory for SlowFiles {
     fn kind(&self) -> TransportKind {
         self.0.kind()
@@ -55,7 +55,7 @@ impl TransportFactory for SlowFiles {
 
 type Answer<T> = Result<T, ManagementError>;
 
-#[async_trait]
+#[boxed]
 impl Management for SlowFiles {
     async fn diagnose(
         &self,

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use serde_json::json;
 use zajil_actors::runtime::shard_router::ClusterAccess;
 use zajil_api::ApiConfig;
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_simulator::SimulatorFactory;
+use zajil_tasks::boxed;
 use zajil_transport::{
     Capabilities, EventSink, OpenError, Transport, TransportFactory, TransportSpec,
 };
@@ -20,7 +20,7 @@ use crate::support::TestServer;
 #[derive(Debug)]
 struct ClosedCloud(SimulatorFactory);
 
-#[async_trait]
+#[boxed]
 impl TransportFactory for ClosedCloud {
     fn kind(&self) -> TransportKind {
         TransportKind::new("cloud")

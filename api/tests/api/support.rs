@@ -6,7 +6,6 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use axum::body::{Body, to_bytes};
 use http::{HeaderMap, Method, Request, StatusCode};
 use serde_json::Value;
@@ -26,7 +25,7 @@ use zajil_model::pace::PaceSpec;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_simulator::SimulatorFactory;
 use zajil_storage_engines::MemoryStore;
-use zajil_tasks::Tasks;
+use zajil_tasks::{Tasks, boxed};
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 use zajil_transport::{
     Capabilities, EventSink, OpenError, Transport, TransportFactory, TransportSpec,
@@ -53,7 +52,7 @@ impl Clock for TestClock {
 #[derive(Debug)]
 struct LoopbackResolver;
 
-#[async_trait]
+#[boxed]
 impl Resolver for LoopbackResolver {
     async fn resolve(&self, _host: &str) -> io::Result<Vec<IpAddr>> {
         Ok(vec![Ipv4Addr::LOCALHOST.into()])
@@ -64,7 +63,7 @@ impl Resolver for LoopbackResolver {
 #[derive(Debug)]
 struct WithWindow(SimulatorFactory, Duration);
 
-#[async_trait]
+#[boxed]
 impl TransportFactory for WithWindow {
     fn kind(&self) -> TransportKind {
         self.0.kind()

@@ -13,7 +13,6 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use rand::rngs::SmallRng;
@@ -22,7 +21,7 @@ use tokio::sync::{oneshot, watch};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use zajil_model::lease::NodeId;
-use zajil_tasks::Tasks;
+use zajil_tasks::{Tasks, boxed};
 
 use super::{Call, CallHandler, DEAD_AFTER, Link, LinkError, Reply, RequestOutcome};
 
@@ -181,7 +180,7 @@ enum CallEnd {
     Crashed,
 }
 
-#[async_trait]
+#[boxed]
 impl Link for FakeLink {
     async fn call(&self, to: NodeId, call: Call) -> Result<Bytes, LinkError> {
         let (method, traffic_class, limit) = (call.method, call.traffic_class, call.timeout);

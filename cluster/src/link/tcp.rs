@@ -5,7 +5,6 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use rand::SeedableRng;
@@ -15,7 +14,7 @@ use tokio::net::TcpListener;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use zajil_model::lease::NodeId;
-use zajil_tasks::Tasks;
+use zajil_tasks::{Tasks, boxed};
 
 use super::client_connection::CallError;
 use super::config::{Identity, LinkTimeouts};
@@ -205,7 +204,7 @@ impl TcpLink {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl Link for TcpLink {
     async fn call(&self, to: NodeId, call: Call) -> Result<Bytes, LinkError> {
         call.check()?;

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::net::TcpListener;
@@ -14,6 +13,7 @@ use tokio::sync::Notify;
 use tokio::time::timeout;
 use zajil_model::id::{Epoch, Shard};
 use zajil_model::lease::{Incarnation, NodeId};
+use zajil_tasks::boxed;
 
 use super::*;
 
@@ -98,7 +98,7 @@ impl TestHandler {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl CallHandler for TestHandler {
     async fn serve(&self, from: NodeId, call: IncomingCall) -> Reply {
         match call.method {

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use zajil_cluster::membership::Membership;
 use zajil_cluster::{CasResult, Member, OwnershipStore, OwnershipStoreError};
 use zajil_model::id::{Epoch, MessageId, Shard};
 use zajil_model::lease::shard::ShardRow;
 use zajil_model::lease::{LeaseRow, NodeId, NodeState};
 use zajil_model::time::Timestamp;
+use zajil_tasks::boxed;
 
 use crate::rare::Rare;
 use crate::store::{Lateness, State, Store};
@@ -104,7 +104,7 @@ impl Client {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl OwnershipStore for Client {
     async fn read_lease(&self, node: NodeId) -> Result<Option<LeaseRow>, OwnershipStoreError> {
         let row = self

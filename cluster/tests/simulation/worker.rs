@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
@@ -18,6 +17,7 @@ use zajil_cluster::{ClosedShard, Cluster, Handover, Ownership, ShardError, Shard
 use zajil_model::id::{Epoch, MessageId, Shard, Tick};
 use zajil_model::lease::NodeId;
 use zajil_model::time::{Clock, Mono};
+use zajil_tasks::boxed;
 
 use crate::client::Client;
 use crate::oracle::{Oracle, ProcessId};
@@ -168,7 +168,7 @@ impl Worker {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl ShardHost for Worker {
     fn on_joined(&self) {}
 

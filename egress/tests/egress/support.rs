@@ -7,11 +7,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use async_trait::async_trait;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use zajil_egress::{Egress, EgressConfig, Limits, Resolver, Target};
-use zajil_tasks::Tasks;
+use zajil_tasks::{Tasks, boxed};
 
 pub(crate) const LIMITS: Limits = Limits {
     timeout: Duration::from_secs(20),
@@ -31,7 +30,7 @@ pub(crate) const BODY: &str = r#"{"type":"endpoint.test"}"#;
 #[derive(Debug)]
 struct Answers(Mutex<VecDeque<Vec<IpAddr>>>);
 
-#[async_trait]
+#[boxed]
 impl Resolver for Answers {
     async fn resolve(&self, _: &str) -> io::Result<Vec<IpAddr>> {
         let answer = self.0.lock().unwrap().pop_front();

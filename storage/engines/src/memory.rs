@@ -8,7 +8,6 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use parking_lot::{Mutex, RwLock};
 use rustc_hash::FxHashMap;
 use zajil_model::address::Address;
@@ -21,6 +20,7 @@ use zajil_storage::{
     QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError,
     Table, Totals, TotalsFilter, WriteResult, is_violated,
 };
+use zajil_tasks::boxed;
 
 use crate::codec::{self, Encoded, Record, encode_single};
 use crate::kv::Direction;
@@ -182,7 +182,7 @@ impl MemoryStore {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl RowStore for MemoryStore {
     async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
         let mut writer = self.writer.lock();
@@ -222,7 +222,7 @@ impl RowStore for MemoryStore {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl MessageLog for MemoryStore {
     async fn open_shard(
         &self,
@@ -322,7 +322,7 @@ impl MessageLog for MemoryStore {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl MessageQueries for MemoryStore {
     async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
         self.projection.message(id)
@@ -351,14 +351,14 @@ impl MessageQueries for MemoryStore {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl ChangeFeed for MemoryStore {
     async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
         self.projection.feed(query.key, query.from, query.limit)
     }
 }
 
-#[async_trait]
+#[boxed]
 impl Store for MemoryStore {
     async fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>, StoreError> {
         self.projection.dated_partitions(table)

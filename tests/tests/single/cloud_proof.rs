@@ -1,12 +1,17 @@
 //! `zajil number prove` against the Graph API simulator, with a played phone.
 
+#![expect(
+    clippy::disallowed_methods,
+    reason = "`zajil_tasks` needs futures that are `Send`"
+)]
+
 use std::fs;
 
 use anyhow::Result;
+use futures_util::future::try_join_all;
 use http::Method;
 use serde_json::{Value, json};
 use zajil_graph_simulator::{LedgerLine, credentials, read_ledger};
-use zajil_tasks::try_join_all;
 use zajil_tests::cloud_api::{CloudScenario, CloudScenarioBuilder};
 use zajil_tests::node::NodeOptions;
 use zajil_tests::program::{self, RunningProcess};

@@ -42,6 +42,7 @@ mod idempotency;
 mod isolation;
 mod key_limits;
 mod killed_at_failpoints;
+mod machine_code;
 mod meta_posts;
 mod metrics;
 mod newcomer;

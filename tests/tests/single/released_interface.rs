@@ -305,7 +305,7 @@ fn words(line: &str) -> Vec<&str> {
 /// Reads a command line with its settings, without running the command.
 fn read(line: &str) -> Result<()> {
     let cli = Cli::try_parse_from(words(line))?;
-    cli.settings.read()?;
+    zajil_node::Config::read(&cli.settings)?;
     Ok(())
 }
 

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use zajil_egress::Egress;
 use zajil_model::advice::Advice;
 use zajil_model::fault::CallbackNeed;
@@ -14,7 +13,7 @@ use zajil_model::pace::PaceSpec;
 use zajil_model::problem;
 use zajil_model::refusal::Failure;
 use zajil_model::time::Clock;
-use zajil_tasks::Tasks;
+use zajil_tasks::{Tasks, boxed};
 use zajil_transport::metrics::TransportMetrics;
 use zajil_transport::polling::PollingThreads;
 use zajil_transport::proof::Prover;
@@ -111,7 +110,7 @@ impl CloudFactory {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl TransportFactory for CloudFactory {
     fn kind(&self) -> TransportKind {
         KIND

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use async_trait::async_trait;
 use http::{Method, Uri};
 use tokio_util::sync::CancellationToken;
 use zajil_model::hold::HoldScope;
@@ -14,6 +13,7 @@ use zajil_model::message::{MessageRef, Payload, Purpose};
 use zajil_model::phone::Phone;
 use zajil_model::refusal::{Reason, Refusal};
 use zajil_model::send_window::MAX_IN_FLIGHT;
+use zajil_tasks::boxed;
 use zajil_transport::event_queue::EventQueue;
 use zajil_transport::{
     EventSink, MediaIds, MessageIds, Outbound, SessionEvent, StopMode, Transport, TransportEvent,
@@ -21,17 +21,16 @@ use zajil_transport::{
 };
 
 use crate::accounts::Business;
-use crate::events;
 use crate::fields::{Access, MARKETING_MESSAGES, is_on};
 use crate::graph::{MAX_ANSWER, request};
 use crate::numbers::{Number, Numbers};
 use crate::outage::Outage;
 use crate::outcome::{Outcome, Particulars};
-use crate::payload;
 use crate::service_errors::{Attempt, ServiceErrors};
 use crate::shared::Shared;
 use crate::slots::Slots;
 use crate::suspects::{Exchange, MessageKind, Suspects};
+use crate::{events, payload};
 
 mod media;
 mod reference;
@@ -124,7 +123,7 @@ impl Drop for CloudTransport {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl Transport for CloudTransport {
     fn submit(&self, mut frames: Vec<Outbound>) -> Vec<Outbound> {
         let instance = &self.0;

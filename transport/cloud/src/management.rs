@@ -1,7 +1,6 @@
 //! Management functions of Meta's Cloud API: diagnosis, registration, callback subscription, read
 //! marks, templates and files.
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use http::Method;
 use serde_json::{Value, json};
@@ -11,6 +10,7 @@ use zajil_model::instance::TransportSettings;
 use zajil_model::message::MediaFile;
 use zajil_model::problem::Problem;
 use zajil_model::time::Timestamp;
+use zajil_tasks::boxed;
 use zajil_transport::{
     ChangeSubject, Check, Management, ManagementError, MediaBytes, Secrets, UploadedMedia,
 };
@@ -29,7 +29,7 @@ mod template_changes;
 mod templates;
 mod upload;
 
-#[async_trait]
+#[boxed]
 impl Management for CloudFactory {
     async fn diagnose(
         &self,

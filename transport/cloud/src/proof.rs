@@ -1,9 +1,9 @@
 //! The Cloud API's part of `zajil number prove`.
 
-use async_trait::async_trait;
 use serde_json::json;
 use zajil_model::instance::Instance;
 use zajil_model::phone::Phone;
+use zajil_tasks::boxed;
 use zajil_transport::proof::{
     Collected, LANGUAGE, Probe, Probed, ProofRun, Prover, SAMPLE_TEMPLATE,
 };
@@ -18,7 +18,7 @@ mod shape;
 
 pub(crate) use recorder::Recorder;
 
-#[async_trait]
+#[boxed]
 impl Prover for CloudFactory {
     fn collect(&self, instance: &Instance, secrets: &Secrets, run: ProofRun) -> Collected {
         let access = access(&instance.settings, secrets)?;

@@ -6,14 +6,13 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use parking_lot::Mutex;
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::message::Message;
 use zajil_model::phone::Phone;
 use zajil_model::problem;
 use zajil_model::time::Clock;
-use zajil_tasks::Tasks;
+use zajil_tasks::{Tasks, boxed};
 use zajil_transport::{
     Capabilities, EventSink, Field, FieldFault, OpenError, Secrets, Transport, TransportFactory,
     TransportSpec, Unfit,
@@ -140,7 +139,7 @@ impl SimulatorFactory {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl TransportFactory for SimulatorFactory {
     fn kind(&self) -> TransportKind {
         TransportKind::SIMULATOR

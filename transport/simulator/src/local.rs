@@ -1,11 +1,11 @@
 //! Transport to the simulated WhatsApp in this process.
 
-use async_trait::async_trait;
+use zajil_tasks::boxed;
+use zajil_transport::{Outbound, StopMode, Transport};
 
 use super::frame_outcome::Frame;
 use super::runtime::OpenInstance;
 use super::world::FrameSource;
-use zajil_transport::{Outbound, StopMode, Transport};
 
 #[derive(Debug)]
 pub(super) struct LocalTransport {
@@ -13,7 +13,7 @@ pub(super) struct LocalTransport {
     pub(super) clock: std::sync::Arc<dyn zajil_model::time::Clock>,
 }
 
-#[async_trait]
+#[boxed]
 impl Transport for LocalTransport {
     fn submit(&self, mut frames: Vec<Outbound>) -> Vec<Outbound> {
         let now = self.clock.now();

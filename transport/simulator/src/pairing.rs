@@ -3,11 +3,10 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use async_trait::async_trait;
 use zajil_model::pairing::{Pairing, PairingFailure, QrCode};
 use zajil_model::phone::Phone;
 use zajil_model::time::Clock;
-use zajil_tasks::{AbortOnDrop, Tasks};
+use zajil_tasks::{AbortOnDrop, Tasks, boxed};
 use zajil_transport::device::{CallError, Device, DeviceAnswer, DeviceCall};
 use zajil_transport::{EventSink, Outbound, SessionEvent, StopMode, Transport, TransportEvent};
 
@@ -90,7 +89,7 @@ impl SimulatedPhone {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl Transport for LinkedTransport {
     fn submit(&self, frames: Vec<Outbound>) -> Vec<Outbound> {
         match self.session.get() {

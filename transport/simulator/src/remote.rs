@@ -7,7 +7,6 @@
 use std::mem;
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use parking_lot::Mutex;
 use rustc_hash::{FxHashMap, FxHashSet};
 use tokio::sync::Notify;
@@ -15,7 +14,7 @@ use zajil_model::id::InstanceId;
 use zajil_model::phone::Phone;
 use zajil_model::time::Clock;
 use zajil_model::wa_id::WaId;
-use zajil_tasks::Tasks;
+use zajil_tasks::{Tasks, boxed};
 use zajil_transport::event_queue::EventQueue;
 use zajil_transport::metrics::TransportMetrics;
 use zajil_transport::{EventSink, Outbound, SessionEvent, StopMode, Transport, TransportEvent};
@@ -346,7 +345,7 @@ pub(super) struct RemoteTransport {
     handle: u32,
 }
 
-#[async_trait]
+#[boxed]
 impl Transport for RemoteTransport {
     fn submit(&self, mut frames: Vec<Outbound>) -> Vec<Outbound> {
         let now = self.remote.clock.now();

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use tokio::sync::Semaphore;
 use zajil_model::address::Address;
 use zajil_model::advice::Advice;
@@ -13,7 +12,7 @@ use zajil_model::pace::PaceSpec;
 use zajil_model::problem::Problem;
 use zajil_model::refusal::Failure;
 use zajil_model::time::Clock;
-use zajil_tasks::Tasks;
+use zajil_tasks::{Tasks, boxed};
 use zajil_transport::device::{Device, DeviceError};
 use zajil_transport::metrics::TransportMetrics;
 use zajil_transport::proof::Prover;
@@ -85,7 +84,7 @@ impl WebFactory {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl TransportFactory for WebFactory {
     fn kind(&self) -> TransportKind {
         KIND

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use tokio::time::timeout;
 use zajil_model::address::Address;
 use zajil_model::pairing::FirstSync;
+use zajil_tasks::boxed;
 use zajil_transport::device::{CallError, DeviceAnswer, DeviceCall, DeviceError};
 use zajil_transport::{Outbound, StopMode, Transport};
 
@@ -32,7 +32,7 @@ impl WebTransport {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl Transport for WebTransport {
     fn submit(&self, frames: Vec<Outbound>) -> Vec<Outbound> {
         match self.0.connection() {

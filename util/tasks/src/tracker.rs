@@ -54,6 +54,10 @@ impl Tasks {
         self.0.close();
     }
 
+    pub fn reopen(&self) {
+        self.0.reopen();
+    }
+
     pub fn is_closed(&self) -> bool {
         self.0.is_closed()
     }

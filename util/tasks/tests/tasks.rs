@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 use zajil_tasks::{
-    AbortOnDrop, Tasks, join_all, join_some_at_a_time, try_join_all, try_join_some_at_a_time,
+    AbortOnDrop, Tasks, boxed, join_all, join_some_at_a_time, try_join_all, try_join_some_at_a_time,
 };
 
 async fn after<T>(seconds: u64, output: T) -> T {
@@ -81,4 +81,17 @@ async fn error_cancels_the_other_futures() {
     assert_eq!(begun.elapsed().as_secs(), 1);
     assert_eq!(try_join_some_at_a_time(futures(), 8).await, Err("no"));
     assert_eq!(begun.elapsed().as_secs(), 4);
+}
+
+#[tokio::test]
+async fn boxed_function_holds_an_unused_argument_until_it_ends() {
+    #[boxed]
+    async fn count_holders(_held: Arc<()>, counted: &Arc<()>) -> usize {
+        Arc::strong_count(counted)
+    }
+    let shared = Arc::new(());
+
+    let holders = count_holders(Arc::clone(&shared), &shared).await;
+
+    assert_eq!((holders, Arc::strong_count(&shared)), (2, 1));
 }

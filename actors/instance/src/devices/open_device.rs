@@ -4,7 +4,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use async_trait::async_trait;
 use tokio::sync::oneshot;
 use zajil_actors_records::directory::DirectoryError;
 use zajil_actors_runtime::rows::RowGroup;
@@ -14,6 +13,7 @@ use zajil_model::message::{MediaFile, Purpose};
 use zajil_model::pairing::PairingFailure;
 use zajil_model::phone::Phone;
 use zajil_model::time::Timestamp;
+use zajil_tasks::boxed;
 use zajil_transport::device::{ConnectPermit, Device, DeviceError, DeviceWrite, RowKind};
 use zajil_transport::{MediaBytes, MediaIdError, TransportEvent};
 
@@ -78,7 +78,7 @@ impl OpenDevice {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl Device for OpenDevice {
     fn phone(&self) -> Option<Phone> {
         self.phone.get().copied()

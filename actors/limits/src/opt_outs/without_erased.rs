@@ -3,12 +3,12 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use zajil_model::address::Address;
 use zajil_model::id::{BatchId, InstanceId, MessageId};
 use zajil_storage::{
     ListPage, ListRequest, MessageQueries, MessageRecord, StoreError, Totals, TotalsFilter,
 };
+use zajil_tasks::boxed;
 
 use super::OptOutList;
 
@@ -43,7 +43,7 @@ impl WithoutErased {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl MessageQueries for WithoutErased {
     async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
         self.unless_erased(self.all.message(id).await?).await

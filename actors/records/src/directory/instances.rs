@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use tokio::sync::MutexGuard;
 use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
 use zajil_actors_runtime::rows::{
@@ -65,7 +64,7 @@ pub const NAMES: TypedTable<(AccountId, String), (), InstanceId> = TypedTable::p
 .prefixed("instance\0");
 
 /// The change feed of a cluster, which reads only the shards that an account uses.
-#[async_trait]
+#[boxed]
 pub trait InstanceFeeds: Send + Sync {
     /// Returns when all readers of the account get what is appended to the shard from now on.
     async fn add_shard(&self, account: AccountId, shard: Shard) -> Result<(), StoreError>;

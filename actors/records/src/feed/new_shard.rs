@@ -5,11 +5,11 @@
 //! advances its log to that position. So no reader is ahead of the instance, whatever the clock of
 //! its node says.
 
-use async_trait::async_trait;
 use zajil_actors_runtime::retry::retry_at_most;
 use zajil_actors_runtime::shard_router::{OwnerRequest, owner_request};
 use zajil_model::id::{AccountId, Shard};
 use zajil_storage::{Cursor, FeedQuery, FeedStream, StoreError};
+use zajil_tasks::boxed;
 
 use super::Feed;
 use super::events::home_shard;
@@ -17,7 +17,7 @@ use super::owned_shards::OwnedShards;
 use super::owners::{MAX_ATTEMPTS, RETRY_DELAY};
 use crate::directory::InstanceFeeds;
 
-#[async_trait]
+#[boxed]
 impl InstanceFeeds for Feed {
     async fn add_shard(&self, account: AccountId, shard: Shard) -> Result<(), StoreError> {
         if !self.exists(shard) {

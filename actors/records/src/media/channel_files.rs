@@ -4,7 +4,6 @@
 use std::fmt::Display;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
@@ -17,6 +16,7 @@ use zajil_model::message::MediaFile;
 use zajil_model::problem;
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::{StoreError, Table};
+use zajil_tasks::boxed;
 use zajil_transport::{MediaIdError, MediaIds};
 
 use super::{MediaLibrary, MediaPorts};
@@ -140,7 +140,7 @@ impl Drop for RunningUpload {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl MediaIds for MediaLibrary {
     async fn id_of(
         &self,

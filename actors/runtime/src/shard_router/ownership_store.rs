@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use zajil_cluster::{CasResult, Member, OwnershipStore, OwnershipStoreError};
 use zajil_model::id::{Epoch, Shard};
 use zajil_model::lease::shard::ShardRow;
@@ -208,7 +207,7 @@ fn shard_row(shard: Shard) -> TypedRow<ShardRow> {
     OWNERS.row(shard.number() / SHARDS_TOGETHER, shard)
 }
 
-#[async_trait]
+#[boxed]
 impl OwnershipStore for StoredOwnership {
     async fn read_lease(&self, node: NodeId) -> Result<Option<LeaseRow>, OwnershipStoreError> {
         self.read("read the lease of a node", &LEASES.row(node, ()))

@@ -5,7 +5,6 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use futures_util::stream::{self, StreamExt as _};
 use rustc_hash::FxHashMap;
 use zajil_model::address::Address;
@@ -13,6 +12,7 @@ use zajil_model::id::{BatchId, InstanceId, MessageId};
 use zajil_storage::{
     ListPage, ListRequest, MessageQueries, MessageRecord, StoreError, Totals, TotalsFilter,
 };
+use zajil_tasks::boxed;
 
 use super::{Routed, ShardRouter};
 use reads::{ReadMessage, ReadRecipients};
@@ -42,7 +42,7 @@ impl RoutedStore {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl MessageQueries for RoutedStore {
     async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
         match self

@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use parking_lot::Mutex;
 use zajil_actors::batch::{
     BatchEvents, BatchInstances, BatchPorts, BatchRecord, BatchText, Batches, Duplicates, NewBatch,
@@ -25,6 +24,7 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::refusal::Reason;
 use zajil_model::time::Clock;
 use zajil_storage::{Append, Entry, RowWrite, Store, StoreError, WriteResult};
+use zajil_tasks::boxed;
 
 use crate::records::support::{Node, phone};
 
@@ -40,7 +40,7 @@ pub(crate) struct Listeners {
     pub(crate) unresponsive: Mutex<Option<InstanceId>>,
 }
 
-#[async_trait]
+#[boxed]
 impl BatchInstances for Listeners {
     fn is_sending_held(&self) -> bool {
         false
@@ -52,7 +52,6 @@ impl BatchInstances for Listeners {
 
     async fn skip_rows(
         &self,
-        _account: AccountId,
         instance: InstanceId,
         rows: Vec<(MessageId, Reason)>,
     ) -> Result<(), Problem> {
@@ -86,7 +85,7 @@ impl BatchInstances for Listeners {
 #[derive(Debug)]
 struct WithoutFeed(Arc<dyn Store>);
 
-#[async_trait]
+#[boxed]
 impl BatchEvents for WithoutFeed {
     async fn write_change(
         &self,

@@ -6,7 +6,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::TryStreamExt as _;
 use parking_lot::Mutex;
@@ -17,6 +16,7 @@ use zajil_model::instance::TransportSettings;
 use zajil_model::message::{MediaFile, Payload};
 use zajil_model::problem::Problem;
 use zajil_model::time::{Clock, Timestamp};
+use zajil_tasks::boxed;
 use zajil_transport::{
     Check, Management, ManagementError, MediaBytes, MediaIds, Outbound, Secrets, UploadedMedia,
 };
@@ -141,7 +141,7 @@ impl ChannelFiles {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl Management for ChannelFiles {
     async fn diagnose(
         &self,

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use http::{HeaderMap, StatusCode};
 use parking_lot::Mutex;
@@ -12,6 +11,7 @@ use zajil_actors::engine::Engine;
 use zajil_actors::webhooks::{EndpointClient, EndpointPorts, EndpointRecord, NewEndpoint};
 use zajil_egress::{EgressError, Limits, PostResponse, Target};
 use zajil_model::webhook::{EventKind, Selection, WebhookFormat};
+use zajil_tasks::boxed;
 use zajil_transport::Secrets;
 
 use super::World;
@@ -96,7 +96,7 @@ impl SimulatedReceiver {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl EndpointClient for SimulatedReceiver {
     async fn check(&self, _url: &Target) -> Result<(), EgressError> {
         Ok(())

@@ -6,7 +6,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 use zajil_actors::accept::{AcceptError, AcceptRequest};
@@ -27,6 +26,7 @@ use zajil_model::pace::PaceSpec;
 use zajil_model::time::Clock;
 use zajil_storage::Store;
 use zajil_storage_engines::MemoryStore;
+use zajil_tasks::boxed;
 
 use super::{TokioClock, WhatsApp, secret_keys, simulated};
 
@@ -63,7 +63,7 @@ pub(crate) enum CallFault {
 #[derive(Debug)]
 struct NotingCalls(u64, Calls, Arc<dyn CallHandler>, CallFaults);
 
-#[async_trait]
+#[boxed]
 impl CallHandler for NotingCalls {
     async fn serve(&self, from: NodeId, call: IncomingCall) -> Reply {
         self.1.lock().push((self.0, call.method));

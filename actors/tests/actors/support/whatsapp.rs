@@ -5,7 +5,6 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use zajil_model::advice::{Advice, Resend};
@@ -17,7 +16,7 @@ use zajil_model::refusal::{Failure, Reason};
 use zajil_model::time::{Clock, Mono};
 use zajil_model::wa_id::WaId;
 use zajil_simulator::{Script, SimulatorFactory};
-use zajil_tasks::Tasks;
+use zajil_tasks::{Tasks, boxed};
 use zajil_transport::{
     CallbackRoute, Capabilities, EventSink, Management, MediaIds, OpenError, Outbound, StopMode,
     Transport, TransportEvent, TransportFactory, TransportSpec,
@@ -253,7 +252,7 @@ impl Session {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl Transport for Session {
     fn submit(&self, frames: Vec<Outbound>) -> Vec<Outbound> {
         if self.whatsapp.is_dead() {
@@ -283,7 +282,7 @@ impl Transport for Session {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl TransportFactory for WhatsApp {
     fn kind(&self) -> TransportKind {
         TransportKind::SIMULATOR

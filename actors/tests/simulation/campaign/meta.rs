@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use zajil_model::address::Address;
@@ -14,7 +13,7 @@ use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::refusal::{Reason, Refusal};
 use zajil_model::time::{Clock, Timestamp};
-use zajil_tasks::SpawnBoxed as _;
+use zajil_tasks::{SpawnBoxed as _, boxed};
 use zajil_transport::{
     CallbackRoute, Capabilities, EventSink, OpenError, Outbound, SentTo, SessionEvent, StopMode,
     Transport, TransportEvent, TransportFactory, TransportSpec,
@@ -200,7 +199,7 @@ pub(crate) struct Client {
     clock: Arc<SimClock>,
 }
 
-#[async_trait]
+#[boxed]
 impl TransportFactory for Client {
     fn kind(&self) -> TransportKind {
         TransportKind::SIMULATOR
@@ -246,7 +245,7 @@ struct Connection {
     handle: Handle,
 }
 
-#[async_trait]
+#[boxed]
 impl Transport for Connection {
     fn submit(&self, frames: Vec<Outbound>) -> Vec<Outbound> {
         let Client {

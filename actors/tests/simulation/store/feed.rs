@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use zajil_model::id::{AccountId, Shard};
 use zajil_model::time::Clock as _;
 use zajil_storage::{
@@ -11,6 +10,7 @@ use zajil_storage::{
 };
 use zajil_storage_engines::cql::LogClock;
 use zajil_storage_engines::cql::feed::{FeedSource, advance_logs, merge_changes};
+use zajil_tasks::boxed;
 
 use super::NodeStore;
 use super::owned_shard::OwnedShard;
@@ -21,7 +21,7 @@ struct ShardFeed<'a> {
     owned: Arc<OwnedShard>,
 }
 
-#[async_trait]
+#[boxed]
 impl FeedSource for ShardFeed<'_> {
     fn log(&self) -> &LogClock {
         &self.owned.log
@@ -41,7 +41,7 @@ impl FeedSource for ShardFeed<'_> {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl ChangeFeed for NodeStore {
     async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
         let shards = self.feed_sources(query.shards.as_deref())?;

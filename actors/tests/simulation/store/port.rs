@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use tokio::time::sleep;
 use zajil_model::address::Address;
 use zajil_model::id::{BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
@@ -17,7 +16,7 @@ use zajil_storage::{
     RowWrite, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult,
 };
 use zajil_storage_engines::cql::LogClock;
-use zajil_tasks::SpawnBoxed as _;
+use zajil_tasks::{SpawnBoxed as _, boxed};
 
 use super::NodeStore;
 use super::owned_shard::{self, Call, OwnedShard, replay};
@@ -28,7 +27,7 @@ use crate::world::SHARDS;
 /// Number of shards whose ownership rows share a partition.
 const SHARDS_TOGETHER: u16 = 16;
 
-#[async_trait]
+#[boxed]
 impl RowStore for NodeStore {
     async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
         let node = self.0.node;
@@ -81,7 +80,7 @@ impl RowStore for NodeStore {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl MessageLog for NodeStore {
     async fn open_shard(
         &self,
@@ -262,7 +261,7 @@ impl MessageLog for NodeStore {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl MessageQueries for NodeStore {
     async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
         self.projection(id.issuing_shard()).await?.message(id).await
@@ -310,7 +309,7 @@ impl MessageQueries for NodeStore {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl Store for NodeStore {
     async fn dated_partitions(&self, _table: Table) -> Result<Vec<DatedPartition>, StoreError> {
         Ok(Vec::new())

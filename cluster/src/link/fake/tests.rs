@@ -17,7 +17,7 @@ struct Echo {
     ended: AtomicU32,
 }
 
-#[async_trait]
+#[boxed]
 impl CallHandler for Echo {
     async fn serve(&self, _: NodeId, call: IncomingCall) -> Reply {
         self.began.fetch_add(1, Ordering::Relaxed);

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use http::{HeaderMap, StatusCode};
 use parking_lot::Mutex;
@@ -23,6 +22,7 @@ use zajil_model::problem::Problem;
 use zajil_model::refusal::{Failure, Reason, Refusal};
 use zajil_model::time::{Clock as _, Timestamp};
 use zajil_simulator::SimulatorFactory;
+use zajil_tasks::boxed;
 use zajil_transport::{
     Capabilities, Check, EventSink, Management, ManagementError, MediaBytes, OpenError, Outbound,
     Secrets, SessionEvent, StopMode, Transport, TransportEvent, TransportFactory, TransportSpec,
@@ -151,7 +151,7 @@ impl Network {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl TransportFactory for Network {
     fn kind(&self) -> TransportKind {
         TransportKind::SIMULATOR
@@ -197,7 +197,7 @@ impl TransportFactory for Network {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl Management for Network {
     async fn diagnose(
         &self,
@@ -251,7 +251,7 @@ impl Management for Network {
 }
 
 /// While there are faults, the receiver fails with a page that repeats the event.
-#[async_trait]
+#[boxed]
 impl EndpointClient for Network {
     async fn check(&self, _url: &Target) -> Result<(), EgressError> {
         Ok(())
@@ -290,7 +290,7 @@ impl EndpointClient for Network {
 #[derive(Debug)]
 struct Session(Network, EventSink);
 
-#[async_trait]
+#[boxed]
 impl Transport for Session {
     fn submit(&self, frames: Vec<Outbound>) -> Vec<Outbound> {
         let (network, sink) = (&self.0, self.1.clone());

@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use zajil_model::address::Address;
 use zajil_model::channel_template::ChannelTemplate;
@@ -12,6 +11,7 @@ use zajil_model::problem::Problem;
 use zajil_model::refusal::{ChannelError, Reason, Refusal};
 use zajil_model::time::{Clock, Timestamp};
 use zajil_simulator::SimulatorFactory;
+use zajil_tasks::boxed;
 use zajil_transport::{
     Capabilities, Check, EventSink, Management, ManagementError, MediaBytes, OpenError, Outbound,
     Secrets, SentTo, StopMode, Transport, TransportEvent, TransportFactory, TransportSpec,
@@ -79,7 +79,7 @@ impl Session {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl Transport for Session {
     fn submit(&self, messages: Vec<Outbound>) -> Vec<Outbound> {
         for message in &messages {
@@ -93,7 +93,7 @@ impl Transport for Session {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl TransportFactory for Channel {
     fn kind(&self) -> TransportKind {
         self.simulator.kind()
@@ -124,7 +124,7 @@ impl TransportFactory for Channel {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl Management for Channel {
     /// The content of a file is its id.
     async fn download_media(

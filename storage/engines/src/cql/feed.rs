@@ -9,12 +9,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use async_trait::async_trait;
 use futures_util::stream::{self, StreamExt as _};
 use zajil_model::id::{AccountId, SHARD_BITS, Shard, Tick};
 use zajil_model::time::Timestamp;
 use zajil_storage::{ChangePage, Cursor, FeedItem, FeedKey, FeedQuery, FeedStream, StoreError};
-use zajil_tasks::try_join_all;
+use zajil_tasks::{boxed, try_join_all};
 
 use super::log_clock::LogClock;
 use super::{CqlInner, ServedShard};
@@ -25,7 +24,7 @@ use super::{CqlInner, ServedShard};
 const MAX_CONCURRENT_SHARDS: usize = 16;
 
 /// A served shard as source of the change feed.
-#[async_trait]
+#[boxed]
 pub trait FeedSource: Send + Sync {
     fn log(&self) -> &LogClock;
 
@@ -205,7 +204,7 @@ struct ShardFeed<'a> {
     serving: ServedShard,
 }
 
-#[async_trait]
+#[boxed]
 impl FeedSource for ShardFeed<'_> {
     fn log(&self) -> &LogClock {
         &self.serving.open.log

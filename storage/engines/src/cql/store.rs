@@ -5,7 +5,6 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use tokio::sync::mpsc;
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
@@ -17,7 +16,7 @@ use zajil_storage::{
     MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store,
     StoreError, Table, Totals, TotalsFilter, WriteResult,
 };
-use zajil_tasks::SpawnBoxed as _;
+use zajil_tasks::{SpawnBoxed as _, boxed};
 
 use super::shard::ShardProjection;
 use super::writer::{AppendCall, AppendReply, WriterMsg};
@@ -93,7 +92,7 @@ impl CqlStore {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl RowStore for CqlStore {
     async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
         self.shared.check()?;
@@ -178,7 +177,7 @@ impl RowStore for CqlStore {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl MessageLog for CqlStore {
     async fn open_shard(
         &self,
@@ -297,7 +296,7 @@ impl MessageLog for CqlStore {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl MessageQueries for CqlStore {
     async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
         if let Some(message) = self.cached_message(id) {
@@ -364,7 +363,7 @@ impl MessageQueries for CqlStore {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl ChangeFeed for CqlStore {
     async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
         let (shared, query) = (Arc::clone(&self.shared), query.clone());
@@ -382,7 +381,7 @@ impl ChangeFeed for CqlStore {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl Store for CqlStore {
     async fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>, StoreError> {
         self.listed_partitions(table).await

@@ -4,7 +4,6 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use tokio::sync::oneshot;
 use zajil_model::address::Address;
 use zajil_model::erasure::SCRUB_INTERVAL;
@@ -17,6 +16,7 @@ use zajil_storage::{
     MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite,
     ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult, metrics,
 };
+use zajil_tasks::boxed;
 
 use super::call::{ReplyTo, StoreCall};
 use super::disk_space::SpaceLevel;
@@ -111,7 +111,7 @@ fn count_failure(error: &StoreError) {
     metrics::failed(metrics::READ, error);
 }
 
-#[async_trait]
+#[boxed]
 impl RowStore for EmbeddedStore {
     async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
         self.shared.check()?;
@@ -194,7 +194,7 @@ impl RowStore for EmbeddedStore {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl MessageLog for EmbeddedStore {
     async fn open_shard(
         &self,
@@ -336,7 +336,7 @@ impl MessageLog for EmbeddedStore {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl MessageQueries for EmbeddedStore {
     async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
         // Most callers want a message that changed lately. Such a message is in memory, and
@@ -390,7 +390,7 @@ impl MessageQueries for EmbeddedStore {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl ChangeFeed for EmbeddedStore {
     async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
         let (key, from, limit) = (query.key, query.from, query.limit);
@@ -408,7 +408,7 @@ impl ChangeFeed for EmbeddedStore {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl Store for EmbeddedStore {
     async fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>, StoreError> {
         self.run_blocking(move |projection| projection.dated_partitions(table))

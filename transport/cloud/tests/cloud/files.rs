@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use futures_util::{StreamExt, TryStreamExt};
 use hyper::body::Bytes;
 use parking_lot::Mutex;
@@ -20,7 +19,7 @@ use zajil_model::message::{
     MediaFile, MediaKind, MediaMessage, Payload, RawContent, RawFile, TemplateMessage,
 };
 use zajil_model::refusal::{Reason, Refusal};
-use zajil_tasks::Tasks;
+use zajil_tasks::{Tasks, boxed};
 use zajil_transport::{
     ManagementError, MediaBytes, MediaIdError, MediaIds, Outbound, SessionEvent, TransportEvent,
     TransportFactory,
@@ -49,7 +48,7 @@ impl Ids {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl MediaIds for Ids {
     async fn id_of(
         &self,

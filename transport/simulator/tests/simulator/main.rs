@@ -148,7 +148,7 @@ impl TestInstance {
 struct TestServer {
     address: std::net::SocketAddr,
     stop: CancellationToken,
-    serving: tokio::task::JoinHandle<()>,
+    serving: zajil_tasks::Task<()>,
 }
 
 impl TestServer {

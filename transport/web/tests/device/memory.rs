@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use async_trait::async_trait;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use ring::digest::{SHA256, digest};
@@ -11,6 +10,7 @@ use zajil_model::message::{MediaFile, Purpose};
 use zajil_model::pairing::PairingFailure;
 use zajil_model::phone::Phone;
 use zajil_model::time::Timestamp;
+use zajil_tasks::boxed;
 use zajil_transport::device::{ConnectPermit, Device, DeviceError, DeviceWrite, RowKind};
 use zajil_transport::{MediaBytes, MediaIdError, TransportEvent};
 
@@ -42,7 +42,7 @@ impl Memory {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl Device for Memory {
     fn phone(&self) -> Option<Phone> {
         self.0.lock().phone

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
-use std::time::Duration;
 
 use zajil_actors::engine::Engine;
 use zajil_actors::engine::dispatch::{CountPeople, ReportEvents};
@@ -18,7 +17,7 @@ use zajil_transport::{Quality, TransportEvent};
 use super::{DAY, code, like_meta, seconds};
 use crate::support::batches::rows;
 use crate::support::faulty_store::store_with_faults;
-use crate::support::test_cluster::{CallFault, TestCluster};
+use crate::support::test_cluster::TestCluster;
 use crate::support::{WhatsApp, World, simulated};
 
 pub(super) async fn numbers(

@@ -4,7 +4,6 @@ use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use async_trait::async_trait;
 use zajil_model::address::Address;
 use zajil_model::id::{BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
@@ -15,6 +14,7 @@ use zajil_storage::{
     QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError,
     Table, Totals, TotalsFilter, WriteResult,
 };
+use zajil_tasks::boxed;
 
 use super::{FaultyStore, ListFault};
 
@@ -37,7 +37,7 @@ impl FaultyStore {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl RowStore for FaultyStore {
     fn disk_pressure(&self) -> zajil_storage::DiskPressure {
         *self.disk_pressure.lock()
@@ -154,7 +154,7 @@ impl RowStore for FaultyStore {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl MessageLog for FaultyStore {
     fn append(&self, mut append: Append, done: AppendCallback) {
         let accepts = |entry: &Entry| matches!(entry, Entry::Accept(_));
@@ -320,7 +320,7 @@ impl MessageLog for FaultyStore {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl MessageQueries for FaultyStore {
     async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
         self.lookups.fetch_add(1, Ordering::Relaxed);
@@ -356,14 +356,14 @@ impl MessageQueries for FaultyStore {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl ChangeFeed for FaultyStore {
     async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
         self.inner.feed(query).await
     }
 }
 
-#[async_trait]
+#[boxed]
 impl Store for FaultyStore {
     async fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>, StoreError> {
         self.inner.dated_partitions(table).await

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use tokio::time::sleep;
 use zajil_model::address::Address;
 use zajil_model::id::{BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
@@ -17,6 +16,7 @@ use zajil_storage::{
     MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store,
     StoreError, Table, Totals, TotalsFilter, WriteResult,
 };
+use zajil_tasks::boxed;
 
 use super::{Mount, Snapshot, WriteFault, Written};
 
@@ -44,7 +44,7 @@ impl Mount {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl RowStore for Mount {
     async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
         match self.admit(self.disk_pressure().admit(&rows).is_err()) {
@@ -84,7 +84,7 @@ impl RowStore for Mount {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl MessageLog for Mount {
     fn append(&self, append: Append, done: AppendCallback) {
         match self.admit(
@@ -191,7 +191,7 @@ impl MessageLog for Mount {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl MessageQueries for Mount {
     async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
         self.disk.store.message(id).await
@@ -219,14 +219,14 @@ impl MessageQueries for Mount {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl ChangeFeed for Mount {
     async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
         self.disk.store.feed(query).await
     }
 }
 
-#[async_trait]
+#[boxed]
 impl Store for Mount {
     async fn apply_retention(
         &self,

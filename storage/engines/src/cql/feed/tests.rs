@@ -19,7 +19,7 @@ struct TestShard {
     requests: AtomicUsize,
 }
 
-#[async_trait]
+#[boxed]
 impl FeedSource for TestShard {
     fn log(&self) -> &LogClock {
         &self.log
@@ -138,7 +138,7 @@ impl StoredShard {
     }
 }
 
-#[async_trait]
+#[boxed]
 impl FeedSource for StoredShard {
     fn log(&self) -> &LogClock {
         &self.0

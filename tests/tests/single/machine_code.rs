@@ -10,11 +10,17 @@ use zajil_tests::program;
 
 /// The quick build on x86-64, when the size was last accepted.
 #[cfg(not(feature = "full"))]
-const ACCEPTED: Size = Size { functions: 300_000, bytes: 65_000_000 };
+const ACCEPTED: Size = Size {
+    functions: 300_000,
+    bytes: 65_000_000,
+};
 
 /// The full build, which is the one that CI has. It contains the code of the quick build.
 #[cfg(feature = "full")]
-const ACCEPTED: Size = Size { functions: 600_000, bytes: 165_000_000 };
+const ACCEPTED: Size = Size {
+    functions: 600_000,
+    bytes: 165_000_000,
+};
 
 /// Enough to show which generic function a change has multiplied.
 const SHOWN_FUNCTIONS: usize = 30;

@@ -6,11 +6,11 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use async_trait::async_trait;
 use chitchat::transport::{Socket, Transport};
 use parking_lot::Mutex;
 use zajil_model::replay_filter::{DatagramSender, ReplayError};
 use zajil_model::time::Clock;
-use zajil_tasks::boxed;
 
 use crate::metrics::gossip::{DropReason, GossipMetrics};
 
@@ -44,7 +44,7 @@ impl PreboundSocket {
     }
 }
 
-#[boxed]
+#[async_trait]
 impl Transport for PreboundSocket {
     async fn open(&self, listen: SocketAddr) -> anyhow::Result<Box<dyn Socket>> {
         let socket = self.0.lock().take();

@@ -3,6 +3,7 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::stream::{SplitSink, SplitStream};
 use futures_util::{SinkExt, StreamExt};
@@ -13,7 +14,6 @@ use tokio_websockets::Message;
 use whatsapp_rust::anyhow::{Context, Result, bail, ensure};
 use whatsapp_rust::async_channel::{self, Receiver, Sender};
 use whatsapp_rust::wacore::net::{DisconnectReason, Transport, TransportEvent, TransportFactory};
-use zajil_tasks::boxed;
 use zajil_transport::device::Device;
 
 use super::{Ending, Scope};
@@ -52,7 +52,7 @@ impl Dialer {
     }
 }
 
-#[boxed]
+#[async_trait]
 impl TransportFactory for Dialer {
     async fn create_transport(&self) -> Result<(Arc<dyn Transport>, Receiver<TransportEvent>)> {
         let stream = self.network.socket().await.inspect_err(|error| {
@@ -79,7 +79,7 @@ impl TransportFactory for Dialer {
     }
 }
 
-#[boxed]
+#[async_trait]
 impl Transport for Socket {
     async fn send(&self, data: Bytes) -> Result<()> {
         self.scope.unstored.wait().await;

@@ -37,6 +37,7 @@ fn module_of(file: &str) -> String {
     let inner = ["src/engine/", "src/", "limits/src/", "records/src/"];
     let inner = inner.iter().find_map(|folder| path.strip_prefix(folder));
     let path = inner.unwrap_or(path).replace("/src", "");
+    let path = path.replace("runtime/rows", "rows");
     path.replace("instance/devices", "devices")
         .replace('/', "::")
 }

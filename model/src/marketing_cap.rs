@@ -83,7 +83,7 @@ impl Place {
 impl Candidate {
     /// Whether a place is deleted if this candidate is refused. The place of an earlier attempt
     /// stays if that attempt may have arrived.
-    fn withdraws(&self, place: &Place) -> bool {
+    pub fn withdraws(&self, place: &Place) -> bool {
         place.message == self.message
             && (place.use_by == self.use_by || (place.use_by < self.use_by && !self.is_doubtful))
     }

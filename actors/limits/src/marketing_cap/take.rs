@@ -144,7 +144,8 @@ impl MarketingCaps {
         Ok(decisions.iter().map(|one| one.is_granted).collect())
     }
 
-    /// Drops the claims of people whose cap is full. None of the claims may have an undecided row.
+    /// Drops the claims of people whose cap is full. A claim stays if it has a row to withdraw, as
+    /// when a node has crashed before its decision. Otherwise, that row would count as a message.
     async fn keep_those_with_room(
         &self,
         account: AccountId,
@@ -159,7 +160,7 @@ impl MarketingCaps {
             if is_full {
                 self.found_full.insert_written(key_of(account, claim), ());
             }
-            !is_full
+            !is_full || places.iter().any(|place| own.withdraws(place))
         });
         Ok(())
     }

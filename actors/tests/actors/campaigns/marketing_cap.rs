@@ -177,6 +177,30 @@ async fn messages_from_before_a_link_count_for_the_person() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn refused_message_withdraws_the_row_of_a_former_owner() {
+    let world = like_meta().await.with_cap("2/7d").await;
+    let caps = world.engine.marketing_caps();
+    let takes = async |message| {
+        seconds(1).await;
+        let ticket = Ticket {
+            message: MessageId::new(message).unwrap(),
+            recipient: address(ANNA),
+            use_by: world.clock.now(),
+            is_doubtful: false,
+        };
+        caps.take(world.account, &[ticket]).await.unwrap()[0]
+    };
+    assert!(takes(1).await && takes(2).await);
+    // This leaves one row too many, as a node does that crashes before it has withdrawn a row.
+    caps.set(world.account, "1/7d".parse().ok()).await.unwrap();
+    assert!(!takes(3).await);
+
+    assert!(!takes(2).await);
+
+    assert!(takes(1).await);
+}
+
+#[tokio::test(start_paused = true)]
 async fn only_marketing_waits_while_the_counts_cannot_be_read() {
     let (faults, store) = store_with_faults();
     let world = World::on(store, per_second(RATE))

@@ -200,8 +200,11 @@ impl Run {
             let failed = own.iter().filter(|record| record.state.by_channel).count();
             let is_short = got + failed < CAP.messages.into() && !self.taps.contains_key(&person);
             if got > CAP.messages.into() || is_short {
+                let states = Vec::from_iter(own.iter().map(|record| (record.id(), &record.state)));
                 return Err(format!(
-                    "person {person} has got {got} messages, and {failed} have failed"
+                    "person {person} has got {got} messages, and {failed} have failed: {states:?}, \
+                     with crashes at {:?}",
+                    self.crashes
                 ));
             }
             if let Some(&Some(stop)) = self.taps.get(&person) {

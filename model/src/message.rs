@@ -193,7 +193,6 @@ pub struct Message {
     /// that version 0.4 or earlier has stored lack it.
     #[serde(rename = "of", default, skip_serializing_if = "Option::is_none")]
     pub copy_of: Option<MessageId>,
-    /// Version 0.4 ignores these fields, so a node accepts none while its cluster has such a node.
     #[serde(rename = "x", default, skip_serializing_if = "Option::is_none")]
     pub extra_fields: Option<Box<ExtraFields>>,
 }

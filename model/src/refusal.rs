@@ -169,8 +169,7 @@ pub enum Refusal {
         /// Duration in seconds. The channel may lift the hold earlier.
         seconds: u32,
     },
-    /// The channel has an outage. Only this message waits, and its attempt does not count. Nodes of
-    /// version 0.4 cannot read this variant, so it must not occur in the events of a callback.
+    /// The channel has an outage. Only this message waits, and its attempt does not count.
     Postponed { seconds: u32 },
 }
 

@@ -50,8 +50,7 @@ pub struct WaitStatus {
     pub newer_detail: Option<NewerDetail>,
 }
 
-/// Details that version 0.4 does not know. It would refuse a response with a new [`WaitDetail`], but
-/// it skips a new field.
+/// Further details. They have a field of their own, because that is where a node of 0.5 reads them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum NewerDetail {
     /// The batch of the row checks who still belongs to its audience.
@@ -104,7 +103,6 @@ impl WaitStatus {
         Self::new(WaitReason::Offline, None).with_newer(NewerDetail::Node)
     }
 
-    /// A node of version 0.4 shows this as a wait for callbacks, which is the closest that it knows.
     pub fn for_repeats(until: Timestamp) -> Self {
         Self::new(WaitReason::Offline, Some(until))
             .with(WaitDetail::CallbacksStopped)

@@ -4,7 +4,8 @@
 //!
 //! 1. When rows are copied, the [`Campaign`] tells which of them another attempt has. Those are left
 //!    out, so that previews and advice are right.
-//! 2. When a copy is about to be sent, [`Holders`](zajil_actors_limits::holders::Holders) decides. Only this step has to be exact.
+//! 2. When a copy is about to be sent, [`Holders`](zajil_actors_limits::holders::Holders) decides.
+//!    Only this step has to be exact.
 
 use std::collections::BTreeSet;
 

@@ -59,7 +59,7 @@ owner_request!(
         pub from: u64,
         /// Without rows, the request only returns the progress of the upload.
         pub rows: Vec<Result<NewRow, FieldSentences>>,
-        /// The code of each sentence in `rows`, in their order. A node of 0.4 sends none.
+        /// The code of each sentence in `rows`, in their order.
         #[serde(default)]
         pub codes: Vec<ProblemCode>,
         /// Origin of each row.

@@ -74,7 +74,7 @@ pub enum BatchError {
     Store(#[from] StoreError),
 }
 
-/// Chooses the case by which a node of 0.4 knows the status of its response.
+/// Chooses the case by which the calling node knows the status of its response.
 impl From<Problem> for BatchError {
     fn from(problem: Problem) -> Self {
         match problem.error_code() {

@@ -116,10 +116,9 @@ pub struct UploadProgress {
     pub progress: Progress,
     /// The first rows that this upload refused, at most 100.
     pub first_refusals: Vec<RefusedRow>,
-    /// All rows that this upload refused. An owner of version 0.4 does not count them.
+    /// All rows that this upload refused.
     #[serde(default)]
     pub refusals: RefusalCounts,
-    /// An owner of version 0.4 takes none.
     #[serde(default)]
     pub notes: RowNotes,
 }

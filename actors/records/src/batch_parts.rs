@@ -94,7 +94,6 @@ pub struct PartContent {
     /// Name and language.
     pub template: Option<(String, String)>,
     pub purpose: Purpose,
-    /// A node of version 0.4 does not name it.
     #[serde(default)]
     pub batch: Option<BatchId>,
 }

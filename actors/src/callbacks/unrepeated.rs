@@ -44,7 +44,7 @@ impl Callbacks {
                 // A drain waits for this task, because nobody else has its events.
                 let start = |groups| {
                     let store = callbacks.clone().store_reported(instance, groups);
-                    callbacks.node.tasks.spawn(Box::pin(store));
+                    callbacks.node.tasks.spawn(store);
                 };
                 queues.add(id, add, start);
             }

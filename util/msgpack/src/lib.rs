@@ -2,7 +2,9 @@
 //!
 //! The decoder of `rmp-serde` lets every type visit every kind of value, so the compiler makes a
 //! copy of all these cases for each of Zajil's types. This decoder asks a type only for the kind of
-//! value that the type expects, and reads the bytes in functions that are compiled once.
+//! value that the type expects, and reads the bytes in functions that are compiled once. For five
+//! of the larger stored types, that makes 0.4 MB of unoptimised code instead of 2.3 MB. The library
+//! `erased-serde` does not help: with it, they take 2.4 MB.
 //!
 //! That makes it stricter in three ways. A struct must be a map, the name of a field or a variant
 //! must be a string, and extension types are refused. Zajil has never written anything else.

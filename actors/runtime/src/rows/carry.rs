@@ -10,7 +10,7 @@ use zajil_storage::RowKey;
 
 use super::{Declaration, FromBytes as _, ToBytes as _};
 
-/// The [list of tables](crate::engine::tables) chooses one of these for each table.
+/// The engine's list of tables chooses one of these for each table.
 #[derive(Clone, Copy, Debug)]
 pub enum Carry {
     /// Each row of the old store is added, or replaces the row of this store. Nothing is deleted.

@@ -1,7 +1,7 @@
 //! What every table declares: how long its rows live, and whether they are personal data.
 //!
-//! The [retention sweep](crate::engine::Engine::run_retention_sweep) follows the first, and tests
-//! compare the export and the erasure of a person with the second.
+//! The engine's retention sweep follows the first, and tests compare
+//! the export and the erasure of a person with the second.
 
 use std::time::Duration;
 

@@ -2,7 +2,7 @@
 //!
 //! Up to 0.4, these words stopped all messages by default, and an account that had chosen this was
 //! stored like one that had not. Only the audit log tells them apart. Every node does this for all
-//! accounts at its start, so the last node of an upgrade also finds what nodes of 0.4 have changed.
+//! accounts at its start.
 
 use zajil_model::id::AccountId;
 use zajil_model::suppression::OptOutScope;

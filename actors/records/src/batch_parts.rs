@@ -1,4 +1,5 @@
-//! What batches and instances know of each other. Neither of their crates imports the other.
+//! The types and traits through which batches and instances call each other, so that neither of
+//! their crates imports the other.
 
 use std::fmt;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! What the actors know and store apart from their messages: accounts, numbers, files, inbound
+//! The stored data of the engine apart from sent messages: accounts, numbers, files, inbound
 //! messages and the change feed.
 //!
 //! Each module is one feature with one entry type. No feature here has an actor.

@@ -1,4 +1,4 @@
-//! What all features of the engine build on: typed rows, ids, timers, supervised actors, background
+//! The base of all features of the engine: typed rows, ids, timers, supervised actors, background
 //! work, metrics, and requests to the owner of a shard.
 
 mod append;

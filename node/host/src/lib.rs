@@ -1,5 +1,5 @@
-//! What a node and the command line share on a machine: the settings, the data folder, the clock and
-//! the signals.
+//! The settings, the data folder, the clock and the signals, which both a node and the command line
+//! use.
 
 pub mod clock;
 pub mod data_dir;

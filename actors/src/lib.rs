@@ -32,6 +32,7 @@ pub mod engine;
 pub mod people;
 pub mod replies;
 pub mod restore;
+pub mod setup;
 
 pub use zajil_actors_batch as batch;
 pub use zajil_actors_instance as instance;

@@ -24,6 +24,7 @@ mod linked_phone;
 pub(crate) mod lookup;
 mod pacing;
 mod proof;
+pub(crate) mod unheard;
 pub(crate) mod view;
 pub(crate) mod waits;
 
@@ -69,7 +70,8 @@ async fn list_instances(call: &Call<ListInstances>) -> Answer<Vec<InstanceSummar
         .iter()
         .map(|instance| call.instances().session_status(instance));
     let statuses = zajil_tasks::join_all(statuses).await;
-    let warned = call.directory().warned_instances(call.account).await?;
+    let warned = call.directory().warned_instances(call.account, &instances);
+    let warned = warned.await?;
     let warned = |id| warned.get(&id).map_or(&[][..], Vec::as_slice);
     let listed = instances.iter().zip(&statuses);
     Ok(listed

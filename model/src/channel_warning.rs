@@ -1,4 +1,4 @@
-//! Warnings of a channel: about restrictions and bans, prices, and templates.
+//! Warnings of a channel: about restrictions and bans, prices, templates, and the setup of a number.
 
 use std::time::Duration;
 
@@ -31,6 +31,8 @@ crate::listed_enum! {
         UtilityRestriction => "utility_restriction",
         Offboarded => "offboarded",
         UnknownNotice => "unknown_notice",
+        TokenEnds => "token_ends",
+        CallbacksMissing => "callbacks_missing",
     }
 }
 
@@ -73,7 +75,15 @@ impl WarningKind {
             Self::TemplateStopped => problem::show_template(),
             Self::UtilityRestriction => problem::remove_offers(),
             Self::Offboarded => problem::connect_at_meta(),
+            Self::TokenEnds => problem::create_token(),
+            Self::CallbacksMissing => problem::check_callbacks(),
         }
+    }
+
+    /// Whether Zajil finds this itself, in the setup of a number. Such a warning is shown until its
+    /// cause is fixed. Nodes of 0.5 cannot read it.
+    pub const fn is_about_setup(self) -> bool {
+        matches!(self, Self::TokenEnds | Self::CallbacksMissing)
     }
 }
 
@@ -107,11 +117,15 @@ impl ChannelWarning {
     }
 
     fn is_recent(&self, now: Timestamp) -> bool {
-        now.since(self.at) < SHOWN_FOR
+        self.kind.is_about_setup() || now.since(self.at) < SHOWN_FOR
     }
 }
 
 impl RecentWarnings {
+    pub fn only(warning: ChannelWarning) -> Self {
+        Self(vec![warning])
+    }
+
     /// Returns whether the warning is news.
     pub fn add(&mut self, warning: &ChannelWarning, now: Timestamp) -> bool {
         if !warning.is_recent(now) || self.0.iter().any(|known| known.is_repeated_by(warning)) {
@@ -169,5 +183,14 @@ mod tests {
 
         assert!(recent.clone().shown_at(NOW).eq((0..10).map(hours_ago)));
         assert_eq!(recent.shown_at(NOW + SHOWN_FOR).count(), 0);
+    }
+
+    #[test]
+    fn warning_about_the_setup_does_not_get_old() {
+        let ends = ChannelWarning::new(WarningKind::TokenEnds, &problem::token_ends("soon"), NOW);
+
+        let shown = RecentWarnings::only(ends).shown_at(NOW + SHOWN_FOR * 2);
+
+        assert_eq!(shown.count(), 1);
     }
 }

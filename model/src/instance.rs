@@ -10,9 +10,11 @@ use crate::phone::Phone;
 use crate::problem::{self, Problem};
 use crate::time::Timestamp;
 
+mod former_route;
 mod link;
 mod transport;
 
+pub use former_route::{FormerClaim, FormerRoute, FormerRoutes};
 pub use link::{PauseCause, PhoneLink};
 pub use transport::{InvalidTransportKind, SealedSecrets, TransportKind, TransportSettings};
 
@@ -62,6 +64,8 @@ pub struct Instance {
     /// token may read them. Only changes about these are relayed to webhooks.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub confirmed_ids: BTreeSet<Box<str>>,
+    #[serde(default, skip_serializing_if = "FormerRoutes::is_empty")]
+    pub former_routes: FormerRoutes,
     pub created_at: Timestamp,
 }
 
@@ -69,6 +73,11 @@ impl Instance {
     /// Whether the messages of this instance reach nobody.
     pub fn is_simulated(&self) -> bool {
         self.transport == TransportKind::SIMULATOR
+    }
+
+    /// Whether both reach their channel with the same ids, options and secrets.
+    pub fn connects_like(&self, other: &Self) -> bool {
+        (&self.settings, &self.secrets) == (&other.settings, &other.secrets)
     }
 }
 

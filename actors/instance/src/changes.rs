@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use zajil_actors_records::channel_management::ChannelError;
 use zajil_actors_records::directory::NewInstance;
 use zajil_actors_runtime::rows::run_all;
 use zajil_actors_runtime::{Barrier, EngineError};
@@ -28,13 +27,10 @@ pub struct CreatedInstance {
     /// An error if the owner could not be reached. In that case, the instance connects when it gets
     /// its first message to send.
     pub connected: Result<(), EngineError>,
-    /// An error if the subscription failed. In that case, the channel does not post the events of
-    /// the instance to Zajil.
-    pub subscribed: Result<(), ChannelError>,
 }
 
 impl Instances {
-    /// Creates an instance, connects it, and subscribes to its events.
+    /// Creates an instance and connects it.
     ///
     /// # Errors
     /// The instance was not created.
@@ -58,7 +54,6 @@ impl Instances {
             }
             Ok::<_, Problem>(CreatedInstance {
                 connected: instances.connect(&instance).await,
-                subscribed: instances.management.subscribe(&instance).await,
                 instance,
             })
         };

@@ -181,7 +181,7 @@ impl Verified {
                     .app
                     .routes
                     .iter()
-                    .filter(|route| route.business == notice.account);
+                    .filter(|route| route.belongs_to(&notice.account));
                 self.assign(
                     notice,
                     &routes.cloned().collect::<Vec<_>>(),
@@ -208,7 +208,9 @@ impl Verified {
         for route in signed {
             let (key, events) = (
                 (route.account, route.instance),
-                notice.events.iter().cloned(),
+                (notice.events.iter())
+                    .filter(|event| route.carries(event))
+                    .cloned(),
             );
             if let Some(at) = notice.stated_at {
                 let statements = dispatched.statements.entry(key).or_default();
@@ -245,6 +247,7 @@ mod tests {
             business: "700".into(),
             number: id.to_string().into(),
             signer: signer_id(secret),
+            former: None,
         }
     }
 

@@ -129,7 +129,9 @@ impl Callbacks {
 
     pub(super) async fn ask_owner(&self, request: ReportEvents) -> Result<(), EngineError> {
         let (router, shard) = (&self.node.shard_router, request.instance.id.shard());
-        self.note_arrival(request.instance.id);
+        if !super::times::are_own_findings(&request.events) {
+            self.note_arrival(request.instance.id);
+        }
         router.execute(shard, request, self).await?
     }
 

@@ -4,13 +4,24 @@ use std::time::Duration;
 
 use zajil_model::id::InstanceId;
 use zajil_storage::StoreError;
+use zajil_transport::TransportEvent;
 
 use super::Callbacks;
 use super::dispatch::Dispatched;
 use crate::rows::read_all;
 
-/// Minimum time between two writes of the arrival for an instance. Only its check shows the time.
+/// Minimum time between two writes of the arrival for an instance. Nothing needs the exact time.
 const ARRIVAL_INTERVAL: Duration = Duration::from_secs(300);
+
+/// Whether Zajil has found these events itself, so that they are no sign of working callbacks.
+pub(super) fn are_own_findings(events: &[TransportEvent]) -> bool {
+    let is_own = |event: &TransportEvent| match event {
+        TransportEvent::Warned(warning) => warning.kind.is_about_setup(),
+        TransportEvent::Template { name } => name.is_none(),
+        _ => false,
+    };
+    !events.is_empty() && events.iter().all(is_own)
+}
 
 impl Callbacks {
     /// Stores in the background that a callback has arrived for an instance.

@@ -28,12 +28,50 @@ impl Callbacks {
         instance: &Instance,
         warning: ChannelWarning,
     ) -> Result<(), EngineError> {
+        if warning.kind.is_about_setup() {
+            return self.store_setup_warning(instance, warning).await;
+        }
         let Some(row) = self.directory.plan_warning(instance, &warning).await? else {
             return Ok(());
         };
         if let Some(rejection) = &warning.rejection {
             self.directory.set_rejection(instance.id, rejection).await?;
         }
+        self.announce_warning(instance, warning).await?;
+        self.node.store.write(vec![row]).await?;
+        Ok(())
+    }
+
+    /// Every check finds such a warning again, so only its beginning is news.
+    async fn store_setup_warning(
+        &self,
+        checked: &Instance,
+        warning: ChannelWarning,
+    ) -> Result<(), EngineError> {
+        if !self.node.is_upgraded().await {
+            return Ok(());
+        }
+        // A new token is checked by the setup and by the transport at the same moment.
+        let _in_turn = self.directory.lock_instance(checked.id).await;
+        let current = self
+            .directory
+            .instance_of(checked.account, checked.id)
+            .await;
+        let current = current.map_err(|error| EngineError::Unavailable(error.into()))?;
+        if current.is_none_or(|current| !current.connects_like(checked)) {
+            return Ok(());
+        }
+        if !self.directory.has_warning(checked, warning.kind).await? {
+            self.announce_warning(checked, warning.clone()).await?;
+        }
+        Ok(self.directory.set_warning(checked, warning).await?)
+    }
+
+    async fn announce_warning(
+        &self,
+        instance: &Instance,
+        warning: ChannelWarning,
+    ) -> Result<(), EngineError> {
         let (kind, text) = (warning.kind.label(), &*warning.text);
         tracing::warn!(instance = %instance.id, kind, text, "the channel warns the sender");
         self.node.metrics.channel_warned(warning.kind);
@@ -52,7 +90,6 @@ impl Callbacks {
             &[event],
         )
         .await?;
-        self.node.store.write(vec![row]).await?;
         Ok(())
     }
 }

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tokio::sync::Mutex;
-use zajil_model::channel_template::{ChannelTemplate, ReadCause, TemplateChanges, TemplateReads};
+use zajil_model::channel_template::{
+    ChannelTemplate, ReadCause, TemplateChanges, TemplateReads, carry_history,
+};
 use zajil_model::instance::Instance;
 use zajil_model::problem::Problem;
 use zajil_model::time::{Mono, Timestamp};
@@ -77,7 +79,7 @@ owner_request!(
         }
         let name = match &cause {
             ReadCause::Announced(name) => Some(&**name),
-            ReadCause::Asked | ReadCause::Missing | ReadCause::Age => None,
+            ReadCause::Asked | ReadCause::Missing | ReadCause::Age | ReadCause::SetUp => None,
         };
         // If the caller stops waiting, the read ends here.
         last.reads = before.interrupted();
@@ -117,6 +119,20 @@ impl ChannelTemplates {
         })
     }
 
+    /// Reads all templates of an instance that is new, or has new ids or secrets.
+    pub(crate) async fn read_for_setup(
+        &self,
+        instance: &Arc<Instance>,
+    ) -> Result<(), ChannelError> {
+        // An owner of 0.5 does not know that cause.
+        let cause = if self.node.is_upgraded().await {
+            ReadCause::SetUp
+        } else {
+            ReadCause::Asked
+        };
+        self.read(instance, cause).await
+    }
+
     /// Whether this owner has read the templates after `at`. If so, the stored templates are newer
     /// than a refusal of that time, and count instead of it.
     pub(crate) fn has_read_since(&self, instance: &Instance, at: Timestamp) -> bool {
@@ -140,7 +156,7 @@ impl ChannelTemplates {
         applied.map_err(ReadError::Engine)
     }
 
-    /// Stores the templates last. So after a failure, the next read finds the same changes.
+    /// Stores the templates after their news. So after a failure, the next read finds the same changes.
     async fn apply(
         &self,
         instance: &Arc<Instance>,
@@ -149,7 +165,12 @@ impl ChannelTemplates {
     ) -> Result<(), EngineError> {
         let directory = &self.directory;
         let stored = directory.channel_templates(instance.id, name).await?;
-        let current = &self.completed(instance, current).await?;
+        let mut current = self.completed(instance, current).await?;
+        // The date of an edit leads to a reason for failing that version 0.5 cannot read.
+        let is_upgraded = self.node.is_upgraded().await;
+        let now = is_upgraded.then(|| self.node.clock.now());
+        carry_history(&stored, &mut current, now);
+        let current = current.as_slice();
         let changes = TemplateChanges::between(&stored, current);
         let before = directory.moved_to_marketing(instance).await?;
         let mut moved = before.clone();
@@ -159,17 +180,22 @@ impl ChannelTemplates {
                 .set_moved_to_marketing(instance.id, &moved)
                 .await?;
         }
-        let applied = self
-            .instances
-            .on_templates(instance, current, &changes, moved)
-            .await;
         let news = changes.news(name.is_none().then_some(stored.len()));
-        Box::pin(self.report_news(instance, news)).await?;
-        // Store the templates even if the actor of the instance has not taken them. It then learns
-        // from the refusals of the channel which messages to hold.
-        directory
-            .change_channel_templates(instance.id, &changes)
-            .await?;
+        let written = async {
+            Box::pin(self.report_news(instance, news)).await?;
+            Ok(directory
+                .change_channel_templates(instance.id, &changes)
+                .await?)
+        };
+        let written: Result<(), EngineError> = written.await;
+        // A hold ends only when an edit is stored, or the rows that it held would send the new text.
+        let approved = if written.is_ok() { current } else { &[] };
+        let instances = &self.instances;
+        let applied = instances
+            .on_templates(instance, approved, &changes, moved)
+            .await;
+        written?;
+        self.tell_batches(instance, &changes);
         applied
     }
 }

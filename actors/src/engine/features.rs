@@ -27,6 +27,7 @@ use crate::people::People;
 use crate::replies::Replies;
 use crate::restore::Restore;
 use crate::runtime::context::NodeContext;
+use crate::setup::Setups;
 use crate::webhooks::Webhooks;
 
 macro_rules! features {
@@ -81,6 +82,7 @@ features! {
     people: People,
     replies: Replies,
     restore: Restore,
+    setups: Setups,
     webhooks: Webhooks,
 }
 

@@ -6,6 +6,7 @@ use rand::TryRngCore;
 use rand::rngs::OsRng;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
+use zajil_actors_records::latest_templates::LatestTemplates;
 use zajil_model::id::Shard;
 use zajil_model::wa_id::WaIdKey;
 use zajil_storage::transfer::wa_key_row_key;
@@ -38,6 +39,7 @@ use crate::restore::Restore;
 use crate::restore::rows::begin_hold;
 use crate::runtime::context::{NodeContext, NodePorts};
 use crate::runtime::duties::{self, Driver};
+use crate::setup::Setups;
 use crate::webhooks::Webhooks;
 
 impl Features {
@@ -68,7 +70,10 @@ impl Features {
             list.clone(),
             receiving,
         );
+        let (templates, template_reads) =
+            LatestTemplates::new(directory.clone(), &node.clock, &node.tasks);
         let used_by_instances = InstancePorts {
+            templates: templates.clone(),
             directory: directory.clone(),
             media: media.clone(),
             opt_outs: list.clone(),
@@ -83,8 +88,8 @@ impl Features {
         let instances = Instances::new(context, channel_management.clone());
         instances.read_uptime().await?;
         let audit_log = AuditLog::new(node.clone());
-        let batches =
-            start_batches(&node, &directory, (&feed, &audit_log), &list, &instances).await;
+        let records = (&directory, templates);
+        let batches = start_batches(&node, records, (&feed, &audit_log), &list, &instances).await;
         let queries = WithoutErased::new(&node.queries, &list);
         let opt_outs = OptOuts::new(
             node.clone(),
@@ -97,7 +102,9 @@ impl Features {
             directory.clone(),
             channel_management.clone(),
             instances.clone(),
+            batches.clone(),
         );
+        channel_templates.serve_reads(template_reads);
         let webhooks = Webhooks::new(
             node.clone(),
             directory.clone(),
@@ -151,6 +158,16 @@ impl Features {
                 batches: batches.clone(),
                 instances: instances.clone(),
                 opt_outs: opt_outs.clone(),
+            },
+            setups: Setups {
+                node: node.clone(),
+                directory: directory.clone(),
+                instances: instances.clone(),
+                management: channel_management.clone(),
+                templates: channel_templates.clone(),
+                callbacks: callbacks.clone(),
+                daily_limits: daily_limits.clone(),
+                turns: Arc::default(),
             },
             replies: Replies::new(node.clone(), directory.clone(), opt_outs.clone()),
             people: People {
@@ -206,7 +223,7 @@ async fn create_context(ports: &EnginePorts, sending: Handle) -> Result<NodeCont
 /// Also opens the batches that are running or have a start time.
 async fn start_batches(
     node: &NodeContext,
-    directory: &Directory,
+    (directory, templates): (&Directory, LatestTemplates),
     (feed, audit_log): (&Feed, &AuditLog),
     opt_outs: &OptOutList,
     instances: &Instances,
@@ -219,6 +236,7 @@ async fn start_batches(
         clocks: node.clocks.clone(),
         ids: node.ids(),
         directory: directory.clone(),
+        templates,
         events: Arc::new(BatchReporter {
             feed: feed.clone(),
             audit_log: audit_log.clone(),

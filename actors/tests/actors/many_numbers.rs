@@ -22,6 +22,8 @@ use zajil_transport::{
 use crate::support::faulty_store::{FaultyStore, store_with_faults};
 use crate::support::{TokioClock, WhatsApp, per_second, ports, simulated};
 
+mod former_ids;
+mod large_posts;
 mod outage;
 
 const SECOND: Duration = Duration::from_secs(1);

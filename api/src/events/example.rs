@@ -161,6 +161,7 @@ fn batch_event(state: BatchState) -> AccountEvent {
         counts: Some(counts),
         pause: None,
         refused_start: None,
+        is_refused_by_edit: false,
     }))
 }
 
@@ -179,6 +180,7 @@ fn instance(now: Timestamp) -> Instance {
         wanted: DesiredSession::Connected,
         link: PhoneLink::default(),
         confirmed_ids: BTreeSet::new(),
+        former_routes: Default::default(),
         phone: None,
         created_at: now,
     }
@@ -304,6 +306,7 @@ fn file(now: Timestamp) -> InboundFile {
             mime_type: "image/jpeg".into(),
             size: 48_213,
             origin: None,
+            unusual_encoding: None,
         },
         instance: Some(INSTANCE),
         created_at: now,

@@ -2,7 +2,6 @@
 
 use axum::response::IntoResponse;
 use http::StatusCode;
-use zajil_actors::channel_management::ChannelError;
 use zajil_actors::runtime::{Barrier, EngineError};
 use zajil_contract::instances::{
     ConnectInstance, CreateInstance, DeleteInstance, DisconnectInstance, InstanceDetail,
@@ -12,7 +11,6 @@ use zajil_model::instance::{DesiredSession, Instance};
 use zajil_model::problem::{self, Problem};
 
 use super::body::{check_instance_change, check_new_instance};
-use super::channel::secret_warnings;
 use super::lookup::find;
 use super::show_instance;
 use crate::call::{Call, Context, IntoReply, Reply};
@@ -31,14 +29,11 @@ pub(super) async fn create_instance(call: &Call<CreateInstance>) -> Answer<Insta
     call.channel_management()
         .supported_everywhere(new.transport, &new.settings)
         .await?;
-    let created = call.instances().create_instance(call.account, new).await?;
-    let instance = created.instance;
+    let created = call.setups().create(call.account, new).await?;
+    let instance = created.stored.instance;
 
-    call.warn(connect_warning(&instance, created.connected));
-    match created.subscribed {
-        Ok(()) | Err(ChannelError::Unsupported { .. }) => {}
-        Err(error) => call.warn([problem::events_not_subscribed(error)]),
-    }
+    call.warn(connect_warning(&instance, created.stored.connected));
+    call.warn(created.warnings);
     call.changed(instance.id, Some(instance.name.clone()));
     Ok(show_instance(call, &instance, Barrier::confirmed()).await)
 }
@@ -52,16 +47,10 @@ pub(super) async fn update_instance(call: &Call<UpdateInstance>) -> Answer<Insta
     let (change, secrets) =
         check_instance_change(body, &instance, current_secrets, &*factory, &mut report);
     call.validate(report)?;
-    let has_secrets = secrets.is_some();
-    let apply = move |instance: &mut Instance| change.apply(instance);
-    let changed = call
-        .instances()
-        .change_instance_and_secrets(call.account, instance.id, apply, secrets)
-        .await?;
-    if has_secrets {
-        call.warn(Box::pin(secret_warnings(call, &changed.instance)).await);
-    }
-    Ok(show_instance(call, &changed.instance, changed.barrier).await)
+    let apply = Box::new(move |instance: &mut Instance| change.apply(instance));
+    let changed = call.setups().change(instance, apply, secrets).await?;
+    call.warn(changed.warnings);
+    Ok(show_instance(call, &changed.stored.instance, changed.stored.barrier).await)
 }
 
 pub(super) async fn delete_instance(

@@ -1,29 +1,21 @@
 //! Routes that ask the channel of an instance: to check it, and to register its number.
 
-use std::time::Duration;
-
-use tokio::time::timeout;
 use zajil_contract::causes::Cause;
 use zajil_contract::instances::{
     CheckInstance, InstanceCheck, InstanceChecks, InstanceDetail, RegisterInstance,
 };
 use zajil_contract::words::CheckState;
-use zajil_model::instance::Instance;
-use zajil_model::problem::{self, Problem, code};
+use zajil_model::problem::{Problem, code};
 use zajil_transport::Check;
 
 use super::lookup::find;
 use super::show_instance;
 use crate::call::Call;
 use crate::error::Answer;
-use crate::state::ApiState;
-
-/// Time limit for checking new secrets. They are stored already, so the request must not time out.
-const SECRETS_CHECK_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(super) async fn check_instance(call: &Call<CheckInstance>) -> Answer<InstanceChecks> {
     let instance = find(call, &call.id).await?;
-    let checks = call.channel_management().check_instance(&instance).await?;
+    let checks = call.setups().check(&instance).await?;
     let holds = Box::pin(super::hold_checks::verify(call, &instance)).await;
     let checks = Box::pin(super::faults::add_checks(call, &instance, checks)).await;
     let results = checks.into_iter().chain(holds).map(|check| InstanceCheck {
@@ -57,24 +49,4 @@ fn state_of(check: &Check) -> CheckState {
         (true, true) => CheckState::Doubtful,
         (true, false) => CheckState::Done,
     }
-}
-
-/// Checks an instance whose secrets were just replaced. Returns a warning for each problem.
-pub(super) async fn secret_warnings(api: &ApiState, instance: &Instance) -> Vec<Problem> {
-    let management = api.channel_management();
-    let checks = async {
-        // The first secrets may have been refused. If these are too, the check says why.
-        management.subscribe(instance).await.ok();
-        management.check_instance(instance).await
-    };
-    let Ok(checks) = timeout(SECRETS_CHECK_TIMEOUT, checks).await else {
-        return vec![problem::secrets_unchecked()];
-    };
-    // A channel without checks has nothing to warn about.
-    let failed = checks.into_iter().flatten().filter(|check| !check.ok);
-    let warning = |check: Check| {
-        let finding = check.finding.into_sentence();
-        check.remedy.into_iter().fold(finding, problem::followed_by)
-    };
-    failed.map(warning).collect()
 }

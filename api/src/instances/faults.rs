@@ -60,7 +60,9 @@ pub(super) async fn add_checks(
         remedy: Some(problem::skip_wait().for_instance(&instance.name)),
     }));
     let warnings = api.directory().channel_warnings(instance).await;
-    for warning in warnings.unwrap_or_default() {
+    let warnings = warnings.unwrap_or_default();
+    // The channel's own checks have a line for what is wrong with the setup.
+    for warning in warnings.iter().filter(|one| !one.kind.is_about_setup()) {
         checks.push(Check {
             name: "notice".into(),
             ok: true,

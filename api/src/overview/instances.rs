@@ -90,7 +90,7 @@ pub(super) async fn states(
     account: AccountId,
     instances: &[Arc<Instance>],
 ) -> Answer<Vec<InstanceState>> {
-    let warned = api.directory().warned_instances(account).await?;
+    let warned = api.directory().warned_instances(account, instances).await?;
     let mut states = Vec::with_capacity(instances.len());
     for step in instances.chunks(STEP) {
         let statuses = join_all(

@@ -26,6 +26,9 @@ pub enum ReadCause {
     Missing,
     /// The templates are in use, and may be old.
     Age,
+    /// The instance is new, or has new ids or secrets. People often create their templates next,
+    /// before callbacks could announce that. So this read postpones no other.
+    SetUp,
 }
 
 /// The reads of one instance so far.
@@ -40,7 +43,7 @@ pub struct TemplateReads {
 impl TemplateReads {
     pub fn is_due(self, cause: &ReadCause, now: Mono) -> bool {
         let interval = match cause {
-            ReadCause::Asked | ReadCause::Announced(_) => return true,
+            ReadCause::Asked | ReadCause::Announced(_) | ReadCause::SetUp => return true,
             ReadCause::Missing | ReadCause::Age if self.is_outdated => FAILED_INTERVAL,
             ReadCause::Missing => MISSING_INTERVAL,
             ReadCause::Age => MAX_AGE,
@@ -61,7 +64,7 @@ impl TemplateReads {
     #[must_use]
     pub const fn after(self, cause: &ReadCause, has_failed: bool, now: Mono) -> Self {
         match cause {
-            ReadCause::Announced(_) => Self {
+            ReadCause::Announced(_) | ReadCause::SetUp => Self {
                 last: self.last,
                 is_outdated: self.is_outdated || has_failed,
             },

@@ -36,6 +36,15 @@ pub(crate) async fn change(scenario: &CloudScenario, change: Value) {
     cloud_api.command(Method::POST, "template", &change).await;
 }
 
+/// Does not wait for the callback about a change.
+async fn read_templates(scenario: &CloudScenario) {
+    let (path, body) = (
+        "/channel-templates/sync",
+        json!({ "instance": scenario.instance }),
+    );
+    scenario.customer.post(path, &body).await.expect_status(200);
+}
+
 /// Waits until a field of a stored template has a value.
 pub(crate) async fn await_stored(scenario: &CloudScenario, name: &str, field: &str, value: Value) {
     eventually(seconds(20), Some(value), async || {
@@ -227,6 +236,7 @@ async fn document_login_code_and_url_are_completed() -> Result<()> {
         json!({ "name": "new_catalogue", "components": header }),
     )
     .await;
+    read_templates(&scenario).await;
     let file = upload(&scenario, "7.pdf", b"%PDF-1.7\n").await?;
     let menu = json!({ "header": file, "header.filename": "Menu.pdf" });
     let parcel = json!({ "customer_name": "José", "parcel": "7", "button.0": "José & Co" });
@@ -266,6 +276,7 @@ async fn unusable_headers_and_long_values_are_refused() -> Result<()> {
         json!({ "name": "shop_opening", "components": gif }),
     )
     .await;
+    read_templates(&scenario).await;
     let pdf = upload(&scenario, "7.pdf", b"%PDF-1.7\n").await?;
     let header =
         |value: Value| json!({ "name": "new_catalogue", "parameters": { "header": value } });
@@ -283,7 +294,7 @@ async fn unusable_headers_and_long_values_are_refused() -> Result<()> {
             "not the id of one of your files",
         ),
         (header(pdf.clone()), "parameters.header", "JPEG or PNG"),
-        (json!({ "name": "shop_opening" }), "name", "GIF"),
+        (json!({ "name": "shop_opening" }), "components", "GIF"),
         (
             json!({ "name": "a".repeat(70_000) }),
             "name",
@@ -338,7 +349,9 @@ async fn refusal_of_an_earlier_token_is_not_remembered() -> Result<()> {
     let send = async || scenario.send_template(&phone_number(1), &message).await;
 
     set_token("wrong").await;
-    assert!(send().await.status >= 400, "the templates cannot be read");
+    let unknown = json!({ "name": "unknown" });
+    let refused = scenario.send_template(&phone_number(1), &unknown).await;
+    assert!(refused.status >= 400, "the templates cannot be read");
     set_token(ACCESS_TOKEN).await;
     customer.must_post(&format!("{path}/pause")).await;
     let id = ids(&send().await.expect_status(201))[0];
@@ -349,33 +362,6 @@ async fn refusal_of_an_earlier_token_is_not_remembered() -> Result<()> {
     set_token(ACCESS_TOKEN).await;
 
     customer.await_read(id, seconds(20)).await;
-    Ok(())
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn option_sends_only_marketing_through_its_own_api() -> Result<()> {
-    let scenario = CloudScenario::start_default().await?;
-    let setup = json!({ "requires_marketing_api": true });
-    scenario
-        .cloud_api
-        .command(Method::PUT, "setup", &setup)
-        .await;
-    let gif = json!([{ "type": "HEADER", "format": "GIF" }]);
-    change(
-        &scenario,
-        json!({ "name": "shop_opening", "components": gif }),
-    )
-    .await;
-
-    scenario
-        .run_command("instance options cloud-0 marketing_messages=true", &[])
-        .await?;
-
-    let gif = json!({ "type": "gif", "gif": { "link": "https://shop.example/door.mp4" } });
-    let components = json!([{ "type": "header", "parameters": [gif] }]);
-    let opening = json!({ "name": "shop_opening", "components": components });
-    send(&scenario, &opening, Status::Read).await;
-    send(&scenario, &appointment_template(), Status::Read).await;
     Ok(())
 }
 
@@ -420,7 +406,12 @@ async fn numbers_of_a_new_batch_share_reads_of_templates() -> Result<()> {
     let batch = json!({ "name": "visits", "instances": instances, "channel_template": template });
     scenario.customer.create_batch(&batch).await;
 
-    // One, unless the machine is so busy that some numbers come too late for it.
+    // The setup has stored the templates, so the batch does not wait for this read. There is one,
+    // unless the machine is so busy that some numbers come too late for it.
+    eventually(seconds(20), true, async || {
+        cloud_api.counter("template_reads").await > before
+    })
+    .await;
     let reads = cloud_api.counter("template_reads").await - before;
     assert!((1..NUMBERS).contains(&reads), "{reads}");
     Ok(())

@@ -123,7 +123,7 @@ impl Directory {
         // One damaged account must not keep the apps of the others from being read.
         for account in stored_accounts(self.store()).await? {
             match stored_instances(self.store(), account.id).await {
-                Ok(instances) => keys.extend(instances.iter().filter_map(|one| self.app_of(one))),
+                Ok(instances) => keys.extend(instances.iter().flat_map(|one| self.apps_of(one))),
                 Err(error) => result = Err(error),
             }
         }
@@ -133,11 +133,11 @@ impl Directory {
         result
     }
 
-    fn app_of(&self, instance: &Instance) -> Option<AppKey> {
-        Some(AppKey {
-            kind: instance.transport,
-            id: self.channels().route_of(instance)?.app,
-        })
+    fn apps_of(&self, instance: &Instance) -> Vec<AppKey> {
+        let (kind, current) = (instance.transport, self.channels().route_of(instance));
+        let former = instance.former_routes.iter().map(|route| route.app.clone());
+        let ids = current.map(|route| route.app).into_iter().chain(former);
+        ids.map(|id| AppKey { kind, id }).collect()
     }
 
     /// Returns the app as this node has last read it, however long ago that was.
@@ -199,11 +199,11 @@ impl Directory {
                     .row(route.account, route.instance)
                     .get(self.store())
                     .await?
-                && let Ok(secrets) = self.channels().secrets_of(&instance)
+                && let Ok(secrets) = self.secrets_in(&key.id, &instance)
                 && let Some(verifier) = callback.and_then(|callback| callback.verifier(&secrets))
             {
                 // Not that of the route, because the secret may have changed since it was read.
-                let signer = self.signer_of(&instance);
+                let signer = self.signer_in(&key.id, &instance);
                 known.insert(signer);
                 accounts.push(route.account);
                 verifiers.push((signer, verifier));

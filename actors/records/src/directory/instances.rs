@@ -11,7 +11,9 @@ use zajil_actors_runtime::rows::{
 };
 use zajil_actors_runtime::shard_locks::ShardLocks;
 use zajil_model::id::{AccountId, InstanceId, Shard};
-use zajil_model::instance::{DesiredSession, Instance, PhoneLink, SealedSecrets, TransportKind};
+use zajil_model::instance::{
+    DesiredSession, FormerRoutes, Instance, PhoneLink, SealedSecrets, TransportKind,
+};
 use zajil_model::problem;
 use zajil_model::time::Clock;
 use zajil_storage::{RowKey, RowStore, RowWrite, StoreError, Table, WriteResult};
@@ -430,6 +432,7 @@ impl Directory {
             writes.push(DELETED.row(account, id).put(&Instance {
                 secrets: SealedSecrets::default(),
                 link: PhoneLink::default(),
+                former_routes: FormerRoutes::default(),
                 ..instance.clone()
             }));
             Ok(Change::Delete(writes))

@@ -94,6 +94,7 @@ impl NewInstance {
             link: PhoneLink::default(),
             phone: None,
             confirmed_ids: BTreeSet::new(),
+            former_routes: Default::default(),
             created_at: now,
         }
     }

@@ -1,4 +1,7 @@
 //! Index of instances (WhatsApp numbers) by the ids that a channel uses in its callback events.
+//!
+//! An instance has one route for its present ids, and one for each of its
+//! [former ids](zajil_model::instance::FormerRoute).
 
 use std::sync::Arc;
 
@@ -6,9 +9,11 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use zajil_actors_runtime::rows::{Kept, Personal, Terminated, TypedRow, TypedTable};
 use zajil_model::id::{AccountId, InstanceId};
-use zajil_model::instance::{Instance, TransportKind};
+use zajil_model::instance::{FormerClaim, FormerRoute, Instance, TransportKind};
+use zajil_model::time::Timestamp;
 use zajil_storage::{RowWrite, StoreError, Table};
 use zajil_tasks::boxed;
+use zajil_transport::{Secrets, SecretsError, TransportEvent};
 
 use super::apps::AppKey;
 use super::{Directory, DirectoryError};
@@ -45,12 +50,53 @@ pub type SignerId = [u8; 8];
 pub struct Route {
     pub instance: InstanceId,
     pub account: AccountId,
-    /// Id of the business account in the channel.
+    /// Id of the business account in the channel. Empty for a former id.
     pub business: Box<str>,
     /// Id of the number in the channel.
     pub number: Box<str>,
     /// Identifies the secret that must sign events for this instance.
     pub signer: SignerId,
+    /// Set if the instance no longer has this id, or this app.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub former: Option<FormerClaim>,
+}
+
+impl Route {
+    /// Whether the instance gets what the channel says about a whole business account. A ban of the
+    /// account that a number has left must not stop the number.
+    pub fn belongs_to(&self, business: &str) -> bool {
+        self.former.is_none() && *self.business == *business
+    }
+
+    /// Whether the instance gets an event that names this number.
+    pub fn carries(&self, event: &TransportEvent) -> bool {
+        self.former.is_none_or(|claim| match event {
+            TransportEvent::Session(_) => false,
+            TransportEvent::Change(_) => claim.is_confirmed,
+            _ => true,
+        })
+    }
+
+    fn outranks(&self, other: &Self) -> bool {
+        let rank = |route: &Self| route.former.map_or(2, |claim| u8::from(claim.is_confirmed));
+        self.signer == other.signer && rank(self) > rank(other)
+    }
+}
+
+/// Leaves out former ids that have expired, or to which another instance has a better right.
+/// `routes` is sorted by number.
+fn heard(routes: Vec<Route>, now: Timestamp) -> Vec<Route> {
+    if routes.iter().all(|route| route.former.is_none()) {
+        return routes;
+    }
+    let is_live = |route: &&Route| route.former.is_none_or(|claim| claim.holds_at(now));
+    let mut heard = Vec::with_capacity(routes.len());
+    for same in routes.chunk_by(|one, next| one.number == next.number) {
+        let live = same.iter().filter(is_live);
+        let is_best = |route: &&Route| !live.clone().any(|other| other.outranks(route));
+        heard.extend(live.clone().filter(is_best).cloned());
+    }
+    heard
 }
 
 fn partition(kind: TransportKind, app: &str) -> (Terminated, String) {
@@ -103,42 +149,97 @@ impl Directory {
         }
     }
 
-    /// Returns the writes of two rows: one assigns callback events to the instance, and the other
-    /// keeps its number unique in the account.
+    /// Returns the writes of the rows that assign callback events to the instance, and of the row
+    /// that keeps its number unique in the account.
     pub(super) fn put_routes(&self, instance: &Instance) -> Vec<RowWrite> {
         let number = self
             .number_row(instance)
             .map(|row| row.insert(&instance.id));
-        number.into_iter().chain(self.put_route(instance)).collect()
+        let routes = self.route_rows(instance).into_iter();
+        let routes = routes.map(|(row, route)| row.put(&route));
+        number.into_iter().chain(routes).collect()
     }
 
     /// Returns the writes that delete the rows of `put_routes`.
     pub(super) fn delete_routes(&self, instance: &Instance) -> Vec<RowWrite> {
         let number = self.number_row(instance).map(|row| row.delete());
-        number
-            .into_iter()
-            .chain(self.delete_route(instance))
-            .collect()
+        let routes = self.route_rows(instance).into_iter();
+        let routes = routes.map(|(row, _)| row.delete());
+        number.into_iter().chain(routes).collect()
     }
 
-    /// Returns the writes that update the rows of `put_routes` after a change of the instance.
-    pub(super) fn move_routes(&self, before: &Instance, after: &Instance) -> Vec<RowWrite> {
+    /// Notes in `after` which id it has left, and returns the writes that update the rows of
+    /// `put_routes`.
+    pub(super) fn move_routes(&self, before: &Instance, after: &mut Instance) -> Vec<RowWrite> {
         let mut writes = Vec::new();
+        if before.connects_like(after) {
+            return writes;
+        }
         let (old, new) = (self.number_row(before), self.number_row(after));
         if old.as_ref().map(|row| &row.key) != new.as_ref().map(|row| &row.key) {
             writes.extend(old.map(|row| row.delete()));
             writes.extend(new.map(|row| row.insert(&after.id)));
         }
-        let channels = &self.inner.channels;
-        if channels.route_of(before) != channels.route_of(after) || before.secrets != after.secrets
-        {
-            let put = self.put_route(after);
-            let old = self.delete_route(before);
-            let stale = old.filter(|old| put.as_ref().is_none_or(|put| put.key != old.key));
-            writes.extend(stale);
-            writes.extend(put);
+        let current = self.channels().route_of(after);
+        let is_current = |route: &FormerRoute| {
+            let mut current = current.iter();
+            current.any(|to| (&to.app, &to.number) == (&route.app, &route.number))
+        };
+        after
+            .former_routes
+            .update(self.as_former(before), is_current, self.now());
+        let kept = self.route_rows(after);
+        for (row, _) in self.route_rows(before) {
+            if kept.iter().all(|(other, _)| other.key != row.key) {
+                writes.push(row.delete());
+            }
         }
+        writes.extend(kept.iter().map(|(row, route)| row.put(route)));
         writes
+    }
+
+    /// Returns the secrets that verify the callbacks of an app for an instance.
+    pub(super) fn secrets_in(
+        &self,
+        app: &str,
+        instance: &Instance,
+    ) -> Result<Secrets, SecretsError> {
+        let channels = self.channels();
+        let is_current = channels
+            .route_of(instance)
+            .is_some_and(|to| *to.app == *app);
+        let mut former = instance.former_routes.iter();
+        match former.rfind(|route| *route.app == *app && !is_current) {
+            Some(route) => channels.open(instance.id.get(), &route.secrets),
+            None => channels.secrets_of(instance),
+        }
+    }
+
+    pub(super) fn signer_in(&self, app: &str, instance: &Instance) -> SignerId {
+        let secrets = self.secrets_in(app, instance).unwrap_or_default();
+        signer_id(self.signing_secret(instance, &secrets).unwrap_or_default())
+    }
+
+    fn signing_secret<'s>(&self, instance: &Instance, secrets: &'s Secrets) -> Option<&'s str> {
+        let callback = self.channels().get(instance.transport)?.callback()?;
+        callback.signing_secret(secrets)
+    }
+
+    /// Returns the present route as it is kept after a change: without the access token.
+    fn as_former(&self, instance: &Instance) -> Option<FormerRoute> {
+        let channels = self.channels();
+        let route = channels.route_of(instance)?;
+        let (all, mut kept) = (channels.secrets_of(instance).ok()?, Secrets::default());
+        let signing = self.signing_secret(instance, &all);
+        for (name, value) in all.iter().filter(|(_, value)| Some(*value) == signing) {
+            kept.set(name, value);
+        }
+        Some(FormerRoute {
+            claim: FormerClaim::new(instance.confirmed_ids.contains(&route.number), self.now()),
+            secrets: channels.seal(instance.id.get(), &kept).ok()?,
+            app: route.app,
+            number: route.number,
+        })
     }
 
     fn number_row(&self, instance: &Instance) -> Option<TypedRow<InstanceId>> {
@@ -146,30 +247,26 @@ impl Directory {
         Some(number_row(instance.transport, instance.account, &number))
     }
 
-    fn delete_route(&self, instance: &Instance) -> Option<RowWrite> {
-        let route = self.inner.channels.route_of(instance)?;
-        Some(route_row(instance.transport, &route.app, &route.number, instance.id).delete())
-    }
-
-    fn put_route(&self, instance: &Instance) -> Option<RowWrite> {
-        let route = self.inner.channels.route_of(instance)?;
-        let value = Route {
-            instance: instance.id,
-            account: instance.account,
-            business: route.account.clone(),
-            number: route.number.clone(),
-            signer: self.signer_of(instance),
+    fn route_rows(&self, instance: &Instance) -> Vec<(TypedRow<Route>, Route)> {
+        let entry = |app: &str, number: &str, business: &str, former| {
+            let route = Route {
+                instance: instance.id,
+                account: instance.account,
+                business: business.into(),
+                number: number.into(),
+                signer: self.signer_in(app, instance),
+                former,
+            };
+            (
+                route_row(instance.transport, app, number, instance.id),
+                route,
+            )
         };
-        Some(route_row(instance.transport, &route.app, &route.number, instance.id).put(&value))
-    }
-
-    pub(super) fn signer_of(&self, instance: &Instance) -> SignerId {
-        let channels = &self.inner.channels;
-        let factory = channels.get(instance.transport);
-        let callback = factory.and_then(|factory| factory.callback());
-        let secrets = channels.secrets_of(instance).unwrap_or_default();
-        let secret = callback.and_then(|callback| callback.signing_secret(&secrets));
-        signer_id(secret.unwrap_or_default())
+        let current = self.channels().route_of(instance);
+        let current = current.map(|to| entry(&to.app, &to.number, &to.account, None));
+        let former = instance.former_routes.iter();
+        let former = former.map(|old| entry(&old.app, &old.number, "", Some(old.claim)));
+        current.into_iter().chain(former).collect()
     }
 
     pub(super) async fn read_number_routes(
@@ -184,14 +281,13 @@ impl Directory {
         let rows = scan
             .of_first(self.store(), number, None, usize::MAX, |_| true)
             .await?;
-        Ok(rows.into_iter().map(|(_, route)| route).collect())
+        let routes = rows.into_iter().map(|(_, route)| route).collect();
+        Ok(heard(routes, self.now()).into())
     }
 
     pub(super) async fn read_routes(&self, app: &AppKey) -> Result<Vec<Route>, StoreError> {
-        ROUTES
-            .scan(partition(app.kind, &app.id))
-            .all(self.store())
-            .await
+        let scan = ROUTES.scan(partition(app.kind, &app.id));
+        Ok(heard(scan.all(self.store()).await?, self.now()))
     }
 }
 
@@ -200,6 +296,33 @@ mod tests {
     use zajil_actors_runtime::rows::testing::{ONE, TWO, assert_key, id};
 
     use super::*;
+
+    #[test]
+    fn former_id_gives_way_to_a_better_right() {
+        let now = Timestamp::from_seconds(1_800_000_000);
+        let route = |instance, number: &str, is_confirmed: Option<bool>| Route {
+            instance: id(instance),
+            account: id(instance),
+            business: "700".into(),
+            number: number.into(),
+            signer: signer_id("secret"),
+            former: is_confirmed.map(|is_confirmed| FormerClaim::new(is_confirmed, now)),
+        };
+        let routes = vec![
+            route(1, "7", Some(true)),
+            route(2, "7", None),
+            route(3, "8", Some(false)),
+            route(4, "8", Some(true)),
+            route(5, "9", Some(false)),
+        ];
+
+        let heard = heard(routes, now).into_iter();
+
+        assert_eq!(
+            Vec::from_iter(heard.map(|route| (route.instance.get(), route.belongs_to("700")))),
+            [(2, true), (4, false), (5, false)]
+        );
+    }
 
     #[test]
     fn stored_keys_stay_the_same() {

@@ -40,6 +40,7 @@ fn instance() -> Instance {
         wanted: DesiredSession::Connected,
         link: PhoneLink::default(),
         confirmed_ids: BTreeSet::new(),
+        former_routes: Default::default(),
         phone: None,
         created_at: Timestamp::from_seconds(0),
     }

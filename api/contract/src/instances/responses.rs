@@ -96,8 +96,11 @@ pub struct TransportSettings {
     pub app_id: Option<String>,
     /// `true` if the Meta app requires a proof of its secret in each request.
     pub appsecret_proof: Option<String>,
-    /// `true` if marketing templates go through Meta's Marketing Messages API.
+    /// `true` if marketing templates go through Meta's Marketing Messages API even before Meta
+    /// requires it.
     pub marketing_messages: Option<String>,
+    /// Meta's id of the Messaging account that every message is billed to.
+    pub messaging_account_id: Option<String>,
     /// The `waba_id` of other numbers of the portfolio, whose daily limit this number shares.
     pub limit_waba_id: Option<String>,
     /// Makes a simulator a linked phone, and says how its pairings end, such as `paired`.
@@ -178,7 +181,8 @@ pub struct InstanceDetail {
     pub restricted_until: Option<ApiTime>,
     /// Restrictions: messages that the channel does not accept for a while.
     pub holds: Vec<HoldShown>,
-    /// Warnings of the last 7 days, newest first. `null` if they cannot be read now.
+    /// Warnings of the last 7 days and about the setup, newest first.
+    /// `null` if they cannot be read now.
     pub channel_warnings: Option<Vec<WarningShown>>,
     /// What keeps the instance from sending any message.
     pub waiting: Option<Wait>,
@@ -296,7 +300,7 @@ pub struct InstanceStatus {
     pub reason: Option<CloseReason>,
 }
 
-/// A warning that the channel may restrict or ban the sender.
+/// A warning that the channel may restrict or ban the sender, or that the setup needs a repair.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[schema(as = ChannelWarning)]
 pub struct WarningShown {

@@ -13,6 +13,8 @@ use crate::validate::values::IdOrName;
 
 routes! {
     /// Creates an instance.
+    ///
+    /// A Cloud API number is stored, then set up at Meta. `warnings` says what is missing.
     CreateInstance {
         create_instance: POST "/instances",
         access: User(Admin),
@@ -25,7 +27,7 @@ routes! {
 
     /// Updates the given fields of an instance.
     ///
-    /// New secrets are stored, then checked at the channel. `warnings` has what it finds.
+    /// New settings and secrets are stored, then set up at Meta. `warnings` says what is missing.
     UpdateInstance {
         update_instance: PATCH "/instances/{instance}",
         access: User(Admin),

@@ -39,7 +39,7 @@ words! {
         Throttled, Temporary, NoSuchRecipient, InvalidContent, NotAllowed, Session,
         AttemptsExhausted, Poison, NoOpenWindow, TemplateUnavailable, Restricted, InvalidToken,
         MissingPermission, PaymentRequired, Dropped, MarketingCap, AlreadySent, ContactDeleted,
-        LeftGroup, Excluded, OutcomeChanged,
+        LeftGroup, Excluded, OutcomeChanged, TemplateEdited,
     }
     /// What is wrong with the delivery of an instance.
     FaultCause: fault::FaultCause { Outage, TemplateHeld, CallbacksStopped, NoCallbacks, Failing }
@@ -55,7 +55,9 @@ words! {
     }
     /// Why Zajil has paused an instance after a pairing.
     PauseCause: instance::PauseCause { AwaitsHistory, OtherNumber, UnconfirmedNumber }
-    PauseRule: batch::auto_pause::PauseRule { SameFailure, Failed, Limited, OptOuts, Restriction }
+    PauseRule: batch::auto_pause::PauseRule {
+        SameFailure, Failed, Limited, OptOuts, Restriction, TemplateEdited,
+    }
     Permission: access::Permission {
         SendMessage, ReadMessages, ManageInstances, ManageContacts, ManageTemplates, ManageWebhooks,
     }
@@ -86,6 +88,7 @@ words! {
     WarningKind: channel_warning::WarningKind {
         BanScheduled, PolicyViolation, NumberQuality, TemplateQuality, AccountAlert,
         TemplateCategory, TemplateStopped, UtilityRestriction, Offboarded, UnknownNotice,
+        TokenEnds, CallbacksMissing,
     }
     /// The format in which a webhook gets its events.
     WebhookFormat: webhook::WebhookFormat { Zajil, Meta }

@@ -116,9 +116,11 @@ async fn lead_to_checklist<R: Route<Data = InstanceDetail>>(
     done: &str,
 ) -> Outcome {
     let reply = visit.api().call(call).await?;
-    // So that the first campaign finds the templates. If this fails, the checklist says why.
-    let sync = SyncChannelTemplates::call(SyncTemplates::fields().instance(reply.data.id));
-    visit.api().call(sync).await.ok();
+    // So that the first campaign finds the samples. The setup of a real number reads its templates.
+    if reply.data.transport == SIMULATOR {
+        let sync = SyncChannelTemplates::call(SyncTemplates::fields().instance(reply.data.id));
+        visit.api().call(sync).await.ok();
+    }
     let next = format!("/console/numbers/{}?check=1", reply.data.id);
     let notice = Notice::new(visit, &reply, done, &next);
     notice.unconfirmed(&reply.data.missing).answer()

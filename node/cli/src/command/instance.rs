@@ -67,8 +67,9 @@ pub enum InstanceAction {
     #[command(after_help = examples(&[
         "zajil number create test",
         "zajil number create shop --transport cloud \\\n  \
-         --option phone_number_id=123 --option waba_id=456 \\\n  \
-         --secret access_token=@token.txt --secret app_secret=@app-secret.txt",
+         --option phone_number_id=123 --option waba_id=456 --option app_id=789 \\\n  \
+         --secret access_token=@token.txt --secret app_secret=@app-secret.txt \\\n  \
+         --secret verify_token=@verify-token.txt",
     ]))]
     Create(create::CreateArgs),
     /// List the numbers of the account.
@@ -122,8 +123,11 @@ pub enum InstanceAction {
         secrets: Vec<(String, String)>,
     },
     /// Change options of a number's connection to WhatsApp. Options that you do not give keep their
-    /// values.
-    #[command(after_help = examples(&["zajil number options shop marketing_messages=true"]))]
+    /// values. A Cloud API number is then set up and checked again.
+    #[command(after_help = examples(&[
+        "zajil number options shop marketing_messages=true",
+        "zajil number options shop phone_number_id=321 waba_id=654",
+    ]))]
     Options {
         /// Name or id of the number.
         #[arg(value_name = "NAME")]

@@ -53,7 +53,13 @@ fn of_pause(problem: &str) -> Option<&'static str> {
 }
 
 fn of_warning(kind: &WarningKind) -> String {
-    format!("WhatsApp warns: {}", spaced(kind.as_str()))
+    match kind {
+        WarningKind::CallbacksMissing => {
+            "callbacks cannot arrive: STOP replies are missed".to_owned()
+        }
+        WarningKind::TokenEnds => "the access token ends soon".to_owned(),
+        _ => format!("WhatsApp warns: {}", spaced(kind.as_str())),
+    }
 }
 
 pub(super) fn of_instance(instance: &InstanceDetail) -> Vec<String> {

@@ -1,0 +1,116 @@
+//! Turns the result of a check into the warnings that a number keeps until their cause is fixed.
+
+use std::sync::Arc;
+
+use zajil_model::channel_warning::{ChannelWarning, WarningKind};
+use zajil_model::instance::Instance;
+use zajil_model::problem::{self, Problem, code};
+use zajil_transport::{Check, TransportEvent};
+
+use super::Setups;
+use crate::callbacks::report::ReportEvents;
+use crate::runtime::EngineError;
+
+/// Names of the checks that must pass for callbacks to arrive.
+const WAY_OF_CALLBACKS: &str = "webhook";
+const SECRET_OF_CALLBACKS: &str = "app_secret";
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Findings {
+    pub(super) callbacks: Verdict,
+    pub(super) token: Verdict,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Verdict {
+    Fine,
+    Faulty(Problem),
+    /// The check did not get that far, so an earlier warning stays.
+    Unknown,
+}
+
+impl Findings {
+    pub(super) fn of(checks: &[Check]) -> Self {
+        let named = |name: &str| checks.iter().find(|check| *check.name == *name);
+        let found = |code: &str| checks.iter().find(|check| check.finding.code() == code);
+        let (way, secret) = (named(WAY_OF_CALLBACKS), named(SECRET_OF_CALLBACKS));
+        Self {
+            callbacks: match way.into_iter().chain(secret).find(|check| !check.ok) {
+                Some(failed) => Verdict::Faulty(warning(failed)),
+                None if way.is_some() => Verdict::Fine,
+                None => Verdict::Unknown,
+            },
+            token: match found(code::TOKEN_ENDS) {
+                Some(ends) => Verdict::Faulty(ends.finding.clone()),
+                None if found(code::TOKEN_ACCEPTED).is_some() => Verdict::Fine,
+                None => Verdict::Unknown,
+            },
+        }
+    }
+}
+
+/// Returns the finding of a failed check, followed by its remedy.
+pub(super) fn warning(check: &Check) -> Problem {
+    let finding = check.finding.clone().into_sentence();
+    let remedy = check.remedy.iter().cloned();
+    remedy.fold(finding, problem::followed_by)
+}
+
+impl Setups {
+    pub(super) async fn apply(
+        &self,
+        instance: &Arc<Instance>,
+        kind: WarningKind,
+        verdict: Verdict,
+    ) -> Result<(), EngineError> {
+        match verdict {
+            Verdict::Fine => Ok(self.directory.end_warning(instance, kind).await?),
+            Verdict::Faulty(text) if self.node.is_upgraded().await => {
+                let warning = ChannelWarning::new(kind, &text, self.node.clock.now());
+                let request = ReportEvents {
+                    instance: Arc::clone(instance),
+                    events: vec![TransportEvent::Warned(Box::new(warning))],
+                };
+                self.callbacks.send_to_owner(request).await
+            }
+            Verdict::Faulty(_) | Verdict::Unknown => Ok(()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn check(name: &str, ok: bool, finding: Problem) -> Check {
+        Check {
+            name: name.into(),
+            ok,
+            finding,
+            remedy: None,
+        }
+    }
+
+    #[test]
+    fn wrong_secret_counts_although_the_app_is_subscribed() {
+        let findings = Findings::of(&[
+            check("access_token", true, problem::token_accepted()),
+            check("webhook", true, problem::subscribed()),
+            check("app_secret", false, problem::app_secret_wrong("No")),
+        ]);
+
+        assert_eq!(findings.token, Verdict::Fine);
+        assert!(matches!(
+            findings.callbacks,
+            Verdict::Faulty(text) if text.code() == code::APP_SECRET_WRONG
+        ));
+    }
+
+    #[test]
+    fn outage_of_the_channel_ends_no_warning() {
+        let findings = Findings::of(&[check("connection", false, problem::meta_silent("Down"))]);
+
+        assert_eq!(findings.callbacks, Verdict::Unknown);
+        assert_eq!(findings.token, Verdict::Unknown);
+    }
+}

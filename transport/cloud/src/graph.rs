@@ -146,7 +146,7 @@ async fn exchange(
 }
 
 /// Returns the body of a successful response.
-fn answer(reply: Result<Reply, NoReply>) -> Result<Bytes, ManagementError> {
+pub(crate) fn answer(reply: Result<Reply, NoReply>) -> Result<Bytes, ManagementError> {
     let reply = reply?;
     if let Some((code, message)) = refused(&reply.body) {
         return Err(ManagementError::Refused { code, message });

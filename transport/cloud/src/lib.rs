@@ -19,6 +19,7 @@ mod graph;
 mod instance;
 mod json;
 mod limits;
+mod lookup;
 mod management;
 mod media_types;
 pub mod metrics;

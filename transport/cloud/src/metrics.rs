@@ -16,8 +16,8 @@ zajil_model::metric_names! {
         "Fields, events and restrictions in Meta's callbacks that Zajil does not know how to \
          handle. The label `name` is Meta's name for them.";
     counter ENDING_TOKENS = "zajil_cloud_ending_tokens_total",
-        "Daily checks that found a Cloud API access token that expires within 14 days. The node's \
-         log names the affected WhatsApp number.";
+        "Daily checks that found a Cloud API access token that expires within 14 days. \
+         `zajil status` names the affected WhatsApp number.";
     gauge VERSION_END = "zajil_cloud_api_version_end_time_seconds",
         "Unix time at which Meta retires the Graph API version that this node uses. The metric is \
          absent if Meta has not announced a date.";

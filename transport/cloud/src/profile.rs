@@ -2,17 +2,16 @@
 
 use std::time::Duration;
 
-use http::Method;
 use serde::Deserialize;
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::phone::Phone;
 use zajil_model::refusal::{Failure, Refusal};
 use zajil_transport::{ManagementError, Quality, SessionEvent, TransportEvent};
 
-use crate::errors;
-use crate::graph::{MAX_ANSWER, request};
+use crate::errors::{self, INVALID_TOKEN};
 use crate::instance::Instance;
 use crate::json::{Lenient, Scalar};
+use crate::lookup::{self, LookupError, UNKNOWN_OBJECT};
 use crate::numbers::Profile;
 
 const FIELDS: &str = "display_phone_number,quality_rating,throughput,is_on_biz_app,\
@@ -69,32 +68,26 @@ impl Profile {
 
 impl Instance {
     pub(crate) async fn read_profile(&self) {
-        let path = format!("{}?fields={FIELDS}", self.number.id);
-        let Some(uri) = self.access.uri(&self.shared.graph, &path) else {
-            return;
-        };
-        let request = request(
-            Method::GET,
-            uri,
-            self.access.authorization.clone(),
-            Vec::new(),
-        );
-        let answer = self.shared.graph.fetch(request, MAX_ANSWER).await;
-        let error = match answer.map(|body| Profile::parse(&body)) {
-            Ok(Some(profile)) => {
-                self.number.set_profile(profile.clone());
-                // The instance may have been opened again during the read.
-                let current = self.number.last_opened();
-                current.as_deref().unwrap_or(self).show_profile(&profile);
-                return self.check_token().await;
+        let lookup = match lookup::number(&self.shared.graph, &self.access, FIELDS).await {
+            Ok(lookup) => lookup,
+            Err(failed) => {
+                tracing::warn!(instance = %self.id, error = %failed.error, "cannot read the number");
+                self.number.on_read_failed(self.shared.clock.mono());
+                return self.report(self.restriction(&failed).into_iter().collect());
             }
-            Ok(None) => None,
-            Err(error) => Some(error),
         };
-        self.number.on_read_failed(self.shared.clock.mono());
-        if let Some(ManagementError::Refused { code, .. }) = error {
-            self.report(self.restriction(code).into_iter().collect());
+        if let Some(error) = &lookup.refusal {
+            tracing::warn!(instance = %self.id, %error, "cannot read all fields of the number");
         }
+        if let Some(profile) = lookup.body.as_deref().and_then(Profile::parse) {
+            self.number.set_profile(profile.clone());
+            // The instance may have been opened again during the read.
+            let current = self.number.last_opened();
+            current.as_deref().unwrap_or(self).show_profile(&profile);
+        } else {
+            self.number.on_read_failed(self.shared.clock.mono());
+        }
+        self.check_token().await;
     }
 
     pub(crate) fn show_profile(&self, profile: &Profile) {
@@ -105,11 +98,16 @@ impl Instance {
         self.report(online.into_iter().chain([quality]).collect());
     }
 
-    /// Returns the restriction that a failed read reveals, if there is one. Reads have rate limits
-    /// of their own, which do not affect messages.
-    fn restriction(&self, code: u32) -> Option<TransportEvent> {
-        // The request names only the number, so code 100 can only mean that the number is unknown.
-        let refusal = errors::refusal(code, 33);
+    /// Returns the restriction that a failed read reveals: an invalid token, or an unknown number.
+    /// Other errors say nothing about messages, because reads have their own permission and limits.
+    fn restriction(&self, failed: &LookupError) -> Option<TransportEvent> {
+        let ManagementError::Refused { code, .. } = failed.error else {
+            return None;
+        };
+        if code != INVALID_TOKEN && !failed.is_number_unknown {
+            return None;
+        }
+        let refusal = errors::refusal(code, UNKNOWN_OBJECT);
         let Refusal::Hold {
             scope: HoldScope::Instance,
             seconds,

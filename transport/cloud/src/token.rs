@@ -4,14 +4,17 @@ use std::time::Duration;
 
 use http::Method;
 use serde::Deserialize;
+use zajil_model::channel_warning::{ChannelWarning, WarningKind};
+use zajil_model::problem;
 use zajil_model::time::Timestamp;
+use zajil_transport::TransportEvent;
 
 use crate::graph::{MAX_ANSWER, encoded, request};
 use crate::instance::Instance;
 use crate::json::{Items, Lenient, Scalar};
 use crate::metrics;
 
-/// The log warns about a token this long before its end. Tokens that expire are valid for 60 days.
+/// A number has a warning this long before its token ends. Tokens that expire are valid for 60 days.
 const NOTICE: Duration = Duration::from_secs(14 * 86_400);
 
 const DAY: u64 = 86_400;
@@ -47,13 +50,16 @@ impl<'a> Token<'a> {
         self.scopes.items().map(Scalar::text)
     }
 
-    /// Returns when the token ends, such as `within 3 days`, if that is soon.
+    /// Returns when the token ends, such as `within 3 days, on 2027-01-17`, if that is soon. The
+    /// date keeps a stored warning true.
     pub(crate) fn ends(&self, now: Timestamp) -> Option<String> {
         let seconds: i64 = self.expires_at.number().filter(|seconds| *seconds > 0)?;
-        let rest = Timestamp::from_seconds(seconds).since(now);
+        let end = Timestamp::from_seconds(seconds);
+        let (rest, time) = (end.since(now), end.to_string());
+        let (date, _) = time.split_once('T')?;
         (rest < NOTICE).then(|| match rest.as_secs() / DAY {
-            0 => "within a day".to_owned(),
-            days => format!("within {} days", days + 1),
+            0 => format!("within a day, on {date}"),
+            days => format!("within {} days, on {date}", days + 1),
         })
     }
 }
@@ -68,12 +74,17 @@ impl Instance {
         let request = request(Method::GET, uri, access.authorization.clone(), Vec::new());
         let body = graph.fetch(request, MAX_ANSWER).await.unwrap_or_default();
         let now = self.shared.clock.now();
-        if let Some(ends) = Token::parse(&body).and_then(|token| token.ends(now)) {
+        let Some(ends) = Token::parse(&body).and_then(|token| token.ends(now)) else {
+            return;
+        };
+        // The instance may have been opened again during the read, perhaps with a new token.
+        let current = self.number.last_opened();
+        let current = current.as_deref().unwrap_or(self);
+        if current.access.authorization == access.authorization {
             metrics::ending_token();
-            tracing::warn!(
-                instance = %self.id,
-                "the access token ends {ends}: save a new one with `zajil number secrets`"
-            );
+            let warning =
+                ChannelWarning::new(WarningKind::TokenEnds, &problem::token_ends(ends), now);
+            current.report(vec![TransportEvent::Warned(Box::new(warning))]);
         }
     }
 }
@@ -91,8 +102,8 @@ mod tests {
             Token::parse(body.as_bytes()).unwrap().ends(now)
         };
         assert_eq!(ends(14.5), None);
-        assert_eq!(ends(2.5).as_deref(), Some("within 3 days"));
-        assert_eq!(ends(0.5).as_deref(), Some("within a day"));
+        assert_eq!(ends(2.5).as_deref(), Some("within 3 days, on 2027-01-17"));
+        assert_eq!(ends(0.5).as_deref(), Some("within a day, on 2027-01-15"));
 
         let lasting = br#"{"data": {"expires_at": 0}}"#;
         assert_eq!(Token::parse(lasting).unwrap().ends(now), None);

@@ -37,11 +37,20 @@ pub(crate) struct Setup {
     pub(crate) approves_templates: bool,
     /// Whether only the Marketing Messages API takes marketing templates.
     pub(crate) requires_marketing_api: bool,
+    /// Whether the account has accepted the terms of that API. If not, the API passes messages on to
+    /// `/messages` where it can.
+    pub(crate) has_joined_marketing_api: bool,
+    /// The Messaging accounts that the token reaches. If there are several, a message must name one.
+    pub(crate) messaging_accounts: Vec<String>,
     /// Fields of callbacks to which the app has subscribed. `None`: all.
     pub(crate) webhook_fields: Option<Vec<String>>,
     /// Whether each event has its own POST, which waits for the one before. pywa needs this,
     /// because it reads only the first event of a POST.
     pub(crate) posts_serially: bool,
+    /// Unix time at which `debug_token` says that the token ends. 0: never.
+    pub(crate) token_expires_at: i64,
+    /// Fields of a number that no longer exist. A read that names one is refused with error 100.
+    pub(crate) retired_fields: Vec<String>,
     pub(crate) deviation: Option<Deviation>,
 }
 
@@ -71,8 +80,12 @@ impl Default for Setup {
             requires_proof: false,
             approves_templates: true,
             requires_marketing_api: false,
+            has_joined_marketing_api: true,
+            messaging_accounts: Vec::new(),
             webhook_fields: None,
             posts_serially: false,
+            token_expires_at: 0,
+            retired_fields: Vec::new(),
             deviation: None,
         }
     }

@@ -16,18 +16,29 @@ use crate::profile::rating;
 const MAX_AHEAD: Duration = Duration::from_secs(3_600);
 
 /// Events that ask nothing of the sender.
-const HARMLESS: [&str; 10] = [
+const HARMLESS: [&str; 15] = [
     "ACCOUNT_RECONNECTED",
     "AD_ACCOUNT_LINKED",
     "BUSINESS_PRIMARY_LOCATION_COUNTRY_UPDATE",
     "MM_LITE_TERMS_SIGNED",
+    "ONBOARDING",
     "PARTNER_ADDED",
     "PARTNER_APP_INSTALLED",
     "PARTNER_CLIENT_CERTIFICATION_STATUS_UPDATE",
+    "PHONE_NUMBER_ADDED",
     "PIN_CHANGED",
+    "THROUGHPUT_UPGRADE",
     "UNFLAGGED",
+    "UPGRADE",
+    "VERIFIED_ACCOUNT",
     "VOLUME_BASED_PRICING_TIER_UPDATE",
 ];
+
+/// Results of a review, or states of a username, a payment method or a partnership, that are good.
+const GOOD_STATES: [&str; 5] = ["ACTIVE", "APPROVED", "INITIATED", "RESERVED", "VERIFIED"];
+
+/// States of a Flow that its owner chooses. The others are sanctions.
+const CHOSEN_FLOW_STATES: [&str; 3] = ["DEPRECATED", "DRAFT", "PUBLISHED"];
 
 /// Members in which Meta explains a notice.
 const SENTENCES: [&str; 5] = [
@@ -160,7 +171,11 @@ fn of_restriction(change: &Value, unread: &UnreadNames) -> Verdict {
 }
 
 fn of_account(event: &str, change: &Value) -> Verdict {
-    let (ban, alert) = (&change["ban_info"], &change["alert_info"]);
+    // Meta has also sent the members of an alert without an object around them.
+    let (ban, alert) = (
+        &change["ban_info"],
+        change.get("alert_info").unwrap_or(change),
+    );
     let number = word(&change["display_phone_number"]);
     let is_limit = |member: &String| member == "current_limit" || member.starts_with("max_");
     let (kind, text) = match (event, word(&ban["waba_ban_state"])) {
@@ -206,12 +221,28 @@ fn of_account(event: &str, change: &Value) -> Verdict {
         {
             return Verdict::Handled;
         }
-        _ if HARMLESS.contains(&event) || alert["alert_severity"] == "INFORMATIONAL" => {
+        _ if is_good_news(event, change) || alert["alert_severity"] == "INFORMATIONAL" => {
             return Verdict::Harmless;
         }
         _ => return Verdict::Unknown,
     };
     Verdict::Warning(kind, text)
+}
+
+fn is_good_news(event: &str, change: &Value) -> bool {
+    let is_good = |member: &str| GOOD_STATES.contains(&&*word(&change[member]).to_uppercase());
+    match event {
+        "FLOW_STATUS_CHANGE" => {
+            // The message ends with the new state, which is not always a member too.
+            let last_word = word(&change["message"]).rsplit(' ').next();
+            let state = change["new_status"].as_str().or(last_word);
+            CHOSEN_FLOW_STATES.contains(&&*state.unwrap_or_default().to_uppercase())
+        }
+        "SOLUTION_CREATED" | "SOLUTION_UPDATED" => is_good("solution_status"),
+        // Beside an unknown event, an active state could be that of a sanction.
+        "" => is_good("decision") || is_good("status") || change["type"] == "phone_number_settings",
+        _ => HARMLESS.contains(&event) || change["alert_state"] == "DEACTIVATED",
+    }
 }
 
 fn rejection(change: &Value) -> Option<Box<Rejection>> {

@@ -14,6 +14,7 @@ use super::{get, number};
 use crate::errors::{CALL_LIMITS, INVALID_TOKEN};
 use crate::fields::{self, APP_ID, APP_SECRET, Access, VERIFY_TOKEN};
 use crate::graph::MAX_ANSWER;
+use crate::lookup::{self, LookupError};
 use crate::outcome::PROOF;
 use crate::shared::Shared;
 use crate::token::{self, Token};
@@ -38,10 +39,10 @@ pub(super) async fn run(
         return settings_faults(settings, secrets);
     };
     let (graph, app) = (&shared.graph, settings.get(APP_ID));
-    let number = format!("{}?fields={}", access.number, number::FIELDS);
+    let number = lookup::number(graph, &access, number::FIELDS);
     let numbers = format!("{}/phone_numbers?fields=id&limit=100", access.account);
-    let paths = [number, numbers, token::path(access.token())];
-    let [number, numbers, token] = paths
+    let paths = [numbers, token::path(access.token())];
+    let [numbers, token] = paths
         .each_ref()
         .map(|path| get(graph, &access, path, MAX_ANSWER));
     let subscribed = subscription::subscribed_apps(graph, &access);
@@ -49,14 +50,15 @@ pub(super) async fn run(
     let (number, numbers, token, subscribed, of_app) =
         tokio::join!(number, numbers, token, subscribed, of_app);
     let number = match number {
-        Ok(body) => body,
+        Ok(lookup) => lookup,
         Err(error) => return vec![no_access(shared, &access, &error).await],
     };
     let (now, token) = (shared.clock.now(), token.unwrap_or_default());
     let token = Token::parse(&token).unwrap_or_default();
     let mut checks = vec![access_token(&token, now)];
     checks.extend(permissions(&token));
-    checks.extend(number::checks(&number));
+    checks.extend(number.body.iter().flat_map(number::checks));
+    checks.extend(number.refusal.as_deref().map(lookup_refused));
     checks.extend(number::check_account(
         &access.number,
         &numbers.unwrap_or_default(),
@@ -67,7 +69,7 @@ pub(super) async fn run(
         (_, Err(error)) => call_limit(&error).unwrap_or_else(|| no_business_account(&error)),
         (Some(app), Ok(subscribed)) => Setup {
             app,
-            number: &number,
+            number: number.body.as_deref().unwrap_or_default(),
             subscribed_apps: &subscribed,
             subscriptions: of_app.as_ref().and_then(|read| read.as_deref().ok()),
             is_receiving: last_callback.is_some_and(|at| now.since(at) < RECEIVING_WITHIN),
@@ -97,7 +99,8 @@ fn settings_faults(settings: &TransportSettings, secrets: &Secrets) -> Vec<Check
 }
 
 /// Returns the check that explains why the phone number cannot be read.
-async fn no_access(shared: &Shared, access: &Access, error: &ManagementError) -> Check {
+async fn no_access(shared: &Shared, access: &Access, failed: &LookupError) -> Check {
+    let error = &failed.error;
     if let Some(check) = call_limit(error) {
         return check;
     }
@@ -126,10 +129,7 @@ async fn no_access(shared: &Shared, access: &Access, error: &ManagementError) ->
                 None => problem::proof_needed(),
             },
         ),
-        ManagementError::Refused {
-            code: 100 | 33,
-            message,
-        } => bad(
+        ManagementError::Refused { message, .. } if failed.is_number_unknown => bad(
             "phone_number",
             problem::number_not_accessible(message),
             problem::compare_number_id(),
@@ -139,6 +139,14 @@ async fn no_access(shared: &Shared, access: &Access, error: &ManagementError) ->
             problem::number_refused(message),
             problem::create_token(),
         ),
+    }
+}
+
+/// Passes, because the number can send all the same.
+fn lookup_refused(refusal: &str) -> Check {
+    Check {
+        remedy: Some(problem::update_for_lookup()),
+        ..good("lookup", problem::lookup_refused(refusal))
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use zajil_model::channel_warning::WarningKind;
 use zajil_model::hold::HoldScope;
 use zajil_model::id::AccountId;
 use zajil_transport::{Quality, SessionEvent, TransportEvent, TransportFactory};
@@ -113,6 +114,72 @@ async fn invalid_token_is_reported_before_the_first_message() {
         panic!("no restriction");
     };
     assert_eq!((hold.scope, hold.failure.code), (HoldScope::Instance, 190));
+}
+
+#[tokio::test]
+async fn retired_field_hides_only_its_own_value() {
+    let server = Server::start().await;
+    let client = TestClient::new(&server.url);
+    let (_transport, mut events) = client.open(NUMBER).await;
+    events.next().await;
+
+    // One request for all five fields, and one for each.
+    for _ in 0..6 {
+        let read = server.read().await;
+        if read.path.contains("is_on_biz_app") {
+            read.answer(
+                400,
+                r#"{"error": {"message": "No such field", "code": 100}}"#,
+            );
+        } else {
+            read.answer(200, PROFILE);
+        }
+    }
+
+    assert_eq!(events.next().await, online(Some("+966501234567")));
+    assert_eq!(events.next().await, quality());
+}
+
+#[tokio::test]
+async fn unknown_number_is_held_but_a_forbidden_read_is_not() {
+    let server = Server::start().await;
+    let client = TestClient::new(&server.url);
+    let (transport, mut events) = client.open(NUMBER).await;
+    events.next().await;
+    let forbidden = r#"{"error": {"message": "Needs a permission", "code": 200}}"#;
+    server.read().await.answer(403, forbidden);
+    let (_unknown, mut of_unknown) = client.open("7").await;
+    of_unknown.next().await;
+    let unknown = r#"{"error": {"message": "No object", "code": 100, "error_subcode": 33}}"#;
+    server.read().await.answer(400, unknown);
+
+    let held = of_unknown.next().await;
+    transport.submit(vec![frame(1, "hello")]);
+    server.sent().await.accept();
+
+    assert!(matches!(
+        held,
+        TransportEvent::Session(SessionEvent::Restricted(_))
+    ));
+    assert!(matches!(events.next().await, TransportEvent::Acked { .. }));
+}
+
+#[tokio::test]
+async fn token_that_ends_soon_is_a_warning() {
+    let server = Server::start().await;
+    *server.token.answer.lock() = r#"{"data": {"expires_at": 1800100000}}"#.to_owned();
+    let client = TestClient::new(&server.url);
+    let (_transport, mut events) = client.open(NUMBER).await;
+
+    server.read().await.answer(200, PROFILE);
+    for _ in 0..3 {
+        events.next().await;
+    }
+
+    let TransportEvent::Warned(warning) = events.next().await else {
+        panic!("no warning");
+    };
+    assert_eq!(warning.kind, WarningKind::TokenEnds);
 }
 
 #[tokio::test]

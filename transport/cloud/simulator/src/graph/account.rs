@@ -37,7 +37,10 @@ pub(super) async fn permissions() -> Response {
     ok(&json!({"data": granted}))
 }
 
-pub(super) async fn debug_token(Query(query): Parameters) -> Response {
+pub(super) async fn debug_token(
+    State(simulator): State<Arc<Simulator>>,
+    Query(query): Parameters,
+) -> Response {
     let valid = query
         .get("input_token")
         .is_some_and(|token| token == ACCESS_TOKEN);
@@ -47,7 +50,7 @@ pub(super) async fn debug_token(Query(query): Parameters) -> Response {
         "type": "SYSTEM_USER",
         "application": "Zajil simulator",
         "is_valid": valid,
-        "expires_at": 0,
+        "expires_at": simulator.setup.read().token_expires_at,
         "scopes": if valid { &PERMISSIONS[..] } else { &[] },
         "granular_scopes": if valid { PERMISSIONS.map(scope).to_vec() } else { Vec::new() },
     }}))
@@ -75,6 +78,11 @@ pub(super) async fn object(
     if let (Some(names), Some(object)) = (query.get("fields"), fields.as_object_mut()) {
         // Fields can have fields of their own, as in `throughput{level}`.
         let names: Vec<&str> = names.split([',', '{']).collect();
+        let retired = simulator.setup.read().retired_fields.clone();
+        if let Some(name) = retired.iter().find(|name| names.contains(&name.as_str())) {
+            let details = format!("Tried accessing nonexisting field ({name})");
+            return Err(ApiError::with_details(100, details));
+        }
         object.retain(|name, _| name == "id" || names.contains(&name.as_str()));
     }
     Ok(ok(&fields))

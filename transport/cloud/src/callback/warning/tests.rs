@@ -49,6 +49,30 @@ fn account_warns_unless_the_news_is_harmless() {
 }
 
 #[test]
+fn good_news_raises_no_warning_and_its_opposite_does() {
+    let name = |decision: &str| json!({ "decision": decision, "requested_verified_name": "Shop" });
+    let flow = |status: &str| json!({ "event": "FLOW_STATUS_CHANGE", "new_status": status });
+    let flow_text = |status: &str| json!({ "event": "FLOW_STATUS_CHANGE", "message": format!("From DRAFT to {status}") });
+    let latency = |state: &str| json!({ "event": "ENDPOINT_LATENCY", "alert_state": state });
+    let alert = |level: &str| json!({ "alert_severity": level, "alert_type": "OBA" });
+    let event = |event: &str| json!({ "event": event, "status": "ACTIVE" });
+    let username = |status: &str| json!({ "username": "shop", "status": status });
+    for (good, bad) in [
+        (event("VERIFIED_ACCOUNT"), event("SANCTION")),
+        (event("PHONE_NUMBER_ADDED"), event("PHONE_NUMBER_REMOVED")),
+        (name("APPROVED"), name("REJECTED")),
+        (flow("PUBLISHED"), flow("BLOCKED")),
+        (flow_text("PUBLISHED"), flow_text("THROTTLED")),
+        (latency("DEACTIVATED"), latency("ACTIVATED")),
+        (alert("INFORMATIONAL"), alert("WARNING")),
+        (username("approved"), username("deleted")),
+    ] {
+        assert_eq!(kind(&good), "", "{good}");
+        assert_ne!(kind(&bad), "", "{bad}");
+    }
+}
+
+#[test]
 fn template_warns_only_with_bad_news() {
     let quality = |before: &str, now: &str| json!({ "previous_quality_score": before, "new_quality_score": now });
     for (mut change, expected) in [

@@ -168,7 +168,7 @@ groups:
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilsendingblocked"
 
       - alert: ZajilChannelWarning
-        expr: sum by (kind) (increase(zajil_channel_warnings_total[1d])) > 0
+        expr: sum by (kind) (increase(zajil_channel_warnings_total{kind!~"token_ends|callbacks_missing"}[1d])) > 0
         labels: { severity: ticket }
         annotations:
           summary: "Meta has sent a warning about one of your WhatsApp numbers (kind: {{ $labels.kind }})."
@@ -234,7 +234,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: The Meta access token of one of your WhatsApp numbers expires within 14 days.
-          description: The number cannot send once its token has expired. Search the log for `the access token ends` to find the number, and replace the token.
+          description: The number cannot send once its token has expired. Run `zajil status` to find the number, and replace the token.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilaccesstokenends"
 
       # Ignore a few refused requests, because anybody can forge them. If Meta's own requests are

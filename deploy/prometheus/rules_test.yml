@@ -378,9 +378,10 @@ tests:
               description: Meta may restrict or ban the number next. Run `zajil status` to find the number.
               runbook_url: docs/ALERTS.md#zajilchannelwarning
 
-  - name: ZajilChannelWarning ignores earlier warnings
+  - name: ZajilChannelWarning ignores earlier warnings, and those about the setup
     interval: 1m
     input_series:
+      - { series: 'zajil_channel_warnings_total{kind="token_ends",instance="a"}', values: 0x5 1x30 }
       - { series: 'zajil_channel_warnings_total{kind="ban_scheduled",instance="a"}', values: 1x30 }
     alert_rule_test:
       - { eval_time: 10m, alertname: ZajilChannelWarning, exp_alerts: [] }
@@ -522,7 +523,7 @@ tests:
           - exp_labels: { severity: ticket }
             exp_annotations:
               summary: The Meta access token of one of your WhatsApp numbers expires within 14 days.
-              description: The number cannot send once its token has expired. Search the log for `the access token ends` to find the number, and replace the token.
+              description: The number cannot send once its token has expired. Run `zajil status` to find the number, and replace the token.
               runbook_url: docs/ALERTS.md#zajilaccesstokenends
 
   - name: ZajilWebhooksRefused fires when many events are refused

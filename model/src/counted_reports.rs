@@ -11,7 +11,6 @@ use rustc_hash::FxHashMap;
 
 use crate::id::{MessageId, SHARD_BITS};
 use crate::lifecycle::MessageEvent;
-use crate::results::MessageResult;
 
 /// Pages in each of the two generations, which take 5 MB each. A page holds up to 32 messages that
 /// were accepted together, so the last 100,000 single messages or 3 million rows are remembered.
@@ -65,7 +64,7 @@ impl CountedReports {
             MessageEvent::Read => (READ, true),
             MessageEvent::Rejected(_) => (REJECTED, false),
             MessageEvent::Unknown => (UNKNOWN, false),
-            MessageEvent::Result(MessageResult::Billed(_)) => (BILLED, false),
+            MessageEvent::Result(result) if result.is_charge() => (BILLED, false),
             _ => return [Some(event), None, None].into_iter().flatten(),
         };
         let (key, bit) = place_of(id);

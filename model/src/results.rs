@@ -1,7 +1,9 @@
 //! What became of a sent message beside its status: replies, button taps, opt-outs and charges.
 
 mod attribution;
+mod bill;
 mod charge;
+mod money;
 mod prices;
 
 use std::collections::BTreeMap;
@@ -11,7 +13,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::time::Timestamp;
 pub use attribution::{REPLY_WITHIN, may_be_answered};
+pub use bill::{Bill, BillLine};
 pub use charge::{Charge, PriceCategory};
+pub use money::{Currency, Money};
 pub use prices::{Amount, MAX_PRICES, Prices};
 
 /// Maximum number of different buttons that are counted. A carousel has up to 20.
@@ -20,6 +24,10 @@ const MAX_BUTTONS: usize = 32;
 /// Number of counts from which no further pair of a first and a last tap is added. The buttons of
 /// a real template give far fewer pairs.
 const MAX_COUNTS: usize = 2 * MAX_BUTTONS * MAX_BUTTONS;
+
+/// Number of counts from which no further sum of reported amounts is begun, so that the price list
+/// applies instead. It leaves room for every category and country in three currencies.
+const MAX_COUNTS_WITH_SUMS: usize = MAX_COUNTS + 4 * MAX_PRICES;
 
 /// A message has at most one of each kind. Stored from format 3 on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -34,6 +42,23 @@ pub enum MessageResult {
         first: ButtonKey,
         last: ButtonKey,
     },
+    /// The amount that the channel has reported for a billed message. It implies `Billed`. Stored
+    /// from format 6 on.
+    Cost(Charge, Money),
+}
+
+impl MessageResult {
+    /// Returns the result of a status that says that its message costs money.
+    pub const fn billed(charge: Charge, cost: Option<Money>) -> Self {
+        match cost {
+            Some(cost) => Self::Cost(charge, cost),
+            None => Self::Billed(charge),
+        }
+    }
+
+    pub const fn is_charge(self) -> bool {
+        matches!(self, Self::Billed(_) | Self::Cost(..))
+    }
 }
 
 /// A hash of the label of a button, which is too long to be kept with each message.
@@ -49,7 +74,7 @@ impl ButtonKey {
     }
 }
 
-/// The first result of each kind and the last tap, in 16 bytes: every message in memory has them.
+/// The first result of each kind and the last tap, in 26 bytes: every message in memory has them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct MessageResults {
     /// Seconds since 1970, which last until 2106. As bytes, they need no padding.
@@ -58,6 +83,9 @@ pub struct MessageResults {
     /// The first tap that has arrived.
     pub button: Option<ButtonKey>,
     pub charge: Option<Charge>,
+    /// The first amount that the channel has reported.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cost: Option<Money>,
     /// With its time, in the form of `replied_at`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     last_tap: Option<(ButtonKey, [u8; 4])>,
@@ -73,6 +101,10 @@ impl MessageResults {
             MessageResult::OptedOut => self.opted_out = true,
             MessageResult::Tapped(button) => self.button = self.button.or(Some(button)),
             MessageResult::Billed(charge) => self.charge = self.charge.or(Some(charge)),
+            MessageResult::Cost(charge, cost) => {
+                self.charge = self.charge.or(Some(charge));
+                self.cost = self.cost.or(Some(cost));
+            }
             // Taps can arrive in any order. Of two in the same second, the later arrival counts.
             MessageResult::LastTap { first, last } => {
                 self.button = self.button.or(Some(first));
@@ -106,12 +138,14 @@ impl MessageResults {
 
     pub fn all(self) -> impl Iterator<Item = MessageResult> {
         let taps = self.button.zip(self.last_tap);
+        let cost = self.charge.zip(self.cost);
         let all = [
             self.replied_at().map(|_| MessageResult::Replied),
             self.opted_out.then_some(MessageResult::OptedOut),
             self.button.map(MessageResult::Tapped),
             self.charge.map(MessageResult::Billed),
             taps.map(|(first, (last, _))| MessageResult::LastTap { first, last }),
+            cost.map(|(charge, cost)| MessageResult::Cost(charge, cost)),
         ];
         all.into_iter().flatten()
     }
@@ -123,12 +157,18 @@ impl MessageResults {
 }
 
 /// Numbers of messages by result.
+///
+/// Every message can have a different reported amount. So all messages of one charge and currency
+/// share one [`MessageResult::Cost`], whose amount is their sum.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct ResultCounts(BTreeMap<MessageResult, u64>);
 
 impl ResultCounts {
     pub fn add(&mut self, mut result: MessageResult, count: u64) {
+        if let MessageResult::Cost(charge, cost) = result {
+            return self.add_cost(charge, cost, count);
+        }
         if matches!(result, MessageResult::Tapped(_))
             && self.of(result) == 0
             && self.taps().count() >= MAX_BUTTONS
@@ -152,6 +192,13 @@ impl ResultCounts {
         other
             .all()
             .for_each(|(result, count)| self.add(result, count));
+    }
+
+    /// Like [`Self::add_all`], but leaves out replies, taps and opt-outs.
+    pub fn add_charges(&mut self, other: &Self) {
+        for (result, count) in other.all().filter(|(result, _)| result.is_charge()) {
+            self.add(result, count);
+        }
     }
 
     pub fn of(&self, result: MessageResult) -> u64 {
@@ -187,6 +234,27 @@ impl ResultCounts {
             MessageResult::Billed(charge) => Some((charge, count)),
             _ => None,
         })
+    }
+
+    fn reported_costs(&self) -> impl Iterator<Item = BillLine> {
+        self.all().filter_map(|(result, count)| match result {
+            MessageResult::Cost(charge, sum) => Some(BillLine::reported(charge, count, sum)),
+            _ => None,
+        })
+    }
+
+    fn add_cost(&mut self, charge: Charge, mut cost: Money, mut count: u64) {
+        let lowest = MessageResult::Cost(charge, Money::new(Amount::default(), cost.currency));
+        if let Some((&key, &before)) = self.0.range(lowest..).next()
+            && let MessageResult::Cost(of, sum) = key
+            && (of, sum.currency) == (charge, cost.currency)
+        {
+            self.0.remove(&key);
+            (cost, count) = (cost.plus(sum.amount()), count + before);
+        } else if self.0.len() >= MAX_COUNTS_WITH_SUMS {
+            return;
+        }
+        self.0.insert(MessageResult::Cost(charge, cost), count);
     }
 }
 

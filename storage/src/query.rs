@@ -160,9 +160,12 @@ pub struct Totals {
     /// Only for a batch: `sent` messages that the channel holds back.
     #[serde(default)]
     pub held_back: u64,
-    /// Only for a batch.
+    /// The results of the batch. If the filter names no batch, only the charges of all batches.
     #[serde(default)]
     pub results: ResultCounts,
+    /// The charges of the messages that are in no batch. Lacks those that version 0.5 has stored.
+    #[serde(default)]
+    pub single_charges: ResultCounts,
     /// Only for a batch: the zones that have unsettled rows.
     #[serde(default)]
     pub zones: Vec<ZoneBacklog>,
@@ -210,6 +213,7 @@ impl Totals {
         self.failures_by_instance.extend(part.failures_by_instance);
         self.held_back += part.held_back;
         self.results.add_all(&part.results);
+        self.single_charges.add_all(&part.single_charges);
         self.zones.extend(part.zones);
     }
 

@@ -10,7 +10,7 @@ use std::fmt;
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::instance::TransportSettings;
-use zajil_model::results::Charge;
+use zajil_model::results::{Charge, Money};
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
 
@@ -60,6 +60,8 @@ pub struct PlainStatus {
     pub at: Timestamp,
     /// Set if the status says that the message costs money.
     pub charge: Option<Charge>,
+    /// The amount of that charge, if the status states it.
+    pub cost: Option<Money>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -11,7 +11,7 @@ use zajil_model::lifecycle::Status;
 use zajil_model::pairing::Pairing;
 use zajil_model::phone::Phone;
 use zajil_model::refusal::{ChannelError, Refusal};
-use zajil_model::results::Charge;
+use zajil_model::results::{Charge, Money};
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
 
@@ -88,6 +88,9 @@ pub enum TransportEvent {
         wa_id: WaId,
         /// Category and country.
         charge: Charge,
+        /// The amount, if the channel reports one.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        cost: Option<Money>,
     },
     /// The channel assigned its own id to a message. Replies from people refer to this id.
     Named {

@@ -36,8 +36,9 @@ impl Instances {
     pub async fn report(
         &self,
         instance: &Arc<Instance>,
-        events: Vec<TransportEvent>,
+        mut events: Vec<TransportEvent>,
     ) -> Result<(), EngineError> {
+        self.drop_costs_during_upgrade(&mut events).await;
         let plain = plain_statuses(&events);
         let is_stored = match plain.and_then(|plain| self.add_statuses(instance.id, &plain)) {
             Some(pending) => {
@@ -49,6 +50,21 @@ impl Instances {
             return Ok(());
         }
         Err(EngineError::Unavailable(problem::events_not_stored()))
+    }
+
+    /// A node of 0.5 cannot read a reported amount. While one may be left, only the charge is stored.
+    async fn drop_costs_during_upgrade(&self, events: &mut [TransportEvent]) {
+        let has_cost =
+            |event: &TransportEvent| matches!(event, TransportEvent::Billed { cost: Some(_), .. });
+        if !events.iter().any(has_cost) || Box::pin(self.node.is_upgraded()).await {
+            return;
+        }
+        tracing::debug!("reported amounts are not stored until all nodes are upgraded");
+        for event in events {
+            if let TransportEvent::Billed { cost, .. } = event {
+                *cost = None;
+            }
+        }
     }
 
     /// Returns whether the outcomes are durable.

@@ -63,6 +63,10 @@ impl Instances {
         if !self.may_bypass_actor(&guard, &watch, has_outcomes) {
             return None;
         }
+        // A node of 0.5 cannot read an amount. The general path finds out whether one is left.
+        if statuses.iter().any(|status| status.cost.is_some()) && !self.node.was_found_upgraded() {
+            return None;
+        }
         let confirmed_id = |status: &PlainStatus| self.confirmed_id(status, shard);
         // The usual callback has one status, which needs no list.
         let (one, many);
@@ -180,7 +184,7 @@ fn outcomes_of(
     let billed = status.charge.map(|charge| Outcome {
         id,
         at: now,
-        event: MessageEvent::Result(MessageResult::Billed(charge)),
+        event: MessageEvent::Result(MessageResult::billed(charge, status.cost)),
     });
     let at = status.at;
     Some(std::iter::once(Outcome { id, at, event }).chain(billed))
@@ -197,22 +201,26 @@ pub(super) fn plain_statuses(events: &[TransportEvent]) -> Option<Vec<PlainStatu
             TransportEvent::Read { wa_id, at } | TransportEvent::Played { wa_id, at } => {
                 (StatusKind::Read, wa_id, at)
             }
-            TransportEvent::Billed { wa_id, charge } => {
+            TransportEvent::Billed {
+                wa_id,
+                charge,
+                cost,
+            } => {
                 let status =
-                    last.filter(|last| last.wa_id == wa_id && last.kind != StatusKind::Sent);
-                status?.charge = Some(charge);
+                    last.filter(|last| last.wa_id == wa_id && last.kind != StatusKind::Sent)?;
+                (status.charge, status.cost) = (Some(charge), cost);
                 continue;
             }
             // The channel's id of a confirmed message is stored already.
             TransportEvent::Named { wa_id, .. } if last.as_ref()?.wa_id == wa_id => continue,
             _ => return None,
         };
-        let charge = None;
         statuses.push(PlainStatus {
             wa_id,
             kind,
             at,
-            charge,
+            charge: None,
+            cost: None,
         });
     }
     Some(statuses)

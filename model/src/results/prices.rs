@@ -54,6 +54,20 @@ impl Amount {
             .map(Self)
     }
 
+    /// Returns `None` for a number that is negative, or too large for the price of one message.
+    pub fn rounded(number: f64) -> Option<Self> {
+        let is_price = (0.0..10_f64.powi(WHOLE_DIGITS as i32)).contains(&number);
+        is_price.then(|| Self((number * 10_f64.powi(DECIMALS as i32)).round() as u64))
+    }
+
+    pub const fn from_millionths(millionths: u64) -> Self {
+        Self(millionths)
+    }
+
+    pub const fn millionths(self) -> u64 {
+        self.0
+    }
+
     #[must_use]
     pub const fn times(self, messages: u64) -> Self {
         Self(self.0.saturating_mul(messages))

@@ -98,9 +98,11 @@ impl InstanceState {
                 channel_id,
                 at,
             } => {
+                let (notes, instance) = (&mut self.notes, self.me.id());
+                let is_upgraded = self.me.context.node.was_found_upgraded();
                 if let Some(id) = self.me.context.node.wa_key.message_id(wa_id)
                     && !self.me.context.counted_reports.lock().is_confirmed(id)
-                    && let Some(rows) = self.notes.on_named(self.me.id(), id, &channel_id, at)
+                    && let Some(rows) = notes.on_named(instance, id, &channel_id, at, is_upgraded)
                 {
                     self.outcomes.add_channel_id(id, rows);
                 }
@@ -138,9 +140,14 @@ impl InstanceState {
                     self.on_outcome_reported(id, at, MessageEvent::Read);
                 }
             }
-            TransportEvent::Billed { wa_id, charge } => {
+            TransportEvent::Billed {
+                wa_id,
+                charge,
+                cost,
+            } => {
                 if let Some(id) = self.me.message_of(wa_id) {
-                    self.outcome(id, now, MessageEvent::Result(MessageResult::Billed(charge)));
+                    let billed = MessageResult::billed(charge, cost);
+                    self.outcome(id, now, MessageEvent::Result(billed));
                 }
             }
             TransportEvent::Identified {

@@ -38,7 +38,9 @@ impl ResultMetrics {
             // The row is counted already, with its first tap.
             MessageResult::LastTap { .. } => return,
             MessageResult::OptedOut => "opt_out",
-            MessageResult::Billed(charge) => return self.count_billed(charge),
+            MessageResult::Billed(charge) | MessageResult::Cost(charge, _) => {
+                return self.count_billed(charge);
+            }
         };
         counter!(RESPONSES, "kind" => kind).increment(1);
     }

@@ -5,7 +5,9 @@ use std::time::Duration;
 use zajil_model::inbound::{InboundMessage, Selected};
 use zajil_model::lifecycle::Status;
 use zajil_model::refusal::{Reason, Refusal};
-use zajil_model::results::{ButtonKey, Charge, MessageResult, PriceCategory, REPLY_WITHIN};
+use zajil_model::results::{
+    Bill, ButtonKey, Charge, MessageResult, Money, PriceCategory, REPLY_WITHIN,
+};
 use zajil_transport::TransportEvent;
 
 use super::{like_meta, seconds};
@@ -80,24 +82,27 @@ async fn repeated_charge_counts_once_after_a_restart() {
     seconds(3).await;
     let charge = Charge::new(PriceCategory::Marketing, "SA".parse().ok());
     let frames = world.whatsapp.frames();
-    let billed = || {
+    let billed = |cost: Option<Money>| {
         frames[..2]
             .iter()
             .map(|it| TransportEvent::Billed {
                 wa_id: it.wa_id,
                 charge,
+                cost,
             })
             .collect()
     };
+    let cost = Money::reported("0.02", "USD");
 
-    world.callback(billed()).await;
+    world.callback(billed(None)).await;
+    world.callback(billed(cost)).await;
     world.crash_and_restart().await;
-    world.callback(billed()).await;
+    world.callback(billed(cost)).await;
+    world.callback(billed(None)).await;
 
-    assert_eq!(
-        world.batch(id).await.results.charges().collect::<Vec<_>>(),
-        [(charge, 2)]
-    );
+    let results = world.batch(id).await.results;
+    assert_eq!(results.charges().collect::<Vec<_>>(), [(charge, 2)]);
+    assert_eq!(Bill::new(&results, None).totals[0].to_string(), "0.04 USD");
 }
 
 #[tokio::test(start_paused = true)]

@@ -6,7 +6,7 @@
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::{MessageEvent, Outcome};
 use zajil_model::refusal::{Failure, Reason};
-use zajil_model::results::{ButtonKey, Charge, MessageResult};
+use zajil_model::results::{Amount, ButtonKey, Charge, Currency, MessageResult, Money};
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 
@@ -83,6 +83,12 @@ pub(crate) fn put_result(out: &mut Vec<u8>, result: MessageResult) {
             out.extend(first.0.get().to_be_bytes());
             out.extend(last.0.get().to_be_bytes());
         }
+        MessageResult::Cost(charge, cost) => {
+            out.push(5);
+            out.extend(charge.to_bytes());
+            out.extend(cost.currency.0.get().to_be_bytes());
+            varint::put(out, cost.amount().millionths());
+        }
     }
 }
 
@@ -96,8 +102,18 @@ pub(crate) fn read_result(reader: &mut Reader<'_>) -> Result<MessageResult, Stor
             first: read_button(reader)?,
             last: read_button(reader)?,
         },
+        5 => MessageResult::Cost(Charge::from_bytes(reader.array()?), read_money(reader)?),
         kind => return Err(reader.fault(format!("result {kind}"))),
     })
+}
+
+fn read_money(reader: &mut Reader<'_>) -> Result<Money, StoreError> {
+    let letters = u16::from_be_bytes(reader.array()?).try_into();
+    let currency = Currency(letters.map_err(|_| reader.fault("currency 0"))?);
+    Ok(Money::new(
+        Amount::from_millionths(reader.number()?),
+        currency,
+    ))
 }
 
 fn read_button(reader: &mut Reader<'_>) -> Result<ButtonKey, StoreError> {

@@ -65,6 +65,16 @@ struct RunEffects {
     settles_block: bool,
 }
 
+impl RunEffects {
+    /// Drops the details that are counted only for batches.
+    fn keep_only_charges(&mut self) {
+        self.held_back = 0;
+        self.failures.clear();
+        self.results.retain(|result| result.is_charge());
+        self.replaced_results.clear();
+    }
+}
+
 /// Applies changes to a chunk of a block, up to the first change of another chunk.
 fn apply_run(block: &mut Block, slot_index: usize, changes: &[impl StateChange]) -> RunEffects {
     let mut effects = RunEffects::default();
@@ -174,16 +184,17 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         let slot = &block.slots[slot_index];
         let (account, chunk, day) = (block.account, slot.first, slot.created_at.day());
         let bytes = slot.bytes();
-        let effects = apply_run(block, slot_index, changes);
+        let mut effects = apply_run(block, slot_index, changes);
         let grown = block.slots[slot_index].bytes() - bytes;
         self.state.hot_bytes += grown;
         self.state.dirty_bytes += grown;
         if effects.entered != effects.left || effects.departures.has_later() {
             self.move_counts(key.queue, day, &effects)?;
         }
-        let has_details =
-            effects.held_back != 0 || !effects.failures.is_empty() || !effects.results.is_empty();
-        if has_details && key.queue.queue.batch().is_some() {
+        if key.queue.queue.batch().is_none() {
+            effects.keep_only_charges();
+        }
+        if effects.held_back != 0 || !effects.failures.is_empty() || !effects.results.is_empty() {
             self.count_details(key.queue, day, &effects)?;
         }
         for (id, old, new) in effects.rescheduled {

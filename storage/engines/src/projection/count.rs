@@ -188,7 +188,14 @@ fn add_instance(
         } else if is_inside(*created) {
             add_counts(&mut sum, &of_day.counts);
         }
-        if filter.batch.is_none() || !is_inside(*created) {
+        if !is_inside(*created) {
+            continue;
+        }
+        if filter.batch.is_none() {
+            match key.queue.batch() {
+                Some(_) => totals.results.add_charges(&of_day.results),
+                None => totals.single_charges.add_charges(&of_day.results),
+            }
             continue;
         }
         totals.held_back += of_day.held_back;

@@ -112,10 +112,11 @@ impl QueueHead {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct DayCounts {
     pub(crate) counts: StatusCounts,
-    /// Only for parts of batches, like the next two. They are stored behind the counts, where
-    /// earlier versions do not read.
+    /// Only for parts of batches, like `failures`. These two and `results` are stored behind the
+    /// counts, where earlier versions do not read.
     pub(crate) held_back: u64,
     pub(crate) failures: FailureCounts,
+    /// For single messages, only their charges. Lacks those that version 0.5 has stored.
     pub(crate) results: ResultCounts,
     /// Has a row of its own, which only queries by sending read.
     pub(crate) sending: SendingDays,

@@ -12,7 +12,7 @@
 
 pub use config::GraphConfig;
 pub use ledger::{LedgerLine, read_ledger};
-pub use script::{Fault, GraphScript, Limits, Rule, ScriptError, StatusTimes, Wait};
+pub use script::{Fault, GraphScript, Limits, ReportedCost, Rule, ScriptError, StatusTimes, Wait};
 pub use server::{GraphServer, GraphServerError};
 
 mod callbacks;

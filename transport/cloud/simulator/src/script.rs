@@ -11,6 +11,7 @@
 //! {"faults": [{"fault": {"answer_slow": {"min_ms": 5000, "max_ms": 9000}}, "first_attempts": 1}]}
 //! {"faults": [{"fault": {"error": {"code": 131000, "retry_after_s": 5}}, "every": 100}]}
 //! {"outage": "messages"}
+//! {"cost": {"amount": 0.02, "currency": "USD"}}
 //! ```
 
 use std::time::Duration;
@@ -28,6 +29,10 @@ pub struct GraphScript {
     /// ledger.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub outage: Option<Outage>,
+    /// What `delivered` and `read` report in `pricing.cost`, for every message that is sent under
+    /// this script. Meta reports an amount only for a template with a maximum price.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cost: Option<ReportedCost>,
     /// Whether the ledger has the body of each request.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub record_bodies: bool,
@@ -40,6 +45,14 @@ pub enum Outage {
     All,
     /// Only `POST /{phone}/messages`.
     Messages,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ReportedCost {
+    /// In whole units of the currency, such as dollars.
+    pub amount: f64,
+    pub currency: String,
 }
 
 /// Limits that Meta enforces.

@@ -7,7 +7,7 @@ use zajil_model::address::Address;
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::phone::{Country, Phone};
 use zajil_model::refusal::{ChannelError, Failure, Reason, Refusal};
-use zajil_model::results::{Charge, PriceCategory};
+use zajil_model::results::{Charge, Money, PriceCategory};
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
 use zajil_transport::{PlainStatus, SentTo, StatusKind, TransportEvent};
@@ -15,7 +15,7 @@ use zajil_transport::{PlainStatus, SentTo, StatusKind, TransportEvent};
 use super::inbound::{call, person};
 use super::post::time;
 use crate::contact::{self, Contact};
-use crate::errors::{self, DROPPED, MARKETING_STOPPED, TEMPLATE_MISMATCH};
+use crate::errors::{self, DROPPED, MARKETING_STOPPED};
 use crate::json::{Items, Lenient, Scalar};
 use crate::metrics::{Skipped, UnreadNames};
 use crate::outcome::ErrorData;
@@ -42,6 +42,16 @@ struct Pricing<'a> {
     /// Deprecated. It decides only if there is no type.
     billable: Lenient<bool>,
     category: Scalar<'a>,
+    /// Meta adds it to `delivered` and `read` if the template has a maximum price.
+    cost: Option<Lenient<ReportedCost<'a>>>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, bound = "'de: 'a")]
+struct ReportedCost<'a> {
+    /// In whole units of the currency, such as dollars.
+    amount: Scalar<'a>,
+    currency: Scalar<'a>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -87,10 +97,17 @@ impl Status<'_> {
             "failed" => self.read_failure(wa_id, now, events),
             _ => return unread.count("statuses", self.status.text()),
         }
-        events.extend(
-            self.charge()
-                .map(|charge| TransportEvent::Billed { wa_id, charge }),
-        );
+        if let Some(charge) = self.charge() {
+            let cost = self.cost();
+            events.push(TransportEvent::Billed {
+                wa_id,
+                charge,
+                cost,
+            });
+        }
+        if self.has_unreadable_cost() {
+            unread.count("statuses", "pricing.cost");
+        }
         // The id is news if the response was lost.
         if self.is_first() && !self.id.text().is_empty() {
             events.push(TransportEvent::Named {
@@ -99,7 +116,7 @@ impl Status<'_> {
                 at: time(&self.timestamp, now),
             });
         }
-        if TEMPLATE_MISMATCH.contains(&self.code()) {
+        if errors::suggests_template_change(self.code()) {
             events.push(TransportEvent::Template { name: None });
         }
         events.extend(opt_out);
@@ -108,17 +125,19 @@ impl Status<'_> {
     /// Returns `None` for a failure, a status with an error, and a message of another program.
     pub(super) fn plain(&self, now: Timestamp) -> Option<PlainStatus> {
         let kind = match self.status.text() {
-            _ if self.errors.0.is_some() => return None,
+            _ if self.errors.0.is_some() || self.has_unreadable_cost() => return None,
             "sent" => StatusKind::Sent,
             "delivered" => StatusKind::Delivered,
             "read" | "played" => StatusKind::Read,
             _ => return None,
         };
+        let charge = self.charge();
         Some(PlainStatus {
             wa_id: self.wa_id()?,
             kind,
             at: self.at(now),
-            charge: self.charge(),
+            charge,
+            cost: charge.and_then(|_| self.cost()),
         })
     }
 
@@ -177,7 +196,8 @@ impl Status<'_> {
             .kind
             .get()
             .map(|kind| kind == "regular")
-            .or(pricing.billable.0)?;
+            .or(pricing.billable.0)
+            .unwrap_or(pricing.cost.is_some());
         (costs && matches!(self.status.text(), "delivered" | "read" | "played")).then(|| {
             let category = PriceCategory::parse(pricing.category.text()).unwrap_or_default();
             let country = Phone::from_digits(self.recipient_id.text())
@@ -194,6 +214,16 @@ impl Status<'_> {
             };
             Charge::new(category, country.or_else(of_user))
         })
+    }
+
+    fn cost(&self) -> Option<Money> {
+        let cost = self.pricing.0.as_ref()?.cost.as_ref()?;
+        cost.and_then(|cost| Money::reported(cost.amount.text(), cost.currency.text()))
+    }
+
+    fn has_unreadable_cost(&self) -> bool {
+        let pricing = self.pricing.0.as_ref();
+        pricing.is_some_and(|pricing| pricing.cost.is_some()) && self.cost().is_none()
     }
 
     /// Adds the failure of the message, and then its effect on other messages.

@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::{MessageEvent, Outcome};
 use zajil_model::refusal::{Failure, Reason};
-use zajil_model::results::{ButtonKey, Charge, MessageResult};
+use zajil_model::results::{ButtonKey, Charge, MessageResult, Money};
 use zajil_model::time::Timestamp;
 use zajil_storage::Entry;
 use zajil_storage_engines::{Budgets, SHARD_MEMORY_BUDGETS};
@@ -77,7 +77,15 @@ fn event(kind: u8, at: Timestamp) -> MessageEvent {
         12 => MessageEvent::Result(MessageResult::Replied),
         13 => MessageEvent::Result(MessageResult::OptedOut),
         14 => MessageEvent::Result(MessageResult::Tapped(ButtonKey::of("Yes"))),
-        15 => MessageEvent::Result(MessageResult::Billed(Charge::from_bytes(*b"\x01SA"))),
+        15 => {
+            let costs = [
+                None,
+                Money::reported("0.035", "USD"),
+                Money::reported("2", "INR"),
+            ];
+            let cost = costs[at.as_micros() as usize % costs.len()];
+            MessageEvent::Result(MessageResult::billed(Charge::from_bytes(*b"\x01SA"), cost))
+        }
         16 | 17 => MessageEvent::Result(MessageResult::LastTap {
             first: ButtonKey::of("Yes"),
             last: ButtonKey::of(if kind == 16 { "Yes" } else { "No" }),

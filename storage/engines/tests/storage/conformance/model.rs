@@ -104,6 +104,14 @@ impl Naive {
                     counts[known.state.status as usize] += 1;
                     totals.all[known.state.status as usize] += 1;
                 }
+                if counted && filter.batch.is_none() {
+                    let sum = match chunk.queue.batch() {
+                        Some(_) => &mut totals.results,
+                        None => &mut totals.single_charges,
+                    };
+                    let charges = known.state.results.all().filter(|one| one.is_charge());
+                    charges.for_each(|charge| sum.add(charge, 1));
+                }
                 if counted && filter.batch.is_some() {
                     known
                         .state

@@ -90,14 +90,20 @@ fn add_status(value: &mut Value, message: &Arc<Message>, index: usize) {
         status["errors"] = json!([ApiError::in_status(step.code)]);
     } else {
         append(value, "contacts", contact(&message.person));
-        // Meta adds the price to `sent` and to the first status after it.
-        if index <= 1 && message.shows_pricing {
+        // Meta adds the price to `sent` and to the first status after it, and an amount to every
+        // receipt.
+        let is_receipt = step.status != Status::Sent;
+        let cost = message.cost.as_ref().filter(|_| is_receipt);
+        if (index <= 1 || cost.is_some()) && message.shows_pricing {
             status["pricing"] = json!({
                 "billable": true,
                 "pricing_model": "PMP",
                 "type": "regular",
                 "category": message.category,
             });
+            if let Some(cost) = cost {
+                status["pricing"]["cost"] = json!(cost);
+            }
         }
     }
     append(value, "statuses", status);

@@ -6,6 +6,7 @@ use tokio_util::sync::CancellationToken;
 use zajil_model::time::Timestamp;
 
 use super::person::Person;
+use crate::script::ReportedCost;
 
 #[derive(Debug)]
 pub(crate) struct Message {
@@ -18,6 +19,7 @@ pub(crate) struct Message {
     /// Price category, such as `marketing`.
     pub(crate) category: &'static str,
     pub(crate) shows_pricing: bool,
+    pub(crate) cost: Option<ReportedCost>,
     pub(crate) steps: Box<[Step]>,
     /// Cancelled when the receiver accepts a callback about the message. Only set if the response
     /// has to wait for the callback.

@@ -344,6 +344,7 @@ pub(crate) async fn eventually(condition: impl AsyncFn() -> bool) {
 pub(crate) fn quick() -> GraphScript {
     GraphScript {
         outage: None,
+        cost: None,
         record_bodies: false,
         limits: Limits {
             per_second: 1_000_000,

@@ -24,7 +24,8 @@ fn with(mut status: Value, field: &str, value: Value) -> Value {
 
 #[test]
 fn plain_status_says_the_same_as_its_events() {
-    let pricing = json!({"type": "regular", "category": "marketing"});
+    let cost = json!({"amount": 0.035, "currency": "USD"});
+    let pricing = json!({"type": "regular", "category": "marketing", "cost": cost});
     let delivered = with(status(1, "delivered"), "pricing", pricing);
     let value = json!({
         "statuses": [with(delivered, "recipient_user_id", json!(USER))],
@@ -36,11 +37,53 @@ fn plain_status_says_the_same_as_its_events() {
     assert_eq!(addresses, ["+966501234567", USER]);
     assert_eq!(status.kind, StatusKind::Delivered);
     let (wa_id, at, charge) = (status.wa_id, status.at, status.charge.unwrap());
+    let cost = status.cost;
+    assert_eq!(cost.unwrap().to_string(), "0.035 USD");
     let expected = [
         TransportEvent::Received { wa_id, at },
-        TransportEvent::Billed { wa_id, charge },
+        TransportEvent::Billed {
+            wa_id,
+            charge,
+            cost,
+        },
     ];
     assert_eq!(number_events(value)[1..], expected);
+}
+
+/// Returns the amount of each charge that a status with this `type` and `cost` reports.
+fn reported_costs(word: &str, kind: &str, cost: &Value) -> Vec<Option<String>> {
+    let pricing = json!({"type": kind, "category": "marketing_lite", "cost": cost});
+    let events = number_events(json!({"statuses": [with(status(1, word), "pricing", pricing)]}));
+    let costs = events.into_iter().filter_map(|event| match event {
+        TransportEvent::Billed { cost, .. } => Some(cost.map(|cost| cost.to_string())),
+        _ => None,
+    });
+    costs.collect()
+}
+
+#[test]
+fn amount_counts_only_for_a_billed_delivery() {
+    let cost = json!({"amount": "0.02", "currency": "usd"});
+
+    assert_eq!(
+        reported_costs("read", "regular", &cost),
+        [Some("0.02 USD".to_owned())]
+    );
+    assert!(reported_costs("sent", "regular", &cost).is_empty());
+    assert!(reported_costs("delivered", "free_entry_point", &cost).is_empty());
+}
+
+#[test]
+fn unreadable_amount_leaves_the_charge() {
+    let negative = json!({"amount": -1, "currency": "USD"});
+
+    for cost in [Value::Null, json!(0.02), json!({"amount": 0.02}), negative] {
+        assert_eq!(
+            reported_costs("delivered", "regular", &cost),
+            [None],
+            "{cost}"
+        );
+    }
 }
 
 #[test]

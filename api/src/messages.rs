@@ -18,6 +18,7 @@ use zajil_model::time::Day;
 use crate::accounts::country::default_country;
 use crate::auth::Caller;
 use crate::call::{Call, Reply};
+use crate::cost::prices_for;
 use crate::error::{Answer, ApiError};
 use crate::instances::lookup::{InstanceNames, selected_instances};
 use crate::page::{self, PageItems};
@@ -67,11 +68,12 @@ async fn list_messages(call: &Call<ListMessages>) -> Answer<Paged<MessageSummary
     } else {
         list(call, ids).await?
     };
+    let prices = prices_for(call, &page.items).await;
     let shown = PageItems {
         items: page
             .items
             .iter()
-            .map(|record| show_message_summary(record, &names))
+            .map(|record| show_message_summary(record, &names, prices.as_ref()))
             .collect(),
         total: page.total,
         capped: page.capped,
@@ -215,7 +217,9 @@ async fn get_message(call: &Call<GetMessage>) -> Answer<MessageDetail> {
         None => Particulars::default(),
     };
     let (instance, waiting) = (instance.as_ref(), waiting.as_ref());
-    let mut detail = show_message_detail(call, &record, instance, waiting, particulars);
+    let prices = prices_for(call, std::slice::from_ref(&record)).await;
+    let prices = prices.as_ref();
+    let mut detail = show_message_detail(call, &record, instance, waiting, particulars, prices);
     if let Some(instance) = instance {
         let file = record.message().payload.files().next();
         let id = call.media().first_file(instance.account, file).await?;
@@ -226,14 +230,16 @@ async fn get_message(call: &Call<GetMessage>) -> Answer<MessageDetail> {
 
 async fn get_message_status(call: &Call<GetMessageStatus>) -> Answer<MessageStatus> {
     let record = view::find(call, call.id).await?;
-    Ok(show_message_status(&record, call.wa_id(record.id())))
+    let prices = prices_for(call, std::slice::from_ref(&record)).await;
+    let wa_id = call.wa_id(record.id());
+    Ok(show_message_status(&record, wa_id, prices.as_ref()))
 }
 
 async fn cancel_message(call: &Call<CancelMessage>) -> Answer<Reply<MessageStatus>> {
     call.run_once(async {
         let id = view::find(call, call.id).await?.id();
         let record = call.instances().cancel(call.account, id).await?;
-        Ok(show_message_status(&record, call.wa_id(record.id())))
+        Ok(show_message_status(&record, call.wa_id(record.id()), None))
     })
     .await
 }

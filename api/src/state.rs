@@ -3,6 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr};
 use std::ops::Deref;
 use std::sync::Arc;
+use std::time::Duration;
 
 use http::{Extensions, HeaderMap};
 use tokio::sync::Semaphore;
@@ -12,7 +13,7 @@ use zajil_actors::runtime::read_cache::{Lifetime, ReadCache};
 use zajil_actors::runtime::time_limit::TimeLimit;
 use zajil_contract::overview::{Overview, PeriodFigures};
 use zajil_model::id::AccountId;
-use zajil_model::time::Timestamp;
+use zajil_model::time::{Day, Timestamp};
 
 use crate::config::ApiConfig;
 use crate::error::ApiError;
@@ -52,7 +53,7 @@ pub struct ApiStateInner {
     pub(crate) callbacks: Semaphore,
     pub(crate) refused_callbacks: Arc<RequestLimit>,
     pub(crate) overviews: ReadCache<(AccountId, OverviewOptions), Arc<Overview>, ApiError>,
-    pub(crate) periods: ReadCache<(AccountId, Timestamp), CountedPeriod, ApiError>,
+    pub(crate) periods: ReadCache<(AccountId, Timestamp, Day), CountedPeriod, ApiError>,
     pub(crate) list_reads: ListReads,
 }
 
@@ -136,5 +137,5 @@ pub(crate) struct OverviewOptions {
     pub(crate) as_campaigns: bool,
 }
 
-/// The figures, and the number of batches that were counted for them.
-pub(crate) type CountedPeriod = Arc<(PeriodFigures, usize)>;
+/// The figures, and how long they are kept because of the work of counting them.
+pub(crate) type CountedPeriod = Arc<(PeriodFigures, Duration)>;

@@ -1,4 +1,4 @@
-//! Route that counts messages by status, in total and for each instance.
+//! Route that counts messages by status, in total and for each instance, and sums up their cost.
 
 use zajil_actors::engine::{StatusCounts, TotalsFilter};
 use zajil_contract::instances::InstanceName;
@@ -7,6 +7,7 @@ use zajil_model::id::InstanceId;
 use zajil_model::lifecycle::Status;
 
 use crate::call::Call;
+use crate::cost::cost_if_billed;
 use crate::error::Answer;
 use crate::instances::lookup::{InstanceNames, counted_ids, selected_instances};
 use crate::router::Router;
@@ -50,7 +51,11 @@ async fn get_stats(call: &Call<GetStats>) -> Answer<Stats> {
         let draft = drafts.get(id).copied().unwrap_or_default();
         show_instance_stats(names.name(*id), counts, draft)
     };
+    let mut charges = totals.single_charges.clone();
+    charges.add_all(&totals.results);
+    let cost = cost_if_billed(call, call.account, &charges).await;
     Ok(Stats {
+        cost,
         total: totals.sum(),
         by_status: counts(&totals.all),
         draft: drafts.values().sum(),

@@ -70,7 +70,7 @@ scenario("a clinic gets through its month with true figures", async (user, site)
   await user.inspect("month-campaigns");
 });
 
-/** What the campaigns of this calendar month have delivered and cost. */
+/** What the campaigns of this calendar month have delivered, and what all templates have cost. */
 class MonthLedger {
   delivered = 0;
   cents = 0;
@@ -84,11 +84,9 @@ class MonthLedger {
 
   closeDay() {
     if (this.month !== this.#present()) Object.assign(this, new MonthLedger(this.site));
-    // The clinic's only single template is the `appointment` of a late answer.
-    for (const line of this.site
-      .ledger()
-      .filter((it) => it.template && it.template !== "appointment")) {
-      this.delivered += 1;
+    for (const line of this.site.ledger().filter((it) => it.template)) {
+      // The clinic's only single template is the `appointment` of a late answer.
+      if (line.template !== "appointment") this.delivered += 1;
       this.cents += PRICES[/** @type {keyof PRICES} */ (line.billed)] ?? 0;
     }
   }
@@ -97,7 +95,9 @@ class MonthLedger {
   async compareWithOverview(user) {
     await until("the figures of the month", async () => {
       const [delivered, replies, cost] = await user.page.locator("#month dd").allInnerTexts();
-      const shown = [Number(delivered), Number(replies), Math.round(Number.parseFloat(cost) * 100)];
+      // The clinic has no price for its answers, so the cost is shown as a lower limit.
+      const cents = Math.round(Number.parseFloat(cost.replace("≥", "")) * 100);
+      const shown = [Number(delivered), Number(replies), cents];
       return String(shown) === String([this.delivered, this.replies, this.cents]);
     });
   }

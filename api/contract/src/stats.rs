@@ -7,13 +7,14 @@ use utoipa::ToSchema;
 use zajil_model::access::Role::Viewer;
 use zajil_model::time::Day;
 
+use crate::batches::Cost;
 use crate::instances::InstanceName;
 use crate::route::Access::KeyOrUser;
 use crate::route::{Grant, about, routes};
 use crate::words::Status;
 
 routes! {
-    /// Counts messages by status, for one instance or all.
+    /// Counts messages by status and sums up their cost, for one instance or all.
     GetStats {
         get_stats: GET "/stats",
         access: KeyOrUser(Grant::READ, Viewer),
@@ -55,6 +56,10 @@ pub struct Stats {
     pub draft: u64,
     /// The same numbers for each instance that has messages.
     pub instances: Vec<InstanceStats>,
+    /// What Meta charges for these messages, single ones and those of batches. It is missing if
+    /// none of them is billable.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cost: Option<Cost>,
 }
 
 /// Numbers of messages of one instance.

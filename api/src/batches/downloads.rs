@@ -14,6 +14,7 @@ use zajil_model::lifecycle::Status;
 
 use super::find_record;
 use crate::call::{Call, Reply};
+use crate::cost::prices_for;
 use crate::error::Answer;
 use crate::instances::lookup::InstanceNames;
 use crate::lists::csv_text::broken;
@@ -78,8 +79,11 @@ pub(super) async fn list_batch_messages(
     );
     let members = stream::try_unfold(begin, |(mut download, names, mut comma)| async move {
         let mut text = String::new();
-        for record in download.next_step().await? {
-            let json = serde_json::to_string(&show_message_summary(&record, &names));
+        let records = download.next_step().await?;
+        let prices = prices_for(&download.api, &records).await;
+        for record in &records {
+            let summary = show_message_summary(record, &names, prices.as_ref());
+            let json = serde_json::to_string(&summary);
             text.push_str(std::mem::replace(&mut comma, ","));
             text.push_str(&json.map_err(broken)?);
         }

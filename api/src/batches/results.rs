@@ -4,16 +4,17 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use zajil_actors::batch::{BatchRecord, BatchText, BatchView, Campaign};
-use zajil_contract::batches::{BatchDetail, ButtonTaps, Cost, CostItem};
+use zajil_contract::batches::{BatchDetail, ButtonTaps, Cost};
 use zajil_model::channel_template::{Button, TemplateComponents};
 use zajil_model::id::AccountId;
 use zajil_model::problem::{self, Problem};
-use zajil_model::results::{Amount, ButtonKey, Charge, ResultCounts};
+use zajil_model::results::{ButtonKey, Charge, MessageResult, ResultCounts};
 
 use super::downloads::sender_names;
 use super::may_use;
 use super::view::show_batch_detail;
 use crate::auth::Caller;
+use crate::cost::cost_of;
 use crate::error::{Answer, ApiError};
 use crate::state::ApiState;
 use crate::stats::show_instance_stats;
@@ -58,43 +59,17 @@ pub(super) async fn find_campaign(caller: &Caller, record: &BatchRecord) -> Answ
     is_allowed.then_some(campaign).ok_or(ApiError::NOT_FOUND)
 }
 
-/// If the prices cannot be read, the estimate is missing: the request may have had its effect.
+/// Returns what so many messages of each kind would cost by the prices of the account.
 pub(crate) async fn estimate_cost(
     api: &ApiState,
     account: AccountId,
-    mut charges: Vec<(Charge, u64)>,
+    charges: Vec<(Charge, u64)>,
 ) -> Cost {
-    let prices = api
-        .directory()
-        .campaign_settings(account)
-        .await
-        .ok()
-        .and_then(|settings| settings.prices);
-    let price = |charge: &Charge| prices.as_ref()?.of(*charge);
-    charges.sort_unstable_by_key(|(charge, count)| (Reverse(*count), *charge));
-    let total: Amount = charges
-        .iter()
-        .filter_map(|(charge, count)| Some(price(charge)?.times(*count)))
-        .sum();
-    let item = |(charge, count): &(Charge, u64)| CostItem {
-        category: charge.category.into(),
-        country: charge.country().map(str::to_owned),
-        count: *count,
-        price: price(charge).map(|price| price.to_string()),
-        estimate: price(charge).map(|price| price.times(*count).to_string()),
-    };
-    let items: Vec<_> = charges.iter().map(item).collect();
-    Cost {
-        billable: items.iter().map(|item| item.count).sum(),
-        unpriced: items
-            .iter()
-            .filter(|item| item.price.is_none())
-            .map(|item| item.count)
-            .sum(),
-        estimate: prices.as_ref().map(|_| total.to_string()),
-        currency: prices.map(|prices| prices.currency),
-        items,
+    let mut expected = ResultCounts::default();
+    for (charge, count) in charges {
+        expected.add(MessageResult::Billed(charge), count);
     }
+    cost_of(api, account, &expected).await
 }
 
 impl ButtonLabels {

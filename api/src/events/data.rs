@@ -1,5 +1,6 @@
 //! Fills the field `data` of webhook events.
 
+use zajil_model::problem::{self, Problem};
 use serde::Serialize;
 use zajil_actors::engine::StatusChange;
 use zajil_actors::feed::events::{BatchReport, InstanceEvent};
@@ -25,7 +26,8 @@ const MAX_TEXT: usize = 17_000;
 /// Returns `None` if the message is no longer stored.
 pub(super) fn show_status_data(event: &EventDetails, status: Status) -> Option<StatusData> {
     let (record, wa_id) = event.message.as_ref().zip(event.wa_id)?;
-    let current = show_message_status(record, wa_id);
+    // Reading the prices for each event would slow every campaign down.
+    let current = show_message_status(record, wa_id, None);
     // The message may have had later statuses since this event.
     let message = MessageStatus {
         status: status.into(),
@@ -134,11 +136,14 @@ pub(super) fn show_batch_data(report: &BatchReport) -> BatchData {
         taken: report.total,
         by_status: report.counts.as_ref().map(counts),
         pause: report.pause.map(|cause| PauseData {
-            rule: cause.rule.label().to_owned(),
+            rule: cause.shown_rule().label().to_owned(),
             message: troubles::sentence(cause).to_string(),
         }),
-        start_refusal: report
-            .refused_start
-            .map(|refusal| (&refusal.problem()).into()),
+        start_refusal: start_refusal(report).as_ref().map(Into::into),
     }
+}
+
+pub(super) fn start_refusal(report: &BatchReport) -> Option<Problem> {
+    let by_edit = report.is_refused_by_edit.then(problem::start_refused_by_edit);
+    by_edit.or_else(|| Some(report.refused_start?.problem()))
 }

@@ -14,12 +14,14 @@ use zajil_model::id::MessageId;
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::{MessageState, Status};
 use zajil_model::refusal::Failure;
+use zajil_model::results::Prices;
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
 use zajil_model::wait::WaitStatus;
 
 use super::payload::content_json;
 use crate::auth::Caller;
+use crate::cost::show_message_cost;
 use crate::error::{Answer, ApiError};
 use crate::instances::lookup::InstanceNames;
 use crate::instances::waits;
@@ -29,6 +31,7 @@ use crate::state::ApiState;
 pub(crate) fn show_message_summary(
     record: &MessageRecord,
     names: &InstanceNames,
+    prices: Option<&Prices>,
 ) -> MessageSummary {
     let message = record.message();
     MessageSummary {
@@ -43,6 +46,7 @@ pub(crate) fn show_message_summary(
         client_ref: message.client_ref.clone(),
         created_at: ApiTime(record.chunk.created_at),
         left_at: optional_time(record.left_at()),
+        cost: show_message_cost(record, prices),
     }
 }
 
@@ -57,7 +61,11 @@ fn message_failure(state: &MessageState) -> Option<MessageFailure> {
     })
 }
 
-pub(crate) fn show_message_status(record: &MessageRecord, wa_id: WaId) -> MessageStatus {
+pub(crate) fn show_message_status(
+    record: &MessageRecord,
+    wa_id: WaId,
+    prices: Option<&Prices>,
+) -> MessageStatus {
     let (message, state) = (record.message(), &record.state);
     MessageStatus {
         message_id: record.id().get(),
@@ -71,6 +79,7 @@ pub(crate) fn show_message_status(record: &MessageRecord, wa_id: WaId) -> Messag
         message_key: message_key(record, wa_id),
         held_back: state.held_back,
         client_ref: message.client_ref.clone(),
+        cost: show_message_cost(record, prices),
     }
 }
 
@@ -92,6 +101,7 @@ pub(crate) fn show_message_detail(
     instance: Option<&Arc<Instance>>,
     waiting: Option<&WaitStatus>,
     particulars: Particulars,
+    prices: Option<&Prices>,
 ) -> MessageDetail {
     let (message, state) = (record.message(), &record.state);
     let next = waiting
@@ -148,6 +158,7 @@ pub(crate) fn show_message_detail(
         waiting_detail: sentence.filter(|_| has_detail),
         waiting_remedy: remedy.flatten(),
         next_attempt_at: optional_time(next.filter(|_| !state.status.is_settled())),
+        cost: show_message_cost(record, prices),
     }
 }
 

@@ -11,10 +11,11 @@ use zajil_model::results::MessageResult;
 use zajil_tasks::try_join_all;
 
 use crate::batches::find_record;
-use crate::batches::results::{estimate_cost, show_merged};
+use crate::batches::results::show_merged;
 use crate::batches::troubles::show_batch_pause;
 use crate::batches::view::{show_batch_detail, show_batch_summary};
 use crate::call::Call;
+use crate::cost::cost_if_billed;
 use crate::error::Answer;
 use crate::state::ApiState;
 use crate::stats::counts;
@@ -131,10 +132,7 @@ async fn count(api: &ApiState, record: &BatchRecord) -> Answer<CountedBatch> {
 }
 
 async fn show(api: &ApiState, record: &BatchRecord, totals: &Totals) -> CountedBatch {
-    let (charges, mut cost) = (Vec::from_iter(totals.results.charges()), None);
-    if !charges.is_empty() {
-        cost = Some(estimate_cost(api, record.account, charges).await);
-    }
+    let cost = cost_if_billed(api, record.account, &totals.results).await;
     CountedBatch {
         batch: show_batch_summary(record),
         by_status: counts(&totals.all),

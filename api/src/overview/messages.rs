@@ -18,6 +18,7 @@ use zajil_model::time::{Day, Timestamp};
 
 use crate::batches::results::ButtonLabels;
 use crate::call::Call;
+use crate::cost::prices_for;
 use crate::error::Answer;
 use crate::instances::lookup::{InstanceNames, counted_ids, selected_instances};
 use crate::messages::view::show_message_summary;
@@ -106,10 +107,11 @@ pub(super) async fn list_sent_messages(call: &Call<ListSentMessages>) -> Answer<
     if batch.is_some() {
         contacts = directory.contacts_of(account, &recipients).await?;
     }
+    let prices = prices_for(call, &messages).await;
     Ok(SentMessages {
         data: messages
             .iter()
-            .map(|record| show_message_summary(record, &names))
+            .map(|record| show_message_summary(record, &names, prices.as_ref()))
             .collect(),
         names: contacts
             .into_iter()

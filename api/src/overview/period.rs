@@ -1,24 +1,25 @@
 //! Route that sums up the batches of a period, such as this month.
 //!
-//! The store counts charges and replies only for batches, so single messages are not included.
+//! The cost also includes single messages, whose charges the store counts by UTC day.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use zajil_actors::batch::BatchRecord;
-use zajil_actors::engine::StatusCounts;
+use zajil_actors::engine::{StatusCounts, TotalsFilter};
 use zajil_actors::runtime::read_cache::Lifetime;
 use zajil_contract::overview::{GetPeriod, PeriodFigures};
 use zajil_model::batch::MAX_BATCH_AGE;
-use zajil_model::results::{MessageResult, ResultCounts};
-use zajil_model::time::Timestamp;
+use zajil_model::results::MessageResult;
+use zajil_model::time::{Day, Timestamp};
 use zajil_tasks::try_join_all;
 
-use super::LIFETIME;
+use super::{LIFETIME, LIFETIME_PER_INSTANCE};
 use crate::auth::Caller;
-use crate::batches::results::estimate_cost;
 use crate::call::Call;
+use crate::cost::cost_of;
 use crate::error::Answer;
+use crate::instances::lookup::{counted_ids, instances_of};
 use crate::state::CountedPeriod;
 use crate::stats::counts;
 
@@ -34,14 +35,20 @@ const LIFETIME_PER_BATCH: Duration = Duration::from_millis(50);
 
 pub(super) async fn get_period(call: &Call<GetPeriod>) -> Answer<PeriodFigures> {
     let since = call.query.since.unwrap_or(call.now().day().start());
-    let (key, caller) = ((call.account, since), Arc::clone(&call.caller));
-    let batches = call.periods.peek(&key).map_or(0, |last| last.1);
-    let by_size = LIFETIME_PER_BATCH.mul_f64(batches as f64);
+    let singles_from = call.query.singles_from.unwrap_or(since.day());
+    let (key, caller) = (
+        (call.account, since, singles_from),
+        Arc::clone(&call.caller),
+    );
+    let by_size = call
+        .periods
+        .peek(&key)
+        .map_or(Duration::ZERO, |last| last.1);
     let lifetime = Lifetime {
         fresh: LIFETIME.max(by_size),
         usable: LIFETIME.max(by_size * 3),
     };
-    let read = || async move { Box::pin(count(&caller, since)).await };
+    let read = || async move { Box::pin(count(&caller, since, singles_from)).await };
     Ok(call
         .periods
         .get_within(&key, lifetime, read)
@@ -50,9 +57,19 @@ pub(super) async fn get_period(call: &Call<GetPeriod>) -> Answer<PeriodFigures> 
         .clone())
 }
 
-async fn count(caller: &Caller, since: Timestamp) -> Answer<CountedPeriod> {
+async fn count(caller: &Caller, since: Timestamp, singles_from: Day) -> Answer<CountedPeriod> {
     let (batches, is_partial) = started_since(caller, since).await?;
-    let (mut statuses, mut results) = (StatusCounts::default(), ResultCounts::default());
+    let instances = counted_ids(&instances_of(caller).await?, Some(true));
+    let by_size = LIFETIME_PER_BATCH
+        .mul_f64(batches.len() as f64)
+        .max(LIFETIME_PER_INSTANCE.mul_f64(instances.len() as f64));
+    let singles = TotalsFilter {
+        instances,
+        from: Some(singles_from),
+        ..TotalsFilter::default()
+    };
+    let mut results = caller.queries().totals(singles).await?.single_charges;
+    let mut statuses = StatusCounts::default();
     for step in batches.chunks(STEP) {
         let reads = step
             .iter()
@@ -69,10 +86,10 @@ async fn count(caller: &Caller, since: Timestamp) -> Answer<CountedPeriod> {
         campaigns: campaigns.count() as u64,
         by_status: counts(&statuses),
         replies: results.of(MessageResult::Replied),
-        cost: estimate_cost(caller, caller.account, results.charges().collect()).await,
+        cost: cost_of(caller, caller.account, &results).await,
         is_partial,
     };
-    Ok(Arc::new((figures, batches.len())))
+    Ok(Arc::new((figures, by_size)))
 }
 
 /// Returns the real batches that have started since a time, and whether there may be more of them.

@@ -197,7 +197,8 @@ impl Export {
                 .find(|instance| instance.id == record.chunk.instance)
                 .ok_or(ApiError::INTERNAL)?;
             let particulars = self.api.instances().particulars(instance, record).await?;
-            let detail = show_message_detail(&self.api, record, Some(instance), None, particulars);
+            let detail =
+                show_message_detail(&self.api, record, Some(instance), None, particulars, None);
             messages.push(json!(detail));
         }
         Ok((messages, page.next))

@@ -8,13 +8,9 @@ pub(crate) mod sample;
 
 use std::sync::Arc;
 
+use zajil_contract::batches::{AcceptBatchTemplate, TemplateAcceptance, BatchChange, BatchDetail, BatchPause, BatchStart, BatchSummary, BatchTest, CancelBatch, Cost, GetBatch, GetBatchRefusals, GetBatchReport, PauseBatch, ResumeBatch, StartBatch, TestBatch, TestMessage, UpdateBatch};
 use askama::Template;
 use zajil_client::Client;
-use zajil_contract::batches::{
-    BatchChange, BatchDetail, BatchPause, BatchStart, BatchSummary, BatchTest, CancelBatch, Cost,
-    GetBatch, GetBatchRefusals, GetBatchReport, PauseBatch, ResumeBatch, StartBatch, TestBatch,
-    TestMessage, UpdateBatch,
-};
 use zajil_contract::causes::{Cause, Translator, code};
 use zajil_contract::overview::{CountedBatch, GetCampaign, ListBatchProgress};
 use zajil_contract::route::{Call, Fields, Route};
@@ -152,6 +148,11 @@ pub(crate) async fn resume(visit: &Visit) -> Outcome {
     command(visit, ResumeBatch::call(&visit.id), "resume").await
 }
 
+pub(crate) async fn accept_template(visit: &Visit) -> Outcome {
+    let body = TemplateAcceptance::fields().version(visit.form.text("version"));
+    command(visit, AcceptBatchTemplate::call(&visit.id, body), "change").await
+}
+
 pub(crate) async fn cancel(visit: &Visit) -> Outcome {
     command(visit, CancelBatch::call(&visit.id), "cancel").await
 }
@@ -207,6 +208,11 @@ pub(super) fn has_refused_start(campaign: &CountedBatch) -> bool {
     is_start_refused(current_batch(campaign))
 }
 
+pub(super) fn has_too_many_people(campaign: &CountedBatch) -> bool {
+    let refusal = current_batch(campaign).start_refusal.as_ref();
+    refusal.is_some_and(|why| why.code == code::TOO_MANY_PEOPLE)
+}
+
 pub(super) fn shown_time(batch: &BatchSummary) -> ApiTime {
     batch
         .started_at
@@ -216,10 +222,8 @@ pub(super) fn shown_time(batch: &BatchSummary) -> ApiTime {
 
 /// A lower limit if a price is missing.
 pub(super) fn shown_cost(cost: &Cost) -> Option<String> {
-    let (amount, currency) = (cost.estimate.as_ref()?, cost.currency.as_ref()?);
     let sign = if cost.unpriced > 0 { "≥ " } else { "" };
-    let has_price = cost.unpriced == 0 || cost.unpriced < cost.billable;
-    has_price.then(|| format!("{sign}{amount} {currency}"))
+    cost.sums().map(|sums| format!("{sign}{sums}"))
 }
 
 pub(super) fn listed_cost(campaign: &CountedBatch) -> String {
@@ -266,7 +270,8 @@ fn is_scheduled(batch: &BatchSummary) -> bool {
 
 fn is_start_refused(batch: &BatchSummary) -> bool {
     let refusal = batch.start_refusal.as_ref();
-    batch.state == BatchState::Draft && refusal.is_some_and(|why| why.code == code::TOO_MANY_PEOPLE)
+    batch.state == BatchState::Draft
+        && refusal.is_some_and(|why| why.code != code::REPLACEMENT_UNFINISHED)
 }
 
 async fn update(visit: &Visit, change: Fields<BatchChange>) -> Outcome {

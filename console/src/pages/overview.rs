@@ -9,7 +9,7 @@ use zajil_contract::overview::{CountedBatch, GetOverview, GetPeriod, Overview, P
 use zajil_contract::time::ApiTime;
 use zajil_contract::webhooks::{ListWebhooks, ShownEndpoint};
 
-use super::campaigns::{has_paused_itself, has_refused_start, shown_cost};
+use super::campaigns::{has_paused_itself, has_refused_start, has_too_many_people, shown_cost};
 use super::webhooks::needs_attention;
 use crate::failure::{Failure, Outcome};
 use crate::view::chart::Bars;
@@ -43,9 +43,16 @@ pub(crate) async fn show(visit: &Visit) -> Outcome {
     }
     let (mut overview, mut month) = (visit.real_overview().await?, None);
     if overview.has_real_instance {
-        let since = visit.today().first_of_month().to_zoned(visit.zone.clone());
+        let first = visit.today().first_of_month();
+        let since = first.to_zoned(visit.zone.clone());
         let since = ApiTime::from(since.map_err(Failure::defect)?.timestamp());
-        month = Some(visit.api().get(GetPeriod::call().since(since)).await?);
+        let period = GetPeriod::call().since(since);
+        month = Some(
+            visit
+                .api()
+                .get(period.singles_from(first.to_string()))
+                .await?,
+        );
     } else {
         overview = visit
             .api()

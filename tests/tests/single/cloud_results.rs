@@ -1,9 +1,10 @@
-//! A campaign from the command line: its replies and its cost equal what the Graph API has done.
+//! The replies to a campaign, and the cost of all messages, equal what the Graph API has reported.
 
 use anyhow::Result;
 use http::Method;
 use serde_json::{Value, json};
-use zajil_tests::cloud_api::CloudScenario;
+use zajil_tests::cloud_api::{CloudScenario, appointment_template};
+use zajil_tests::customer::ids;
 use zajil_tests::wait::{seconds, until};
 
 const PEOPLE: [&str; 4] = [
@@ -86,4 +87,86 @@ async fn replies_and_cost_are_shown_and_survive_a_restart() -> Result<()> {
         assert!(report.contains(cells), "{report}");
     }
     Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reported_amounts_and_single_messages_count_in_the_totals() -> Result<()> {
+    let mut scenario = CloudScenario::start_default().await?;
+    let prices = "account set --currency sar --price marketing=0.25 --price utility=0.04";
+    scenario.run_command(prices, &[]).await?;
+    let listed = deliver_single(&scenario).await;
+    let script = json!({
+        "cost": { "amount": 0.02, "currency": "USD" },
+        "faults": [
+            { "fault": "statuses_doubled", "probability": 1.0 },
+            { "fault": "statuses_reversed", "every": 2 },
+        ],
+    });
+    scenario
+        .cloud_api
+        .command(Method::PUT, "script", &script)
+        .await;
+    let reported = deliver_single(&scenario).await;
+    let list = format!("phone\n{}", PEOPLE.join("\n"));
+    std::fs::write(scenario.folder.path().join("list.csv"), list)?;
+    let send = "batch send list.csv --instance cloud-0 --draft --json \
+                --channel-template new_catalogue --parameter header=https://shop.example/a.jpg";
+    let batch: Value = serde_json::from_str(&scenario.run_command(send, &[]).await?)?;
+    let batch = batch["id"].to_string();
+    scenario.run_command("batch start", &[&batch]).await?;
+    until("all messages are read", seconds(60), async || {
+        let stats = scenario.customer.must_get("/stats").await;
+        (stats["by_status"]["read"] == 6).then_some(())
+    })
+    .await;
+
+    scenario.node.stop(seconds(30)).await?;
+    scenario.node.start_again().await?;
+
+    for (command, id, words) in [
+        ("batch show", &batch, "Estimated cost: 0.08 USD"),
+        ("message show", &listed, "0.04 SAR, by your prices"),
+        ("message show", &reported, "0.02 USD, as reported by Meta"),
+    ] {
+        let shown = scenario.run_command(command, &[id]).await?;
+        assert!(shown.contains(words), "{shown}");
+    }
+    let path = format!("/messages/{reported}");
+    assert_eq!(
+        scenario.customer.must_get(&path).await["cost"],
+        json!({
+            "category": "utility", "country": "SA",
+            "amount": "0.02", "currency": "USD", "is_reported": true,
+        })
+    );
+    let (account, path) = (
+        scenario.account.id,
+        "/overview/period?since=2020-01-01T00:00:00Z",
+    );
+    let period = scenario
+        .operator
+        .dashboard(account, Method::GET, path, None);
+    let period = period.await.expect_status(200).data();
+    for totals in [scenario.customer.must_get("/stats").await, period] {
+        let fields = [
+            "billable",
+            "reported",
+            "estimate",
+            "currency",
+            "other_currencies",
+        ];
+        assert_eq!(
+            json!(fields.map(|field| &totals["cost"][field])),
+            json!([6, 5, "0.04", "SAR", [{ "estimate": "0.10", "currency": "USD" }]])
+        );
+    }
+    Ok(())
+}
+
+/// Sends a utility template, waits until it is read, and returns its id.
+async fn deliver_single(scenario: &CloudScenario) -> String {
+    let template = appointment_template();
+    let id = ids(&scenario.send_template(PEOPLE[0], &template).await)[0];
+    scenario.customer.await_read(id, seconds(30)).await;
+    id.to_string()
 }

@@ -7,7 +7,9 @@ use utoipa::ToSchema;
 use super::MessageKey;
 use crate::instances::{InstanceName, Wait};
 use crate::time::ApiTime;
-use crate::words::{FailureReason, MessagePriority, MessageType, OnAmbiguous, Status, WaitReason};
+use crate::words::{
+    FailureReason, MessagePriority, MessageType, OnAmbiguous, PriceCategory, Status, WaitReason,
+};
 
 /// Statuses of several messages.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
@@ -46,6 +48,9 @@ pub struct MessageSummary {
     /// Time at which the message was sent, or else at which it failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub left_at: Option<ApiTime>,
+    /// What Meta charges for the message. It is missing until the delivery, and for a free message.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cost: Option<MessageCost>,
 }
 
 impl MessageSummary {
@@ -104,6 +109,36 @@ pub struct MessageStatus {
     pub held_back: bool,
     /// Your reference for the message.
     pub client_ref: Option<Box<str>>,
+    /// What Meta charges for the message. It is missing until the delivery, and for a free message.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cost: Option<MessageCost>,
+}
+
+/// What Meta charges for one message.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct MessageCost {
+    /// Category in which Meta has billed the message.
+    pub category: PriceCategory,
+    /// Country (ISO 3166) of the recipient, if it is known.
+    pub country: Option<String>,
+    /// A decimal number: the amount that Meta has reported, or else the price of the account.
+    /// `null` if there is neither. Events have only reported amounts.
+    pub amount: Option<String>,
+    /// Currency of `amount`.
+    pub currency: Option<String>,
+    /// Whether Meta has reported `amount`.
+    pub is_reported: bool,
+}
+
+impl MessageCost {
+    /// Returns the amount with its currency, as in `0.02 USD`.
+    pub fn sum(&self) -> Option<String> {
+        Some(format!(
+            "{} {}",
+            self.amount.as_ref()?,
+            self.currency.as_ref()?
+        ))
+    }
 }
 
 /// A message with its content and history.
@@ -169,6 +204,9 @@ pub struct MessageDetail {
     pub waiting_remedy: Option<String>,
     /// Earliest time of the next attempt, if it is known.
     pub next_attempt_at: Option<ApiTime>,
+    /// What Meta charges for the message. It is missing until the delivery, and for a free message.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cost: Option<MessageCost>,
 }
 
 /// A status that a message has had.

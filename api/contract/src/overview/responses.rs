@@ -160,7 +160,7 @@ pub struct PeriodFigures {
     pub by_status: Counts,
     /// Rows whose recipient wrote back or tapped a button.
     pub replies: u64,
-    /// What Meta charges for the rows that are delivered so far.
+    /// What Meta charges for the rows and the single messages that are delivered so far.
     pub cost: Cost,
     /// Whether the account has too many batches, so that only the latest 2,000 are counted.
     pub is_partial: bool,

@@ -40,14 +40,17 @@ routes! {
         reference: "General" [200 = "The overview."],
     }
 
-    /// Sums up the batches that have started since a time.
+    /// Sums up the batches that have started since a time, and the cost of single messages.
     ///
-    /// Batches on simulated instances are left out. The sums may be 2 seconds old, or a second for
-    /// each 20 batches if that is more.
+    /// Simulated instances are left out. The sums may be 2 seconds old, or a second for each 20
+    /// batches or 1,000 instances if that is more.
     GetPeriod {
         get_period: GET "/overview/period",
         access: User(Viewer),
-        query: [since: Timestamp = "Beginning of the period (RFC 3339). Default: that of this UTC day"],
+        query: [
+            since: Timestamp = "Beginning of the period (RFC 3339). Default: that of this UTC day",
+            singles_from: Day = "First UTC day of the single messages. Default: the day of since",
+        ],
         returns: PeriodFigures,
         reference: "General" [200 = "The sums."],
     }

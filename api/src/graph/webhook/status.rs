@@ -53,7 +53,12 @@ fn pricing(state: &MessageState, status: Status) -> Option<Value> {
     let is_first =
         status == Status::Delivered || (status == Status::Read && state.delivered_at.is_none());
     let category = state.results.charge.filter(|_| is_first)?.category.label();
-    Some(json!({
+    let mut pricing = json!({
         "billable": true, "pricing_model": "PMP", "type": "regular", "category": category,
-    }))
+    });
+    if let Some(cost) = state.results.cost {
+        let amount = cost.amount().to_string().parse::<f64>().ok();
+        pricing["cost"] = json!({ "amount": amount, "currency": cost.currency.to_string() });
+    }
+    Some(pricing)
 }

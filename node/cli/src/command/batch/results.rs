@@ -16,8 +16,15 @@ const COST: &[Column<CostItem>] = &[
     ("category", |item| shown(&item.category)),
     ("country", |item| shown(&item.country)),
     ("billable", |item| shown(&item.count)),
-    ("price", |item| shown(&item.price)),
+    ("price", |item| {
+        if item.is_reported {
+            "as reported by Meta".to_owned()
+        } else {
+            shown(&item.price)
+        }
+    }),
     ("estimate", |item| shown(&item.estimate)),
+    ("currency", |item| shown(&item.currency)),
 ];
 
 pub(super) fn zones(zones: &[TimeZoneRows], is_running: bool) -> Option<String> {
@@ -45,14 +52,19 @@ pub(super) fn replies(batch: &BatchDetail) -> Option<String> {
 
 pub(super) fn cost(cost: &Cost) -> Option<String> {
     let mut text = table(&cost.items, COST)?;
-    if cost.unpriced != cost.billable {
-        let (estimate, currency) = (shown(&cost.estimate), shown(&cost.currency));
-        text += &format!("Estimated cost: {estimate} {currency}\n");
+    if let Some(sums) = cost.sums() {
+        text += &format!("Estimated cost: {}\n", shown(&sums));
     }
     if let count @ 1.. = cost.unpriced {
-        let first = cost.items.iter().find(|item| item.price.is_none())?;
+        let first = cost.items.iter().find(|item| item.estimate.is_none())?;
         let category = shown(&first.category);
-        let currency = cost.currency.as_ref().map_or(" --currency USD", |_| "");
+        // The currency of a reported amount does not show that the account has a price list.
+        let has_list = cost.reported == 0 || cost.items.iter().any(|item| item.price.is_some());
+        let currency = match &cost.currency {
+            Some(_) if has_list => String::new(),
+            Some(reported) => format!(" --currency {}", shown(reported)),
+            None => " --currency USD".to_owned(),
+        };
         text += &format!(
             "Without a price: {count}. To add a price: \
              zajil account update{currency} --price {category}=PRICE\n"

@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use zajil_contract::messages::{
-    CancelMessage, GetMessage, GetMessageStatus, MessageDetail, MessageStatus,
+    CancelMessage, GetMessage, GetMessageStatus, MessageCost, MessageDetail, MessageStatus,
 };
 
 use crate::client::{Client, NodeClient};
@@ -44,6 +44,7 @@ fn text(message: &MessageStatus, detail: Option<&MessageDetail>) -> String {
     let error = detail
         .map_or(&message.error, |detail| &detail.error)
         .as_ref();
+    let cost = message.cost.as_ref();
     output::aligned(&[
         ("message", shown(&message.message_id)),
         ("status", shown(&message.status)),
@@ -52,6 +53,8 @@ fn text(message: &MessageStatus, detail: Option<&MessageDetail>) -> String {
         ("delivered", shown_time(message.delivered_at)),
         ("read", shown_time(message.read_at)),
         ("failed", shown_time(message.failed_at)),
+        ("billed as", shown(&cost.map(|cost| &cost.category))),
+        ("cost", cost.map(shown_amount).unwrap_or_default()),
         (
             "waiting for",
             shown(&detail.map(|detail| &detail.waiting_for)),
@@ -81,4 +84,12 @@ fn text(message: &MessageStatus, detail: Option<&MessageDetail>) -> String {
             shown(&detail.map(|detail| &detail.channel_message_id)),
         ),
     ])
+}
+
+fn shown_amount(cost: &MessageCost) -> String {
+    match cost.sum() {
+        Some(sum) if cost.is_reported => format!("{}, as reported by Meta", shown(&sum)),
+        Some(sum) => format!("{}, by your prices", shown(&sum)),
+        None => "no price is set: see zajil account update --help".to_owned(),
+    }
 }

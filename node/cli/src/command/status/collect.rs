@@ -219,6 +219,7 @@ mod tests {
             total: 16,
             by_status: sample(json!({ "pending": 7, "sent": 9 })),
             draft: 5,
+            cost: None,
             instances: Vec::new(),
         };
         let mut counts = Counts::new();

@@ -178,6 +178,10 @@ impl StopWords {
     }
 
     fn read_sentence(&self, text: &str) -> Option<Wish> {
+        // A long text is at most doubtful, and takes far more time to read than a short one.
+        if self.ignores_doubtful && !is_short(text) {
+            return None;
+        }
         match sentence::read(text) {
             Some(Verdict::Plain(scope)) if demands::is_demand(text) => Some(Wish::Stop(scope)),
             Some(_) => self.read_doubtful(),
@@ -337,13 +341,17 @@ fn without_polite_words(reply: &str) -> impl Iterator<Item = &str> {
 /// Returns the folded words of a text with single spaces between them. A word that is repeated counts
 /// once. Returns `None` if the text is too long.
 fn normalized(text: &str) -> Option<String> {
-    if text.chars().nth(MAX_REPLY).is_some() {
+    if !is_short(text) {
         return None;
     }
     let text = folded(text);
     let mut words: Vec<_> = words_of(&text).collect();
     words.dedup();
     Some(words.join(" "))
+}
+
+fn is_short(text: &str) -> bool {
+    text.chars().nth(MAX_REPLY).is_none()
 }
 
 fn words_of(text: &str) -> impl Iterator<Item = &str> {

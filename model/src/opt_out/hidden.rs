@@ -4,10 +4,13 @@
 //! Each rule reads a part of the reply as if it stood alone. That is a guess, so the result is never
 //! more than a possible opt-out.
 
+use std::cell::LazyCell;
 use std::sync::LazyLock;
 
+use rustc_hash::FxHashMap;
+
 use super::lexicon::{ASIDE, MORE, OTHER, REMOVE, SEND, STOP, fits};
-use super::sentence::{Clause, has, is_request, readings, verdict};
+use super::sentence::{Clause, has, is_distinct_request, is_request, readings, verdict};
 use super::{typo, words_of};
 use crate::fold::folded;
 
@@ -18,7 +21,30 @@ const MAX_REQUEST: usize = 12;
 /// Each line has a word for "no", a colon, and the words after which it answers an earlier message,
 /// because the grammar does not let it negate them. "No dejen de escribir" asks for more messages,
 /// but "no quiero dejen de escribir" lacks only a comma.
-static ANSWERS: LazyLock<String> = LazyLock::new(|| folded(include_str!("answers.txt")));
+static ANSWER_LINES: LazyLock<String> = LazyLock::new(|| folded(include_str!("answers.txt")));
+
+/// Those lines by their first word, which must be a whole word and not a stem.
+static ANSWERS: LazyLock<FxHashMap<&str, Vec<Answer>>> = LazyLock::new(|| {
+    let mut answers = FxHashMap::<_, Vec<_>>::default();
+    for line in ANSWER_LINES.lines() {
+        let (answer, requests) = line.split_once(": ").expect("a line has a colon");
+        let words = Vec::from_iter(answer.split(' '));
+        for first in words[0].split('|') {
+            let rest = words[1..].to_vec();
+            answers
+                .entry(first)
+                .or_default()
+                .push(Answer { rest, requests });
+        }
+    }
+    answers
+});
+
+struct Answer {
+    /// The words after the first, each with its alternatives.
+    rest: Vec<&'static str>,
+    requests: &'static str,
+}
 
 pub(super) fn has_request(clauses: &[Clause]) -> bool {
     is_beside_question(clauses)
@@ -34,7 +60,8 @@ fn is_beside_question(clauses: &[Clause]) -> bool {
         return false;
     }
     let all = Vec::from_iter(clauses.iter().flat_map(Clause::words));
-    let has_other_subject = readings(&all).iter().any(|roles| has(roles, OTHER | ASIDE));
+    let has_other_subject =
+        LazyCell::new(|| readings(&all).iter().any(|roles| has(roles, OTHER | ASIDE)));
     let mut statements = clauses.iter().filter(|clause| !clause.is_question);
     statements.any(|clause| {
         let words = Vec::from_iter(words_of(&clause.text));
@@ -43,24 +70,28 @@ fn is_beside_question(clauses: &[Clause]) -> bool {
         };
         // "Which one? Stop 5" names a place.
         let has_number = words.iter().any(|word| word.chars().all(char::is_numeric));
-        is_request(&words)
-            || (!has_other_subject && !has_number && readings(&words).into_iter().any(asks))
+        readings(&words).into_iter().any(|roles| {
+            is_distinct_request(roles.clone())
+                || (!has_number && asks(roles) && !*has_other_subject)
+        })
     })
 }
 
 /// "No stop texting me". After a bare "no", a single word counts only near the start of its clause,
 /// unlike in "a flight with no stop".
 fn is_after_no(words: &[&str]) -> bool {
-    let mut answers = ANSWERS.lines().filter_map(|line| line.split_once(": "));
-    answers.any(|(answer, requests)| {
-        let length = answer.split(' ').count();
-        (length..words.len()).any(|at| {
-            let mut pairs = answer.split(' ').zip(&words[at - length..]);
-            pairs.all(|(choices, word)| fits(choices, word))
-                && fits(requests, words[at])
-                && (length > 1 || at <= 2 || at + 1 < words.len())
-                && is_request(&words[at..words.len().min(at + MAX_REQUEST)])
-        })
+    let hides_request = |start: usize, answer: &Answer| {
+        let at = start + 1 + answer.rest.len();
+        let mut pairs = answer.rest.iter().zip(&words[start + 1..]);
+        at < words.len()
+            && pairs.all(|(choices, word)| fits(choices, word))
+            && fits(answer.requests, words[at])
+            && (!answer.rest.is_empty() || at <= 2 || at + 1 < words.len())
+            && is_request(&words[at..words.len().min(at + MAX_REQUEST)])
+    };
+    words.iter().enumerate().any(|(start, word)| {
+        let answers = ANSWERS.get(*word);
+        answers.is_some_and(|answers| answers.iter().any(|answer| hides_request(start, answer)))
     })
 }
 

@@ -4,7 +4,6 @@
 //! `a*` is any word that begins so. A full stop is the end of a clause. The longest phrase wins, so
 //! `bus stop` hides `stop`. Of two equal phrases, the later one wins.
 
-use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use crate::fold::folded;
@@ -74,38 +73,44 @@ const PREFIXES: [&str; 7] = ["و", "ال", "وال", "بال", "هال", "لل",
 /// Returns the roles in a text, without fillers: once for each of the languages that know most of
 /// its words. A word can mean "not" in one language and "what" in another.
 pub(super) fn readings(words: &[&str]) -> Vec<Vec<Roles>> {
-    let starts = (0..words.len()).map(|at| LEXICON.phrases_at(&words[at..]));
-    let starts: Vec<_> = starts.collect();
-    let all = Vec::from_iter((0..LANGUAGES.len()).map(|language| read(&starts, language)));
+    let starts = Vec::from_iter((0..words.len()).map(|at| LEXICON.longest_at(&words[at..])));
+    let mut all = Vec::from_iter((0..LANGUAGES.len()).map(|language| read(&starts, language)));
+    // Languages that know none of the words all have the same reading.
+    all.dedup();
     let unknown = |roles: &Vec<Roles>| roles.iter().filter(|roles| **roles == 0).count();
     let fewest = all.iter().map(unknown).min();
-    Vec::from_iter(
-        all.into_iter()
-            .filter(|roles| Some(unknown(roles)) == fewest),
-    )
+    all.retain(|roles| Some(unknown(roles)) == fewest);
+    all
 }
 
-/// `starts` has the phrases that begin at each word.
-fn read(starts: &[Vec<&Phrase>], language: usize) -> Vec<Roles> {
-    let (mut roles, mut at) = (Vec::new(), 0);
-    while let Some(phrases) = starts.get(at) {
-        let own = phrases
-            .iter()
-            .filter(|phrase| phrase.language.is_none_or(|own| own == language));
-        // Of equals, this takes the last, whose first word fits best.
-        let longest = own.max_by_key(|phrase| phrase.rest.len());
-        roles.push(longest.map_or(0, |phrase| phrase.roles));
-        at += 1 + longest.map_or(0, |phrase| phrase.rest.len());
+/// For each language, the longest phrase that begins at a word.
+type Longest<'a> = [Option<&'a Phrase>; LANGUAGES.len()];
+
+fn read(starts: &[Longest<'_>], language: usize) -> Vec<Roles> {
+    let (mut roles, mut at) = (Vec::with_capacity(starts.len()), 0);
+    while at < starts.len() {
+        let (role, length) = match starts[at][language] {
+            Some(phrase) => (phrase.roles, 1 + phrase.rest.len()),
+            None => (0, 1),
+        };
+        if role != FILLER {
+            roles.push(role);
+        }
+        at += length;
     }
-    roles.retain(|roles| *roles != FILLER);
     roles
 }
 
-/// Phrases by their first word.
+/// Phrases by their first word, in a tree with one level for each byte. One walk along a word finds
+/// all of its stems, and ends early for an unknown word.
 #[derive(Default)]
 struct Lexicon {
-    words: BTreeMap<String, Vec<Phrase>>,
-    stems: BTreeMap<String, Vec<Phrase>>,
+    /// Phrases whose first word begins with the bytes that lead here.
+    stems: Vec<Phrase>,
+    /// Phrases whose first word has exactly those bytes.
+    words: Vec<Phrase>,
+    /// Sorted by the next byte.
+    branches: Vec<(u8, Lexicon)>,
 }
 
 struct Phrase {
@@ -140,12 +145,12 @@ impl Lexicon {
         let phrase = without_apostrophes(phrase);
         let (firsts, rest) = phrase.split_once(' ').unwrap_or((&phrase, ""));
         for first in firsts.split('|') {
-            let entry = match first.strip_suffix('*') {
-                Some(stem) => self.stems.entry(stem.to_owned()),
-                None => self.words.entry(first.to_owned()),
+            let phrases = match first.strip_suffix('*') {
+                Some(stem) => &mut self.grow(stem).stems,
+                None => &mut self.grow(first).words,
             };
             let rest = rest.split_whitespace().map(str::to_owned).collect();
-            entry.or_default().push(Phrase {
+            phrases.push(Phrase {
                 language,
                 roles,
                 rest,
@@ -153,20 +158,65 @@ impl Lexicon {
         }
     }
 
-    /// Returns the phrases with which `words` begin. Whole words come after stems.
-    fn phrases_at(&self, words: &[&str]) -> Vec<&Phrase> {
-        let bare = PREFIXES
-            .iter()
-            .filter_map(|prefix| words[0].strip_prefix(prefix));
-        let candidates = bare.chain([words[0]]).flat_map(|word| {
-            let stems = (1..=word.len()).filter_map(move |end| self.stems.get(word.get(..end)?));
-            stems.chain(self.words.get(word)).flatten()
-        });
-        let fits = |(choices, word): (&String, &&str)| fits(choices, word);
-        let follows = |phrase: &&Phrase| {
-            phrase.rest.len() < words.len() && phrase.rest.iter().zip(&words[1..]).all(fits)
-        };
-        candidates.filter(follows).collect()
+    /// Returns the branch of a word, and adds it if it is missing.
+    fn grow(&mut self, word: &str) -> &mut Self {
+        word.bytes().fold(self, |tree, byte| {
+            let at = tree.position(byte).unwrap_or_else(|at| {
+                tree.branches.insert(at, (byte, Self::default()));
+                at
+            });
+            &mut tree.branches[at].1
+        })
+    }
+
+    fn position(&self, byte: u8) -> Result<usize, usize> {
+        self.branches.binary_search_by_key(&byte, |branch| branch.0)
+    }
+
+    /// Of equally long phrases, the one whose first word fits best wins. So the word itself is
+    /// looked up last, and whole words come after stems.
+    fn longest_at(&self, words: &[&str]) -> Longest<'_> {
+        let mut longest = Longest::default();
+        if !words[0].is_ascii() {
+            for bare in PREFIXES
+                .iter()
+                .filter_map(|prefix| words[0].strip_prefix(prefix))
+            {
+                self.look_up(bare, &words[1..], &mut longest);
+            }
+        }
+        self.look_up(words[0], &words[1..], &mut longest);
+        longest
+    }
+
+    fn look_up<'a>(&'a self, first: &str, later: &[&str], longest: &mut Longest<'a>) {
+        let mut tree = self;
+        for byte in first.bytes() {
+            let Ok(at) = tree.position(byte) else {
+                return;
+            };
+            tree = &tree.branches[at].1;
+            keep_longest(&tree.stems, later, longest);
+        }
+        keep_longest(&tree.words, later, longest);
+    }
+}
+
+/// Puts the phrases that go on with the `later` words in the place of those that are not longer.
+fn keep_longest<'a>(phrases: &'a [Phrase], later: &[&str], longest: &mut Longest<'a>) {
+    for phrase in phrases {
+        let (length, mut pairs) = (phrase.rest.len(), phrase.rest.iter().zip(later));
+        if length > later.len() || !pairs.all(|(choices, word)| fits(choices, word)) {
+            continue;
+        }
+        let languages = phrase
+            .language
+            .map_or(0..LANGUAGES.len(), |own| own..own + 1);
+        for kept in &mut longest[languages] {
+            if kept.is_none_or(|kept| kept.rest.len() <= length) {
+                *kept = Some(phrase);
+            }
+        }
     }
 }
 

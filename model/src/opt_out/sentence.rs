@@ -7,7 +7,7 @@ use super::lexicon::{
     self, ASIDE, BREAK, GRIPE, HINT, LIST, LOOSE, MESSAGES, MORE, NOT, OFFERS, OTHER, PUNCTUATION,
     QUIT, RECEIVE, REMOVE, Roles, SEND, STOP, WANT,
 };
-use super::{MAX_REPLY, hidden, words_of};
+use super::{hidden, is_short, words_of};
 use crate::fold::folded;
 use crate::suppression::OptOutScope;
 
@@ -24,6 +24,9 @@ const OTHER_REACH: usize = 2;
 const MAX_UNKNOWN: usize = 2;
 
 const TOPIC: Roles = MESSAGES | OFFERS;
+
+/// Only a word with one of these roles can be a [`Sign`]. Most words have none.
+const ASKING: Roles = QUIT | STOP | REMOVE | NOT | SEND | WANT | HINT | GRIPE;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Verdict {
@@ -57,10 +60,7 @@ impl Clause {
 }
 
 pub(super) fn read(text: &str) -> Option<Verdict> {
-    let (is_question, is_short) = (
-        text.contains(['?', '؟', '¿']),
-        text.chars().nth(MAX_REPLY).is_none(),
-    );
+    let (is_question, is_short) = (text.contains(['?', '؟', '¿']), is_short(text));
     let text = unstretched(text);
     let sentences = text.split_inclusive(['.', '!', '?', '\n', '؟', '۔', '।']);
     let clauses = Vec::from_iter(sentences.flat_map(|sentence| {
@@ -80,8 +80,12 @@ pub(super) fn read(text: &str) -> Option<Verdict> {
 /// Whether a part of a clause asks to stop by itself. It must be as distinct as a question has to
 /// be, so a bare "stop" counts only among known words.
 pub(super) fn is_request(words: &[&str]) -> bool {
-    let mut readings = readings(words).into_iter();
-    readings.any(|roles| verdict(roles, true, true).is_some())
+    readings(words).into_iter().any(is_distinct_request)
+}
+
+/// Like [`is_request`], for one reading of the words.
+pub(super) fn is_distinct_request(roles: Vec<Roles>) -> bool {
+    verdict(roles, true, true).is_some()
 }
 
 /// Returns the roles of some words, as if a clause ended after them.
@@ -100,7 +104,10 @@ pub(super) fn verdict(mut roles: Vec<Roles>, is_question: bool, is_short: bool) 
     let clauses = roles
         .split(|word| *word == BREAK)
         .filter(|clause| !clause.is_empty());
-    let strongest = |clause: &[Roles]| (0..clause.len()).filter_map(|at| sign(clause, at)).max();
+    let strongest = |clause: &[Roles]| {
+        let asking = (0..clause.len()).filter(|at| clause[*at] & ASKING != 0);
+        asking.filter_map(|at| sign(clause, at)).max()
+    };
     let signs = Vec::from_iter(clauses.clone().map(strongest));
     let is_on_topic = |words: &[Roles]| has(words, TOPIC | LIST) && !has(words, OTHER | ASIDE);
     let is_possible = match signs.iter().flatten().max()? {

@@ -305,6 +305,23 @@ fn negated_request_and_similar_word_are_ordinary() {
 }
 
 #[test]
+fn request_is_heard_at_the_end_of_a_long_text() {
+    let story = "The parcel came on Monday and the colour was lovely. ".repeat(60);
+    let words = StopWords::default();
+
+    assert_eq!(words.read_text(&story), None);
+    for request in [
+        "Please stop texting me",
+        "No stop texting me",
+        "Stip texting me",
+    ] {
+        let text = format!("{story}{request}");
+        assert_eq!(words.read_text(&text), POSSIBLE, "{request}");
+        assert_eq!(StopWords::NARROWEST.read_text(&text), None, "{request}");
+    }
+}
+
+#[test]
 fn no_phrase_is_listed_twice() {
     use phrases::{
         AMBIGUOUS, AMBIGUOUS_IF_TYPED, POLITE, START, STOP, STOP_ALL_BUTTON, STOP_MARKETING,

@@ -58,8 +58,12 @@ pub(super) fn has_mistyped(keywords: &Phrases, typed: &str, long: usize) -> bool
 
 /// Returns the keyword that a word in a sentence may stand for.
 pub(super) fn corrected(word: &str) -> Option<&'static str> {
-    let written = letters(word);
-    let is_near = |keyword: &&str| error_between(&written, &letters(keyword)).is_some();
+    let is_near = |keyword: &&str| {
+        // One error cannot change both ends. This spares most words their allocation.
+        let (typed, meant) = (word.as_bytes(), keyword.as_bytes());
+        (typed.first() == meant.first() || typed.last() == meant.last())
+            && error_between(&letters(word), &letters(keyword)).is_some()
+    };
     let keyword = ["stop", "unsubscribe"].into_iter().find(is_near)?;
     (!ORDINARY.has(word)).then_some(keyword)
 }

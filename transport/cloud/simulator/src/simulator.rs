@@ -23,7 +23,7 @@ use memory::{Attempts, History};
 use wamid::Wamids;
 
 mod memory;
-mod wamid;
+pub(crate) mod wamid;
 
 #[derive(Debug)]
 pub(crate) struct Simulator {

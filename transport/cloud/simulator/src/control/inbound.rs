@@ -10,7 +10,9 @@
 //! - `message`, in Meta's format.
 //!
 //! `to` is the `phone_number_id` of the receiving number, `reply_to` the id of a quoted message,
-//! and `user_id` the sender's business-scoped user id.
+//! and `user_id` the sender's business-scoped user id. With `"ids_with": "user_id"` or `"phone"`,
+//! the callback names the quoted, edited or deleted message, or that of a reaction, by that form of
+//! its id. `id` repeats the id of an earlier message, as Meta does for the content of a placeholder.
 
 use std::sync::Arc;
 
@@ -25,7 +27,15 @@ use crate::callbacks::{Update, contact, envelope};
 use crate::credentials::{display_number, phone_number_id};
 use crate::deviation::Deviation;
 use crate::messages::Person;
-use crate::simulator::Simulator;
+use crate::simulator::{Simulator, wamid};
+
+/// Where a message names an earlier one.
+const REFERENCES: [&str; 4] = [
+    "/context/id",
+    "/reaction/message_id",
+    "/edit/original_message_id",
+    "/revoke/original_message_id",
+];
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -36,7 +46,9 @@ struct Inbound {
     #[serde(default)]
     without_number: bool,
     to: Option<String>,
+    id: Option<Box<str>>,
     reply_to: Option<String>,
+    ids_with: Option<IdForm>,
     text: Option<String>,
     button: Option<Value>,
     button_reply: Option<Value>,
@@ -45,6 +57,13 @@ struct Inbound {
     media: Option<InboundFile>,
     /// A message of any other kind, with its `type`.
     message: Option<Value>,
+}
+
+#[derive(Clone, Copy, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum IdForm {
+    Phone,
+    UserId,
 }
 
 pub(super) async fn post(State(simulator): State<Arc<Simulator>>, body: Bytes) -> Answer {
@@ -56,10 +75,15 @@ pub(super) async fn post(State(simulator): State<Arc<Simulator>>, body: Bytes) -
     let mut message = content(&inbound, file.transpose()?)?;
     let now = simulator.clock.mono();
     simulator.limiter.lock().open_window(now, number, &person);
+    let address_in_ids = inbound.ids_with.map(|form| match form {
+        IdForm::Phone => person.address(),
+        IdForm::UserId => person.user_id.to_string(),
+    });
     if inbound.without_number {
         person.phone = None;
     }
-    let id = simulator.wamids.next(&person.address());
+    let new_id = || simulator.wamids.next_inbound(&person.address());
+    let id = inbound.id.clone().unwrap_or_else(new_id);
     message["id"] = json!(id);
     message["timestamp"] = json!(simulator.clock.now().as_seconds().to_string());
     message["from_user_id"] = json!(person.user_id);
@@ -70,6 +94,9 @@ pub(super) async fn post(State(simulator): State<Arc<Simulator>>, body: Bytes) -
         && !simulator.deviates(Deviation::NoQuotes)
     {
         message["context"] = json!({"from": display_number(number), "id": earlier});
+    }
+    if let Some(address) = address_in_ids {
+        rewrite_references(&mut message, &address)?;
     }
     let mut value = envelope(number);
     value["contacts"] = json!([contact(&person)]);
@@ -102,6 +129,20 @@ pub(super) fn sender(from: Option<&str>, user_id: Option<&str>) -> Result<Person
         person.user_id = named.user_id;
     }
     Ok(person)
+}
+
+fn rewrite_references(message: &mut Value, address: &str) -> Result<(), ControlError> {
+    for place in REFERENCES {
+        if let Some(Value::String(id)) = message.pointer_mut(place) {
+            let other = wamid::with_address(id, address).ok_or_else(|| {
+                ControlError(format!(
+                    "'ids_with' needs an id that the simulator has given: {id}"
+                ))
+            })?;
+            *id = other.into();
+        }
+    }
+    Ok(())
 }
 
 fn content(inbound: &Inbound, file: Option<Value>) -> Result<Value, ControlError> {

@@ -24,6 +24,23 @@ async fn inbound_text_sends_a_callback() {
 }
 
 #[tokio::test]
+async fn quote_has_the_form_of_id_that_is_asked_for() {
+    let by_phone = "wamid.HBgMOTY2NTAxMjM0NTY3FQIAERgSMEExQjJDM0Q0RTVGNjA3MTgyAA==";
+    let by_user = "wamid.HBgTU0EuMTAyMDMwNDA1MDYwNzA4MBUUABEYEjBBMUIyQzNENEU1RjYwNzE4MgA=";
+    let mut graph = Graph::start().await;
+
+    for (given, form, expected) in [(by_phone, "user_id", by_user), (by_user, "phone", by_phone)] {
+        let inbound = json!({"from": "+966501234567", "user_id": "SA.1020304050607080",
+            "text": "9", "reply_to": given, "ids_with": form});
+        graph.control(Method::POST, "inbound", inbound).await;
+
+        let (_, value) = graph.change().await;
+        assert_eq!(value["messages"][0]["context"]["id"], expected);
+    }
+    graph.stop().await;
+}
+
+#[tokio::test]
 async fn inbound_messages_have_the_format_of_meta() {
     let mut graph = Graph::start().await;
     let cases = [

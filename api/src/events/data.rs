@@ -1,6 +1,5 @@
 //! Fills the field `data` of webhook events.
 
-use zajil_model::problem::{self, Problem};
 use serde::Serialize;
 use zajil_actors::engine::StatusChange;
 use zajil_actors::feed::events::{BatchReport, InstanceEvent};
@@ -9,6 +8,7 @@ use zajil_contract::events::{BatchData, InstanceData, PauseData, ReceivedData, S
 use zajil_contract::messages::MessageStatus;
 use zajil_model::id::{BatchId, InstanceId, MessageId};
 use zajil_model::lifecycle::Status;
+use zajil_model::problem::{self, Problem};
 
 use crate::batches::troubles;
 use crate::inbound::file::show_inbound_file;
@@ -144,6 +144,8 @@ pub(super) fn show_batch_data(report: &BatchReport) -> BatchData {
 }
 
 pub(super) fn start_refusal(report: &BatchReport) -> Option<Problem> {
-    let by_edit = report.is_refused_by_edit.then(problem::start_refused_by_edit);
+    let by_edit = report
+        .is_refused_by_edit
+        .then(problem::start_refused_by_edit);
     by_edit.or_else(|| Some(report.refused_start?.problem()))
 }

@@ -8,9 +8,13 @@ pub(crate) mod sample;
 
 use std::sync::Arc;
 
-use zajil_contract::batches::{AcceptBatchTemplate, TemplateAcceptance, BatchChange, BatchDetail, BatchPause, BatchStart, BatchSummary, BatchTest, CancelBatch, Cost, GetBatch, GetBatchRefusals, GetBatchReport, PauseBatch, ResumeBatch, StartBatch, TestBatch, TestMessage, UpdateBatch};
 use askama::Template;
 use zajil_client::Client;
+use zajil_contract::batches::{
+    AcceptBatchTemplate, BatchChange, BatchDetail, BatchPause, BatchStart, BatchSummary, BatchTest,
+    CancelBatch, Cost, GetBatch, GetBatchRefusals, GetBatchReport, PauseBatch, ResumeBatch,
+    StartBatch, TemplateAcceptance, TestBatch, TestMessage, UpdateBatch,
+};
 use zajil_contract::causes::{Cause, Translator, code};
 use zajil_contract::overview::{CountedBatch, GetCampaign, ListBatchProgress};
 use zajil_contract::route::{Call, Fields, Route};

@@ -24,7 +24,7 @@ use hyper_util::rt::TokioIo;
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
-use tokio_rustls::rustls::version::TLS13;
+use tokio_rustls::rustls::version::{TLS12, TLS13};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 use tower_service::Service;
 use zajil_egress::{Connect, Connection, Resolver as _, SystemResolver};
@@ -50,7 +50,7 @@ pub(super) enum Connector {
 impl Connector {
     pub(super) fn new(config: &CloudConfig) -> Result<Self, ConfigError> {
         let tls = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
-            .with_protocol_versions(&[&TLS13])
+            .with_protocol_versions(&[&TLS13, &TLS12])
             .map_err(|error| ConfigError::Tls(error.to_string()))?
             .with_root_certificates(authorities(config.tls_ca.as_deref())?)
             .with_no_client_auth();

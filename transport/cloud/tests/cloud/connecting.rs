@@ -7,8 +7,9 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 use tokio_rustls::TlsAcceptor;
-use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::crypto::ring;
+use tokio_rustls::rustls::version::{TLS12, TLS13};
+use tokio_rustls::rustls::{ServerConfig, SupportedProtocolVersion};
 use zajil_cloud::{CloudConfig, ConfigError};
 use zajil_model::problem;
 use zajil_tasks::Tasks;
@@ -33,12 +34,12 @@ async fn head(stream: &mut (impl AsyncRead + Unpin)) -> String {
 }
 
 impl Proxy {
-    async fn start() -> Self {
+    async fn start(version: &'static SupportedProtocolVersion) -> Self {
         let own = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
         let authority = NamedTempFile::new().unwrap();
         std::fs::write(authority.path(), own.cert.pem()).unwrap();
         let tls = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
-            .with_safe_default_protocol_versions()
+            .with_protocol_versions(&[version])
             .unwrap()
             .with_no_client_auth()
             .with_single_cert(vec![own.cert.der().clone()], own.signing_key.into());
@@ -74,7 +75,7 @@ impl Proxy {
 
 #[tokio::test]
 async fn request_passes_the_proxy_inside_a_tunnel() {
-    let mut proxy = Proxy::start().await;
+    let mut proxy = Proxy::start(&TLS13).await;
     let client = TestClient::with(proxy.config.clone()).unwrap();
     let management = client.factory.management().unwrap();
 
@@ -95,8 +96,21 @@ async fn request_passes_the_proxy_inside_a_tunnel() {
 }
 
 #[tokio::test]
+async fn proxy_may_support_only_tls_1_2() {
+    let proxy = Proxy::start(&TLS12).await;
+    let client = TestClient::with(proxy.config.clone()).unwrap();
+    let management = client.factory.management().unwrap();
+
+    let read = management
+        .templates(&settings(NUMBER), &secrets(), None)
+        .await;
+
+    assert_eq!(read, Ok(Vec::new()));
+}
+
+#[tokio::test]
 async fn check_names_an_unknown_authority() {
-    let proxy = Proxy::start().await;
+    let proxy = Proxy::start(&TLS13).await;
     let config = CloudConfig {
         tls_ca: None,
         ..proxy.config.clone()

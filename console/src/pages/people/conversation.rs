@@ -17,14 +17,14 @@ use crate::failure::Failure;
 use crate::pages::messages::Previews;
 use crate::pages::numbers::{LINKED_PHONE, SIMULATOR, transport_of};
 use crate::pages::replies::is_waiting;
-use crate::view::OrEmpty;
 use crate::view::field::Field;
 use crate::view::paging::ROWS;
 use crate::view::preview::{AttachedFile, Preview};
+use crate::view::{OrEmpty, flow_answers};
 use crate::visit::Visit;
 
 /// Types of messages whose content may follow under the same key.
-const PLACEHOLDERS: [&str; 2] = ["unavailable", "undecryptable"];
+const PLACEHOLDERS: [&str; 4] = ["unavailable", "undecryptable", "unsupported", "unknown"];
 
 /// Numbers that are offered for an answer. Few people write to more than two.
 const MAX_NUMBERS: usize = 5;
@@ -259,7 +259,8 @@ impl Bubble {
         line: PersonMessage,
         previews: &mut Previews,
     ) -> Result<Self, Failure> {
-        let mut preview = Preview::of_kind(&line.message_type, line.content.or_empty());
+        let text = flow_answers::readable(&line.message_type, line.content.or_empty());
+        let mut preview = Preview::of_kind(&line.message_type, &text);
         let is_text = MessageType::from(&*line.message_type) == MessageType::Text;
         if line.direction == Direction::Outbound && !line.echo && !is_text {
             preview = previews.of(visit, line.id).await?;

@@ -15,6 +15,7 @@ use crate::router::Router;
 
 pub(crate) mod choice;
 pub(crate) mod chosen_file;
+pub(crate) mod component_files;
 pub(crate) mod content;
 mod file_name;
 mod file_rules;

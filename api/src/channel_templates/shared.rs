@@ -6,6 +6,7 @@ use zajil_actors::batch::{BatchText, ChosenTemplate};
 use zajil_contract::channel_templates::{BatchTemplate, Components};
 use zajil_contract::media::MediaChoice;
 use zajil_contract::validate::ValidationReport;
+use zajil_model::batch::review::Review;
 use zajil_model::channel_template::{
     ComponentsPattern, HEADER, TemplateComponents, TemplateSlots, check_value,
 };
@@ -18,6 +19,7 @@ use zajil_tasks::join_all;
 use super::lookup::find as find_one;
 use crate::error::Answer;
 use crate::media::choice::FileChoice;
+use crate::media::component_files::refuse_stored_files;
 use crate::media::header::HeaderFields;
 use crate::state::ApiState;
 
@@ -43,7 +45,7 @@ pub(crate) async fn find(
         }
         join_all(reads).await;
     }
-    let mut common = None;
+    let (mut common, mut seen) = (None, Vec::new());
     for instance in instances {
         let Some((template, slots)) = find_one(api, instance, name, PATH_PREFIX, report).await?
         else {
@@ -59,6 +61,7 @@ pub(crate) async fn find(
             );
             return Ok((None, None));
         }
+        seen.push(template);
     }
     let Some((template, slots)) = common else {
         return Ok((None, None));
@@ -83,6 +86,9 @@ pub(crate) async fn find(
         path_prefix: PATH_PREFIX,
     };
     let file = header.choose(&slots, report);
+    if let Some((components, instance)) = chosen.components.as_ref().zip(instances.first()) {
+        refuse_stored_files(api, instance.account, components, PATH_PREFIX, report).await?;
+    }
     let components = if let Some(components) = &chosen.components {
         let parts = template.components();
         check_components(&parts, slots, components, file.is_some(), report);
@@ -97,6 +103,7 @@ pub(crate) async fn find(
             parameters,
             components,
             replaces_line_breaks: chosen.replace_line_breaks.unwrap_or(false),
+            review: Review::of(&seen),
         })),
         ..BatchText::default()
     };

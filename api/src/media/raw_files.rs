@@ -16,7 +16,7 @@ use crate::auth::Caller;
 use crate::error::{Answer, ApiError};
 
 /// A carousel has the most files: one on each of ten cards.
-const MAX_FILES: usize = 10;
+pub(super) const MAX_FILES: usize = 10;
 
 /// Fields with the client's own data, in which nothing is a file.
 const FLOW_DATA: [&str; 2] = ["flow_action_payload", "flow_action_data"];

@@ -12,6 +12,7 @@ use crate::call::{Call, Reply};
 use crate::channel_templates::lookup::find;
 use crate::error::Answer;
 use crate::media::choice::FileChoice;
+use crate::media::component_files::refuse_stored_files;
 use crate::media::header::HeaderFields;
 use crate::outgoing::find_instance;
 
@@ -32,6 +33,9 @@ pub(super) async fn send_template(call: &Call<SendTemplate>) -> Answer<Reply<Sen
         Some((template, slots)) => fill(template, slots, &body, report),
         None => (None, None),
     };
+    if let Some(given) = &body.components {
+        refuse_stored_files(call, call.account, given, "", report).await?;
+    }
     message.file = file;
     let language = template.as_ref().map(|template| template.language.clone());
     message.code_ttl = template.as_ref().and_then(ChannelTemplate::code_ttl);

@@ -52,6 +52,30 @@ async fn malformed_links_and_webhooks_get_different_examples() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn card_takes_ids_of_meta_but_no_stored_file() {
+    let server = TestServer::new().await;
+    let card = |index: u32, id: String| {
+        let picture = json!({ "type": "image", "image": { "id": id } });
+        let header = json!({ "type": "header", "parameters": [picture] });
+        json!({ "card_index": index, "components": [header] })
+    };
+    let stored = uploaded(&server, "hello").await.to_string();
+    let cards = [card(0, "900000000000001".to_owned()), card(1, stored)];
+    let components = json!([{ "type": "carousel", "cards": cards }]);
+    let template = json!({ "name": "new_dresses", "components": components });
+    let batch = json!({ "name": "Shop", "instance": "my-instance", "channel_template": template });
+
+    let batch = server.post("/batches", batch).await;
+    let single = server
+        .post("/messages/send-template", to_one(template))
+        .await;
+
+    let path = "components.0.cards.1.components.0.parameters.0.image.id";
+    assert_eq!(batch.invalid_fields(), [format!("channel_template.{path}")]);
+    assert_eq!(single.invalid_fields(), [path]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn uploaded_file_is_described_and_downloaded() {
     let server = TestServer::new().await;
 

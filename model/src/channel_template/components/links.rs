@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use super::views::number;
 use super::{Button, Component, ComponentKind, TemplateComponents, items};
+use crate::id::MediaId;
 use crate::message::{MediaKind, link};
 use crate::problem::Problem;
 
@@ -79,6 +80,20 @@ impl TemplateComponents {
         parameters.filter_map(file_link).collect()
     }
 
+    /// Returns the ids by which a message names the files of its header and of its cards, if they
+    /// have the form of Zajil's ids. Each comes with its path.
+    pub fn file_ids(&self) -> Vec<(String, MediaId)> {
+        let mut ids = Vec::new();
+        for (path, Component(part)) in self.with_paths() {
+            for (index, parameter) in items(&part["parameters"]).enumerate() {
+                if let Some((name, id)) = file_id(parameter) {
+                    ids.push((format!("{path}.parameters.{index}.{name}.id"), id));
+                }
+            }
+        }
+        ids
+    }
+
     /// Returns the card that has the component at a path. A message numbers its cards itself, so it
     /// may list them in another order than its template.
     fn card_index(&self, path: &str) -> Option<u64> {
@@ -91,6 +106,13 @@ impl TemplateComponents {
 fn file_link(parameter: &Value) -> Option<(MediaKind, &str)> {
     let link_of = |kind: MediaKind| Some((kind, parameter[kind.label()]["link"].as_str()?));
     MediaKind::ALL.into_iter().find_map(link_of)
+}
+
+fn file_id(parameter: &Value) -> Option<(&'static str, MediaId)> {
+    let id_of = |name: &'static str| Some((name, MediaId::new(number(&parameter[name]["id"])?)?));
+    ["image", "video", "gif", "document"]
+        .into_iter()
+        .find_map(id_of)
 }
 
 /// Turns a path such as `components.1.cards.0` into the JSON pointer `/1/cards/0`.

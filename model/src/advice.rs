@@ -33,8 +33,9 @@ impl Advice {
         let (resend, remedy) = match reason {
             Reason::Throttled => (Yes, problem::lower_rate()),
             Reason::Temporary | Reason::AttemptsExhausted => (Yes, problem::wait_for_retry()),
-            Reason::NoSuchRecipient => (Never, problem::remove_recipient()),
+            Reason::NoSuchRecipient => (Never, problem::check_unreachable_recipient()),
             Reason::InvalidContent => (OnRequest, problem::correct_content()),
+            Reason::TemplateEdited => (OnRequest, problem::send_with_new_values()),
             Reason::NotAllowed => (OnRequest, problem::reach_otherwise()),
             Reason::Session => (Yes, problem::connect_again()),
             Reason::Poison => (Never, problem::report_fault()),

@@ -78,6 +78,9 @@ crate::listed_enum! {
         Excluded = 19 => "excluded",
         /// The row of the earlier batch no longer has the outcome that the audience asks for.
         OutcomeChanged = 20 => "outcome_changed",
+        /// The template was edited while the message waited, and its values no longer fit. Stored
+        /// from format 6 on.
+        TemplateEdited = 21 => "template_edited",
     }
 }
 
@@ -98,7 +101,7 @@ impl Reason {
         match self {
             Self::Throttled => "WhatsApp asked for a slower pace.",
             Self::Temporary => "WhatsApp had a temporary problem.",
-            Self::NoSuchRecipient => "The recipient is not on WhatsApp.",
+            Self::NoSuchRecipient => "WhatsApp cannot deliver to this recipient.",
             Self::InvalidContent => "WhatsApp does not accept this content.",
             Self::NotAllowed => "This number may not write to the recipient now.",
             Self::Session => "The session of the instance is not usable.",
@@ -108,6 +111,9 @@ impl Reason {
                 "The recipient has not written within 24 hours: send a template instead."
             }
             Self::TemplateUnavailable => "WhatsApp does not send this template now.",
+            Self::TemplateEdited => {
+                "The template has changed, and the values of the message no longer fit it."
+            }
             Self::Restricted => "WhatsApp restricts this number or its account.",
             Self::InvalidToken => "WhatsApp refuses the access token.",
             Self::MissingPermission => "The access token may not send from this number.",
@@ -171,6 +177,13 @@ pub enum Refusal {
     },
     /// The channel has an outage. Only this message waits, and its attempt does not count.
     Postponed { seconds: u32 },
+    /// The template is not what the message was prepared for. The message gets another verdict after
+    /// this time, and its attempt does not count.
+    Reconsider {
+        seconds: u32,
+        /// Whether the template has turned out to be marketing.
+        is_marketing: bool,
+    },
 }
 
 /// What a channel itself says about a refusal.

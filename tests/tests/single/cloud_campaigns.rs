@@ -113,6 +113,25 @@ async fn dropped_list_pauses_and_is_retried() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn undeliverable_row_is_retried_only_on_request() -> Result<()> {
+    let scenario = CloudScenario::start_default().await?;
+    let refused = json!([{ "fault": { "error": { "code": 131_026 } }, "probability": 1 }]);
+    scenario.cloud_api.set_faults(refused).await;
+    let batch = start(&scenario, 1).await;
+    let shown = await_value(&scenario, &batch, "/state", json!("finished")).await;
+    let (customer, path) = (&scenario.customer, format!("{batch}/retry"));
+
+    let by_default = customer.post(&path, &json!({})).await;
+    let named = json!({ "reasons": ["131026"] });
+    let on_request = customer.post(&path, &named).await;
+
+    assert_eq!(shown["failures"][0]["reason"], "no_such_recipient");
+    by_default.expect_status(409);
+    on_request.expect_status(201);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn refused_token_is_named_and_repaired() -> Result<()> {
     let scenario = CloudScenario::start_default().await?;
     let refused = json!([{ "fault": { "error": { "code": 190 } }, "probability": 1 }]);

@@ -19,7 +19,7 @@ mod payload;
 mod raw;
 mod text;
 
-pub use media::{FileOrigin, MAX_FILE_BYTES, MediaFile, MediaKind, MediaMessage};
+pub use media::{FileOrigin, MAX_FILE_BYTES, MediaFile, MediaKind, MediaMessage, UnusualEncoding};
 pub use payload::{
     Button, Buttons, ContactCard, Edit, LinkButton, List, ListRow, Location, MessageKey, Payload,
     Poll, Reaction, Section, TemplateMessage,

@@ -48,6 +48,26 @@ pub struct MediaFile {
     /// Set if a person sent the file. Versions up to 0.3 did not note that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<Box<FileOrigin>>,
+    /// `None` for an ordinary file, and for one whose encoding is not known. Versions up to 0.5 did
+    /// not note it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unusual_encoding: Option<UnusualEncoding>,
+}
+
+/// How a video differs from H.264 with at most one AAC track, or a picture from RGB with at most
+/// 8 bits for each channel. Only the difference is stored, because every message of a batch has a
+/// copy of it.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum UnusualEncoding {
+    /// The name of the codec, such as `HEVC`.
+    VideoCodec(Box<str>),
+    /// The name of the codec, such as `Opus`.
+    AudioCodec(Box<str>),
+    AudioTracks(u32),
+    Cmyk,
+    Greyscale,
+    BitsPerChannel(u8),
 }
 
 /// Goes with a file into every message, batch and retry, so that the erasure of its sender stops
@@ -128,6 +148,7 @@ mod tests {
                 mime_type: "application/pdf".into(),
                 size: 70_000,
                 origin: None,
+                unusual_encoding: None,
             }),
             caption: Some("Invoice".into()),
             file_name: Some("7.pdf".into()),

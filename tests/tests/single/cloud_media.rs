@@ -194,6 +194,35 @@ async fn unsuitable_file_is_refused_with_the_limit() -> Result<()> {
     Ok(())
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn picture_with_16_bits_is_refused_on_every_route() -> Result<()> {
+    let scenario = start(NodeOptions::new().with("webhooks.allow_networks", "127.0.0.0/8")).await?;
+    let deep = b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR\0\0\0\x03\0\0\0\x02\x10\x02\0\0\0".to_vec();
+    let (id, mut server) = (upload(&scenario, deep.clone()).await?, JoinSet::new());
+    let link = serve(&mut server, deep).await?;
+    let (instance, to) = (scenario.instance, phone_number(1));
+    let template = json!({ "name": "new_catalogue", "parameters": { "header": id.to_string() } });
+    let message = |mut fields: Value| {
+        (fields["instance"], fields["recipient"]) = (json!(instance), json!(to));
+        fields
+    };
+    let raw = json!({ "type": "image", "content": { "id": id } });
+    let batch = json!({ "name": "shop", "instance": instance, "channel_template": template });
+
+    for (path, body) in [
+        ("/messages/send-media", message(json!({ "media_id": id }))),
+        ("/messages/send-media", message(json!({ "link": link }))),
+        ("/messages/send-raw", message(raw)),
+        ("/messages/send-template", message(template)),
+        ("/batches", batch),
+    ] {
+        let refused = scenario.customer.post(path, &body).await.expect_status(422);
+        let causes = refused.json()["causes"].to_string();
+        assert!(causes.contains("image_encoding"), "{path}: {causes}");
+    }
+    Ok(())
+}
+
 /// Starts an HTTP server for a file. Returns the URL of the file.
 async fn serve(server: &mut JoinSet<()>, file: Vec<u8>) -> Result<String> {
     let listener = TcpListener::bind("127.0.0.1:0").await?;

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use futures_util::stream::{Stream, StreamExt as _};
 use sha2::{Digest, Sha256};
 use zajil_model::id::{AccountId, InstanceId};
-use zajil_model::message::{FileOrigin, MediaFile, file_name};
+use zajil_model::message::{FileOrigin, MediaFile, UnusualEncoding, file_name};
 use zajil_model::problem::{self, Problem};
 use zajil_transport::Unfit;
 
@@ -25,8 +25,8 @@ use super::{
 /// interrupted upload.
 const MAX_DURATION: Duration = Duration::from_secs(3_600);
 
-/// Check that can refuse a file while it arrives, by its type and its size so far. Its `sha256` is
-/// not known yet.
+/// Check that can refuse a file while it arrives, by its type and its size so far, and at its end
+/// also by its encoding. Its `sha256` is not known yet.
 pub type FileCheck<'a> = dyn Fn(&MediaFile) -> Result<(), Unfit> + Send + Sync + 'a;
 
 #[derive(Clone, Copy, Debug)]
@@ -58,8 +58,9 @@ struct Arriving<'a> {
     size: u64,
     /// `None` before the first part is complete.
     mime_type: Option<&'static str>,
-    /// Set if the end of the file may change its type.
     container: Option<Container>,
+    /// `None` before the end of the file.
+    unusual_encoding: Option<UnusualEncoding>,
     /// Beginning of the next part.
     part: Vec<u8>,
 }
@@ -130,9 +131,15 @@ impl Arriving<'_> {
             self.mime_type = Some(mime_type);
             self.container = Container::of(mime_type, &part);
         }
-        match &mut self.container {
-            Some(container) => container.add(&part),
-            None => self.check_so_far()?,
+        if let Some(container) = &mut self.container {
+            container.add(&part);
+        }
+        if !self
+            .container
+            .as_ref()
+            .is_some_and(Container::may_change_type)
+        {
+            self.check_so_far()?;
         }
         Ok(self.draft.add_part(part).await?)
     }
@@ -146,6 +153,7 @@ impl Arriving<'_> {
             mime_type: mime_type.into(),
             size: self.size,
             origin: None,
+            unusual_encoding: self.unusual_encoding.clone(),
         };
         check(&so_far).map_err(MediaError::Unfit)
     }
@@ -156,6 +164,7 @@ impl Arriving<'_> {
             self.store_part().await?;
         }
         if let Some(container) = self.container.take() {
+            self.unusual_encoding = container.unusual_encoding();
             self.mime_type = container.mime_type().or(self.mime_type);
             self.check_so_far()?;
         }
@@ -166,6 +175,7 @@ impl Arriving<'_> {
             mime_type: mime_type.into(),
             size: self.size,
             origin: self.new.origin.cloned().map(Box::new),
+            unusual_encoding: self.unusual_encoding,
         };
         Ok((self.draft, file))
     }
@@ -241,6 +251,7 @@ impl MediaLibrary {
             size: 0,
             mime_type: None,
             container: None,
+            unusual_encoding: None,
             part: Vec::new(),
         };
         let mut bytes = pin!(bytes);

@@ -18,6 +18,7 @@ use super::*;
 use crate::channel::Channels;
 
 mod containers;
+mod encodings;
 mod links;
 
 const DAY: Duration = Duration::from_secs(86_400);

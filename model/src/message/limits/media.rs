@@ -40,6 +40,7 @@ mod tests {
                 mime_type: "image/png".into(),
                 size: 1,
                 origin: None,
+                unusual_encoding: None,
             }),
             caption: Some(caption.into()),
             file_name: Some(name.into()),

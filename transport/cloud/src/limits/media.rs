@@ -1,8 +1,9 @@
-//! Checks the type and size of the file in a message against the limits of Meta's Cloud API.
+//! Checks the type, encoding and size of the file in a message against the limits of Meta's Cloud
+//! API.
 
-use zajil_model::message::MediaMessage;
 use zajil_model::message::limits::FieldErrors;
-use zajil_model::problem;
+use zajil_model::message::{MediaKind, MediaMessage, UnusualEncoding};
+use zajil_model::problem::{self, Problem};
 
 use super::at_most;
 use crate::media_types::{accepted, accepted_type};
@@ -21,15 +22,32 @@ pub(super) fn check(faults: &mut FieldErrors, message: &MediaMessage) {
             problem = problem::convert_file(problem, format);
         }
         faults.note(Err(problem.at(FILE)));
-    } else if file.size > accepted.max_bytes {
-        faults.note(Err(problem::file_too_large_for_kind(
-            accepted.max_size,
-            kind,
-        )
-        .at(FILE)));
+    } else {
+        if let (MediaKind::Image | MediaKind::Video, Some(encoding)) =
+            (message.kind, &file.unusual_encoding)
+        {
+            faults.note(Err(refusal(encoding).at(FILE)));
+        }
+        if file.size > accepted.max_bytes {
+            let problem = problem::file_too_large_for_kind(accepted.max_size, kind);
+            faults.note(Err(problem.at(FILE)));
+        }
     }
     let caption = message.caption.as_deref().unwrap_or_default();
     at_most(faults, "caption", caption, MAX_CAPTION);
+}
+
+/// Meta accepts a message with such a picture or video, and fails it seconds later with 131053.
+fn refusal(encoding: &UnusualEncoding) -> Problem {
+    let (video, image) = (problem::convert_video, problem::convert_image);
+    match encoding {
+        UnusualEncoding::VideoCodec(codec) => video(problem::video_codec(codec)),
+        UnusualEncoding::AudioCodec(codec) => video(problem::audio_codec(codec)),
+        UnusualEncoding::AudioTracks(count) => video(problem::audio_tracks(count)),
+        UnusualEncoding::Cmyk => image(problem::image_in_cmyk()),
+        UnusualEncoding::Greyscale => image(problem::image_in_greyscale()),
+        UnusualEncoding::BitsPerChannel(bits) => image(problem::image_depth(bits)),
+    }
 }
 
 /// Returns what to convert a file to, if no kind of message can have its type.
@@ -37,7 +55,7 @@ fn better_format(mime_type: &str) -> Option<&'static str> {
     match mime_type.split_once('/') {
         _ if accepted_type(mime_type).is_some() => None,
         Some(("image", _)) => Some("JPEG or PNG"),
-        Some(("video", _)) => Some("MP4"),
+        Some(("video", _)) => Some("MP4 with H.264 video and AAC audio"),
         Some(("audio", _) | (_, "ogg")) => Some("MP3"),
         _ => None,
     }
@@ -45,19 +63,26 @@ fn better_format(mime_type: &str) -> Option<&'static str> {
 
 #[cfg(test)]
 mod tests {
-    use zajil_model::message::{MediaFile, MediaKind};
-    use zajil_model::problem::Problem;
+    use zajil_model::message::MediaFile;
 
     use super::*;
 
     fn faults(kind: MediaKind, mime_type: &str, size: u64) -> Vec<Problem> {
-        let mut faults = FieldErrors::default();
-        let file = MediaFile {
+        faults_of(kind, file(mime_type, size))
+    }
+
+    fn file(mime_type: &str, size: u64) -> MediaFile {
+        MediaFile {
             sha256: [0; 32],
             mime_type: mime_type.into(),
             size,
             origin: None,
-        };
+            unusual_encoding: None,
+        }
+    }
+
+    fn faults_of(kind: MediaKind, file: MediaFile) -> Vec<Problem> {
+        let mut faults = FieldErrors::default();
         let message = MediaMessage {
             kind,
             file: file.into(),
@@ -76,6 +101,18 @@ mod tests {
         let problem = problem::file_too_large_for_kind("5 MB", "image");
         let expected = [problem.at(FILE)];
         assert_eq!(faults(MediaKind::Image, "image/png", five + 1), expected);
+    }
+
+    #[test]
+    fn hevc_is_refused_as_video_but_not_as_document() {
+        let hevc = MediaFile {
+            unusual_encoding: Some(UnusualEncoding::VideoCodec("HEVC".into())),
+            ..file("video/mp4", 1)
+        };
+
+        let expected = [problem::convert_video(problem::video_codec("HEVC")).at(FILE)];
+        assert_eq!(faults_of(MediaKind::Video, hevc.clone()), expected);
+        assert_eq!(faults_of(MediaKind::Document, hevc), []);
     }
 
     #[test]

@@ -31,7 +31,7 @@ fn message(to: &str, payload: Payload) -> Message {
 }
 
 fn serialized(message: &Message) -> Value {
-    let body = body(message, WA_ID.parse().unwrap(), &["17".into()]).unwrap();
+    let body = body(message, WA_ID.parse().unwrap(), &["17".into()], None).unwrap();
     serde_json::from_slice(&body).unwrap()
 }
 
@@ -68,6 +68,7 @@ fn extra_fields_stand_beside_the_content() {
     text.extra_fields = Some(Box::new(ExtraFields {
         json: r#"{"category":"utility","config":{"a":[1,null]}}"#.into(),
         is_direct_send: true,
+        asks_marketing_api: false,
     }));
 
     assert_eq!(serialized(&text), expected);
@@ -114,7 +115,7 @@ fn unsupported_messages_have_no_body() {
     }));
     for payload in [poll, broken] {
         let message = message("+966501234567", payload);
-        assert_eq!(body(&message, WA_ID.parse().unwrap(), &[]), None);
+        assert_eq!(body(&message, WA_ID.parse().unwrap(), &[], None), None);
     }
 }
 
@@ -236,6 +237,7 @@ fn file(kind: MediaKind, mime_type: &str) -> Payload {
             mime_type: mime_type.into(),
             size: 1,
             origin: None,
+            unusual_encoding: None,
         }),
         caption: Some("Menu".into()),
         file_name: Some("menu.pdf".into()),
@@ -268,7 +270,7 @@ fn file_has_the_fields_of_its_kind() {
 #[test]
 fn file_without_id_has_no_body() {
     let message = message("+966501234567", file(MediaKind::Image, "image/png"));
-    assert_eq!(body(&message, WA_ID.parse().unwrap(), &[]), None);
+    assert_eq!(body(&message, WA_ID.parse().unwrap(), &[], None), None);
 }
 
 #[test]

@@ -71,6 +71,7 @@ fn picture() -> MediaFile {
         mime_type: "image/png".into(),
         size: 5,
         origin: None,
+        unusual_encoding: None,
     }
 }
 

@@ -17,7 +17,7 @@ fn archive(names: &[&str]) -> Vec<u8> {
     writer.finish().unwrap().into_inner()
 }
 
-fn boxed(name: &str, content: &[u8]) -> Vec<u8> {
+pub(super) fn boxed(name: &str, content: &[u8]) -> Vec<u8> {
     let size = content.len() as u32 + 8;
     [&size.to_be_bytes(), name.as_bytes(), content].concat()
 }

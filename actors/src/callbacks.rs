@@ -8,7 +8,7 @@
 //! owners have stored their events. Until then, the channel repeats it.
 //!
 //! Nearly every post has one status of a message and nothing else. Such a post takes the short path
-//! in [`plain`].
+//! in [`plain`]. A [large post](large_posts) is stored in [parts].
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -37,6 +37,7 @@ use crate::webhooks::Webhooks;
 use confirmation::Confirmed;
 use dispatch::{FOR_PARSING, Post, Verified};
 use intake::Intakes;
+use large_posts::{LARGE_POST, LargePosts};
 use report::ReportEvents;
 
 mod access;
@@ -51,7 +52,9 @@ mod group;
 mod held;
 mod intake;
 mod keywords;
+mod large_posts;
 mod late_failures;
+mod parts;
 mod plain;
 mod recipients;
 mod relay;
@@ -118,6 +121,7 @@ pub struct Callbacks {
     warned: Arc<Cache<AppKey, Mono>>,
     confirmed: Arc<Confirmed>,
     intakes: Arc<Intakes>,
+    large_posts: Arc<LargePosts>,
     held: Arc<held::HeldReplies>,
     known_inbound: Arc<KnownInbound>,
     recent_batches: Arc<RecentBatches>,
@@ -144,6 +148,7 @@ impl Callbacks {
         Self {
             recent_batches: Arc::new(RecentBatches::new(&node)),
             access: access::new_cache(&node),
+            large_posts: Arc::new(LargePosts::new(&node)),
             node,
             directory,
             instances,
@@ -232,9 +237,25 @@ impl Callbacks {
 
     /// The general path, for a post with any events.
     async fn process_any(&self, app: AppKey, signed: impl SignedBody) -> Result<(), Problem> {
-        let (factory, callback) = self.channel(app.kind).ok_or(problem::not_found())?;
-        let post = Post::new(&app, &signed, self.node.clock.mono());
+        self.channel(app.kind).ok_or(problem::not_found())?;
+        let arrived = self.node.clock.mono();
+        let post = Post::new(&app, &signed, arrived);
         let verified = self.verify(&post, FOR_PARSING).await?;
+        if post.body.len() >= LARGE_POST {
+            return Box::pin(self.store_large_post(app, signed, arrived, verified)).await;
+        }
+        self.store_post(app, signed, arrived, verified).await
+    }
+
+    async fn store_post(
+        &self,
+        app: AppKey,
+        signed: impl SignedBody,
+        arrived: Mono,
+        verified: Verified,
+    ) -> Result<(), Problem> {
+        let (factory, callback) = self.channel(app.kind).ok_or(problem::not_found())?;
+        let post = Post::new(&app, &signed, arrived);
         let notices = callback.read(post.body);
         // Also for a malformed body, because this refuses a secret that was replaced.
         let readable = notices.as_deref().unwrap_or_default();
@@ -331,8 +352,18 @@ impl Callbacks {
         let Ok(Some(instance)) = instance else {
             return false;
         };
-        let request = ReportEvents { instance, events };
-        self.ask_owner(request).await.is_ok()
+        for events in parts::divide(events) {
+            let instance = Arc::clone(&instance);
+            // The later parts wait for the repeated post, so that the messages keep their order.
+            if self
+                .ask_owner(ReportEvents { instance, events })
+                .await
+                .is_err()
+            {
+                return false;
+            }
+        }
+        true
     }
 }
 

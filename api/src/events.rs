@@ -87,8 +87,9 @@ impl EventFormat for ApiEventFormat {
                 None => encode(event, UnstoredMessage::from(change)),
             },
             FeedEvent::Account(_, about) => match about {
-                // Only webhooks in Meta's format select a relayed change.
+                // Only webhooks in Meta's format select a relayed change or a release.
                 AccountEvent::Received { message }
+                | AccountEvent::Released { message }
                 | AccountEvent::Relayed {
                     change: message, ..
                 } => match show_received_data(event, &self.api) {

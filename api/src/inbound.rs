@@ -72,6 +72,8 @@ pub(crate) fn show_inbound(
     };
     let chat = chat_of(&message);
     let is_change = [InboundMessage::EDIT, InboundMessage::DELETE].contains(&&*message.kind);
+    // Clients of 0.5 find the message of Meta's deletion in `reply_to`, so it has both fields.
+    let has_target = is_change || *message.kind == *InboundMessage::REVOKE;
     let (earlier, is_vote) = (
         record.reply_to.map(MessageId::get),
         *message.kind == *InboundMessage::POLL_VOTE,
@@ -80,7 +82,7 @@ pub(crate) fn show_inbound(
         id: record.id.get(),
         reply_to: earlier.filter(|_| !is_change),
         batch_id: record.batch.map(|batch| batch.get()),
-        target: earlier.filter(|_| is_change),
+        target: earlier.filter(|_| has_target),
         options: is_vote.then_some(message.options),
         group_id: message.group.map(|id| id.to_string()),
         standby: message.origin == Origin::Standby,

@@ -71,6 +71,15 @@ impl Origin {
     }
 }
 
+/// How much of its content a message has. A channel may report a message several times, and a
+/// report is news only if it has more than the earlier ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Completeness {
+    Missing,
+    Unsupported,
+    Complete,
+}
+
 /// The person who wrote. The channel may hide the phone number, and older messages have no user id.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sender {
@@ -115,14 +124,29 @@ impl InboundMessage {
     /// Kind of a message that could not be decrypted, and may have been a STOP.
     pub const UNDECRYPTABLE: &str = "undecryptable";
 
-    /// Whether the content may still come, in another message with the same channel id.
+    /// Kind of a message whose content the channel cannot pass on. Meta also posts it as a
+    /// placeholder, with the error 131060, and posts the content a moment later.
+    pub const UNSUPPORTED: &str = "unsupported";
+
+    /// The Cloud API's earlier name for [`Self::UNSUPPORTED`].
+    const UNKNOWN: &str = "unknown";
+
+    pub fn completeness(&self) -> Completeness {
+        match &*self.kind {
+            Self::UNAVAILABLE | Self::UNDECRYPTABLE => Completeness::Missing,
+            Self::UNSUPPORTED | Self::UNKNOWN => Completeness::Unsupported,
+            _ => Completeness::Complete,
+        }
+    }
+
+    /// Whether a linked device could not read the message. The content may still come.
     pub fn lacks_content(&self) -> bool {
-        matches!(&*self.kind, Self::UNAVAILABLE | Self::UNDECRYPTABLE)
+        self.completeness() == Completeness::Missing
     }
 
     /// Whether this message has the content that an earlier one lacks.
     pub fn completes(&self, earlier: &Self) -> bool {
-        earlier.lacks_content() && !self.lacks_content() && self.channel_id == earlier.channel_id
+        self.completeness() > earlier.completeness() && self.channel_id == earlier.channel_id
     }
 
     /// Returns whether a person wrote the message. Only then does the channel allow free-form
@@ -155,6 +179,16 @@ impl Sender {
         phone
             .into_iter()
             .chain(self.user.clone().map(Address::User))
+    }
+
+    /// Whether these may be the addresses of the same person: one of them is the same, or the
+    /// channel has named only the phone number once and only the user id the other time.
+    pub fn may_have(&self, addresses: &[Address]) -> bool {
+        let is_comparable = |address: &Address| match address {
+            Address::Phone(_) => self.phone.is_some(),
+            Address::User(_) => self.user.is_some(),
+        };
+        self.addresses().any(|own| addresses.contains(&own)) || !addresses.iter().any(is_comparable)
     }
 }
 

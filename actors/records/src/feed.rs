@@ -87,7 +87,8 @@ impl FeedType {
             AccountEvent::Batch(_) => Self::Batch,
             AccountEvent::EndpointDisabled { .. }
             | AccountEvent::EndpointGap(_)
-            | AccountEvent::Relayed { .. } => Self::Endpoint,
+            | AccountEvent::Relayed { .. }
+            | AccountEvent::Released { .. } => Self::Endpoint,
         }
     }
 }

@@ -1,22 +1,37 @@
 //! Finds the message that an inbound one answers, reacts to, votes in, edits or deletes.
 
+use std::collections::BTreeSet;
+
 use sha2::{Digest, Sha256};
+use zajil_model::address::Address;
 use zajil_model::hex::hex;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::message::{Payload, Poll};
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
 use zajil_storage::{MessageRecord, StoreError};
+use zajil_transport::wamid::Wamid;
 
 use super::Callbacks;
+use super::dispatch::InstanceKey;
 use super::reply::Reply;
 use crate::channel::ids::{self, ChannelId};
+use crate::inbound;
+
+/// The channel's id of a message, as a later message or change names it.
+#[derive(Clone, Copy)]
+pub(super) struct Reference<'a> {
+    pub(super) id: &'a str,
+    pub(super) at: Timestamp,
+    /// The addresses of the person whose conversation it is.
+    pub(super) person: &'a [Address],
+}
 
 impl Callbacks {
     /// Returns our id of that message. Replaces the hashes in a vote by the names of its options.
     pub(super) async fn answered(
         &self,
-        instance: InstanceId,
+        key @ (_, instance): InstanceKey,
         reply: &mut Reply,
     ) -> Result<Option<MessageId>, StoreError> {
         let Reply::Message(message) = reply else {
@@ -34,24 +49,93 @@ impl Callbacks {
             }
             return Ok(Some(sent.id()));
         }
-        self.our_id(instance, text, message.at).await
+        let reference = Reference {
+            id: text,
+            at: message.at,
+            person: &Vec::from_iter(message.sender.addresses()),
+        };
+        self.our_id(key, reference).await
     }
 
-    /// Returns our id of a message that the channel names at some time, if it is still known.
+    /// Returns our id of a message, in whichever form the channel names it, if it is still known.
     pub(super) async fn our_id(
         &self,
+        key @ (_, instance): InstanceKey,
+        reference: Reference<'_>,
+    ) -> Result<Option<MessageId>, StoreError> {
+        let Some(readings) = Wamid::parse(reference.id).map(Wamid::readings) else {
+            return self
+                .by_whole_id(instance, &[reference.id], reference.at)
+                .await;
+        };
+        for wamid in &readings {
+            if let Some(id) = self.by_token(key, wamid, reference).await? {
+                return Ok(Some(id));
+            }
+        }
+        Box::pin(self.by_any_form(key, &readings, reference)).await
+    }
+
+    async fn by_token(
+        &self,
+        (account, instance): InstanceKey,
+        wamid: &Wamid,
+        reference: Reference<'_>,
+    ) -> Result<Option<MessageId>, StoreError> {
+        let store = &*self.node.store;
+        for day in ids::kept_days(reference.at.day()) {
+            let Some(id) = ids::our_id_by_token(store, instance, day, wamid).await? else {
+                continue;
+            };
+            if wamid.is_by_business() {
+                return Ok(Some(id));
+            }
+            let written = inbound::find(store, account, id).await?;
+            if written.is_some_and(|written| written.message.sender.may_have(reference.person)) {
+                return Ok(Some(id));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Finds a message that is stored only under its whole id, as 0.5 has stored all. That needs the
+    /// address which the id had then.
+    async fn by_any_form(
+        &self,
+        (account, instance): InstanceKey,
+        readings: &[Wamid],
+        reference: Reference<'_>,
+    ) -> Result<Option<MessageId>, StoreError> {
+        let mut addresses = reference.person.to_vec();
+        if let [user @ Address::User(_), ..] = reference.person {
+            // The phone number would come first, so the person hides it.
+            addresses.extend(self.opt_outs.identity.addresses_of(account, user).await?);
+        }
+        let mut forms = BTreeSet::from([reference.id.to_owned()]);
+        for address in addresses.iter().flat_map(Address::notations) {
+            forms.extend(readings.iter().map(|wamid| wamid.with_address(&address)));
+        }
+        let forms = Vec::from_iter(forms.iter().map(String::as_str));
+        self.by_whole_id(instance, &forms, reference.at).await
+    }
+
+    async fn by_whole_id(
+        &self,
         instance: InstanceId,
-        text: &str,
+        forms: &[&str],
         at: Timestamp,
     ) -> Result<Option<MessageId>, StoreError> {
         for day in ids::kept_days(at.day()) {
-            let id = ChannelId {
-                instance,
-                day,
-                text,
-            };
-            let found = ids::our_ids(&*self.node.store, &self.earlier_ids, &[id]).await?;
-            if let [Some(id)] = found[..] {
+            let mut named = Vec::new();
+            for &text in forms {
+                named.push(ChannelId {
+                    instance,
+                    day,
+                    text,
+                });
+            }
+            let found = ids::our_ids(&*self.node.store, &self.earlier_ids, &named).await?;
+            if let Some(id) = found.into_iter().flatten().next() {
                 return Ok(Some(id));
             }
         }

@@ -8,7 +8,7 @@ use zajil_model::instance::Instance;
 use zajil_model::lifecycle::{MessageEvent, Outcome, Status};
 use zajil_model::opt_out::StopWords;
 use zajil_model::results::{ButtonKey, MessageResult, REPLY_WITHIN, may_be_answered};
-use zajil_model::suppression::Wish;
+use zajil_model::suppression::{OptOutRequest, Wish};
 use zajil_model::time::Timestamp;
 use zajil_storage::{Entry, ListFilter, ListRequest, MessageRecord, StoreError};
 
@@ -31,14 +31,14 @@ pub(super) struct Attribution {
 }
 
 impl Callbacks {
-    /// `quoted` has for each reply the message that it answers. A read that fails costs only the
-    /// figures of a batch, because a STOP must be stored in any case.
+    /// `quoted` has for each reply the message that it answers, and `requests` what it asks for. A
+    /// read that fails costs only the figures of a batch, because a STOP must be stored in any case.
     pub(super) async fn attribute(
         &self,
         instance: &Instance,
         replies: &[Reply],
         quoted: &[Option<MessageId>],
-        words: &StopWords,
+        requests: &[Option<OptOutRequest>],
     ) -> Attribution {
         // An edit names the person's own message, so it counts like a reply without a quote.
         let is_edit = |reply: &Reply| match reply {
@@ -53,13 +53,13 @@ impl Callbacks {
             Vec::new()
         });
         let (mut found, mut seen) = (Attribution::default(), FxHashSet::default());
-        for (reply, row) in replies.iter().zip(rows) {
+        for ((reply, request), row) in replies.iter().zip(requests).zip(rows) {
             found
                 .batches
                 .push(row.as_ref().and_then(|row| row.chunk.queue.batch()));
             let Some(row) = row else { continue };
             let (id, at, mut after) = (row.id(), reply.at(), row.state.results);
-            results(reply, words).for_each(|result| after.add(result, at));
+            results(reply, request.as_ref()).for_each(|result| after.add(result, at));
             let news = after
                 .since(row.state.results)
                 .filter(|result| seen.insert((id, *result)));
@@ -84,8 +84,9 @@ impl Callbacks {
             return Ok(());
         };
         let reply = Reply::Message(Box::new(record.message.clone()));
+        let request = reply.request(words);
         let found = self
-            .attribute(&instance, &[reply], &[record.reply_to], words)
+            .attribute(&instance, &[reply], &[record.reply_to], &[request])
             .await;
         if found.outcomes.is_empty() {
             return Ok(());
@@ -201,10 +202,8 @@ fn is_response(reply: &Reply) -> bool {
     }
 }
 
-fn results(reply: &Reply, words: &StopWords) -> impl Iterator<Item = MessageResult> {
-    let stop = reply
-        .request(words)
-        .filter(|request| matches!(request.wish, Wish::Stop(_)));
+fn results(reply: &Reply, request: Option<&OptOutRequest>) -> impl Iterator<Item = MessageResult> {
+    let stop = request.filter(|request| matches!(request.wish, Wish::Stop(_)));
     let all = [
         matches!(reply, Reply::Message(_)).then_some(MessageResult::Replied),
         tapped_button(reply).map(MessageResult::Tapped),

@@ -14,8 +14,8 @@ use zajil_model::address::Address;
 use zajil_model::id::{AccountId, InstanceId, RequestId};
 use zajil_model::instance::Instance;
 use zajil_model::message::{Lane, Message};
-use zajil_model::opt_out::{StopWords, confirmation};
-use zajil_model::suppression::Wish;
+use zajil_model::opt_out::confirmation;
+use zajil_model::suppression::{OptOutRequest, Wish};
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 
@@ -76,18 +76,18 @@ owner_request!(
 );
 
 impl Callbacks {
-    /// Returns the confirmations for replies that are not stored yet.
+    /// Returns the confirmations for replies that are not stored yet. `requests` has one for each.
     pub(super) async fn confirmations(
         &self,
         instance: &Instance,
         replies: &[Reply],
-        words: &StopWords,
+        requests: &[Option<OptOutRequest>],
         text: &str,
     ) -> Result<Vec<(NewOptOut, Message)>, StoreError> {
         let mut latest = BTreeMap::new();
-        for reply in replies {
+        for (reply, request) in replies.iter().zip(requests) {
             if let Reply::Message(message) = reply
-                && let Some(request) = reply.request(words)
+                && let Some(request) = request.clone()
                 && let Some(address) = message.sender.addresses().next()
             {
                 latest.insert(request.recipient.clone(), (address, request));

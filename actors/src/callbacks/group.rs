@@ -2,20 +2,21 @@
 //! events, and the ids by which a repetition is recognized. So a reply is stored whole and once,
 //! whatever is interrupted.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use rustc_hash::FxHashMap;
 use zajil_model::id::{Epoch, MessageId};
 use zajil_model::identity::AddressLink;
+use zajil_model::inbound::InboundMessage;
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::Outcome;
-use zajil_model::opt_out::StopWords;
 use zajil_model::suppression::{OptOutRequest, Wish};
 use zajil_storage::{Entry, RowWrite, StoreError};
+use zajil_transport::wamid::shared_part;
 
 use super::Callbacks;
 use super::repetitions::Arrivals;
 use super::reply::Reply;
-use super::stops::name_replies;
 use crate::feed::events::{self, AccountEvent};
 use crate::inbound::{InboundRecord, NewMessages};
 use crate::media::download_row;
@@ -23,7 +24,7 @@ use crate::rows::{RowGroup, read_all};
 use crate::runtime::EngineError;
 
 /// Maximum number of rows in one log record. With the largest messages, these are 3 MiB.
-const RECORD_ROWS: usize = 64;
+pub(super) const RECORD_ROWS: usize = 64;
 
 /// What one append stores. The rows and events of its opt-outs follow from `requests` and `links`.
 #[derive(Default)]
@@ -33,6 +34,35 @@ struct GroupAppend<'a> {
     outcomes: Vec<Outcome>,
     requests: Vec<OptOutRequest>,
     links: &'a [AddressLink],
+}
+
+/// The new messages of a group. After an outage, a message and its edit or deletion arrive together.
+#[derive(Default)]
+struct GroupMessages {
+    records: Vec<InboundRecord>,
+    /// Positions in `records`, by what the forms of an id share. Echoes keep Meta's id.
+    by_id: FxHashMap<Vec<u8>, Vec<usize>>,
+}
+
+impl GroupMessages {
+    fn push(&mut self, record: InboundRecord) {
+        if !record.message.is_echo() {
+            let key = shared_part(&record.message.channel_id).into_owned();
+            self.by_id.entry(key).or_default().push(self.records.len());
+        }
+        self.records.push(record);
+    }
+
+    fn quoted_by(&self, message: &InboundMessage) -> Option<MessageId> {
+        let quoted = message.reply_to.as_deref()?;
+        let positions = self.by_id.get(&*shared_part(quoted))?;
+        let person = Vec::from_iter(message.sender.addresses());
+        let is_quoted = |earlier: &&InboundRecord| {
+            *earlier.message.channel_id == *quoted || earlier.message.sender.may_have(&person)
+        };
+        let mut earlier = positions.iter().map(|at| &self.records[*at]);
+        Some(earlier.find(is_quoted)?.id)
+    }
 }
 
 impl Callbacks {
@@ -58,22 +88,15 @@ impl Callbacks {
             let key = (instance.account, instance.id);
             let mut words = Box::pin(self.words_for(key, &new, words)).await?;
             Box::pin(self.add_keywords(instance, &new, &mut words)).await;
-            let words = &words;
-            let content = GroupAppend {
-                requests: new
-                    .iter()
-                    .filter_map(|reply| reply.request(words))
-                    .collect(),
-                links: &links,
-                ..GroupAppend::default()
-            };
+            // Only once for each reply, because reading a long text costs more than storing it.
+            let requests = Vec::from_iter(new.iter().map(|reply| reply.request(&words)));
             let is_stop = |request: &&OptOutRequest| matches!(request.wish, Wish::Stop(_));
-            let stops = content.requests.iter().filter(is_stop).count();
+            let stops = requests.iter().flatten().filter(is_stop).count();
             let confirmations = match &confirmation {
-                Some(text) => self.confirmations(instance, &new, words, text).await?,
+                Some(text) => self.confirmations(instance, &new, &requests, text).await?,
                 None => Vec::new(),
             };
-            self.append_new(instance, epoch, new, words, content)
+            self.append_new(instance, epoch, new, requests, &links)
                 .await?;
             self.instances.count_opt_outs(instance, stops);
             self.confirm(instance, confirmations).await;
@@ -121,38 +144,38 @@ impl Callbacks {
         instance: &Instance,
         epoch: Epoch,
         mut replies: Vec<Reply>,
-        words: &StopWords,
-        mut content: GroupAppend<'_>,
+        requests: Vec<Option<OptOutRequest>>,
+        links: &[AddressLink],
     ) -> Result<(), EngineError> {
-        let store = &*self.node.store;
-        let answered = read_all(
-            replies
-                .iter_mut()
-                .map(|reply| self.answered(instance.id, reply)),
-        );
+        let (store, key) = (&*self.node.store, (instance.account, instance.id));
+        let answered = read_all(replies.iter_mut().map(|reply| self.answered(key, reply)));
         let answered = answered.await?;
-        let attribution = Box::pin(self.attribute(instance, &replies, &answered, words)).await;
-        content.outcomes.clone_from(&attribution.outcomes);
+        let attribution = Box::pin(self.attribute(instance, &replies, &answered, &requests)).await;
+        let mut content = GroupAppend {
+            outcomes: attribution.outcomes.clone(),
+            links,
+            ..GroupAppend::default()
+        };
         let first = self.issue_ids(instance, replies.len()).await?;
-        let (mut group, mut records) = (RowGroup::default(), Vec::new());
-        let (mut in_group, mut received) = (BTreeMap::new(), 0);
-        for ((reply, reply_to), index) in replies.into_iter().zip(answered).zip(0..) {
+        let (mut group, mut new, mut received) = (RowGroup::default(), GroupMessages::default(), 0);
+        let replies = replies.into_iter().zip(answered).zip(requests);
+        for (((reply, reply_to), request), index) in replies.zip(0..) {
             let id = first.plus(index);
             let channel_id = reply.channel_id(instance.id);
+            // Under both, because another person's message may have the same token.
             channel_id.put_ours(id, &mut group);
+            channel_id.put_ours_by_token(id, &mut group);
+            content
+                .requests
+                .extend(request.map(|request| naming(request, id)));
             match reply {
                 Reply::Message(message) => {
-                    // After an outage, a message and its edit or deletion arrive together.
-                    let quoted = message.reply_to.as_ref();
-                    let reply_to = reply_to.or_else(|| in_group.get(quoted?).copied());
-                    if !message.is_echo() {
-                        in_group.insert(message.channel_id.clone(), id);
-                    }
+                    let reply_to = reply_to.or_else(|| new.quoted_by(&message));
                     if message.origin.is_listed() {
                         content.events.push(AccountEvent::Received { message: id });
                         received += 1;
                     }
-                    records.push(InboundRecord {
+                    new.push(InboundRecord {
                         id,
                         instance: instance.id,
                         received_at: self.node.clock.now(),
@@ -162,13 +185,13 @@ impl Callbacks {
                     });
                 }
                 Reply::Notice { change, .. } => {
-                    let event =
-                        change.and_then(|change| change.add_to(&mut group, instance, id, &records));
+                    let event = change
+                        .and_then(|change| change.add_to(&mut group, instance, id, &new.records));
                     content.events.extend(event);
                 }
             }
         }
-        name_replies(&mut content.requests, &records, words);
+        let records = new.records;
         let (account, requests) = (instance.account, &mut content.requests);
         let is_device = self.directory.channels().is_device(instance);
         self.opt_outs
@@ -245,4 +268,13 @@ impl Callbacks {
             .await?;
         Ok(MessageId::from_tick(tick, shard))
     }
+}
+
+/// Gives a possible opt-out the id of its reply. It has no copy of the text, which an erasure and
+/// retention must delete.
+fn naming(mut request: OptOutRequest, reply: MessageId) -> OptOutRequest {
+    if request.wish == Wish::PossibleStop(None) {
+        request.wish = Wish::PossibleStop(Some(reply));
+    }
+    request
 }

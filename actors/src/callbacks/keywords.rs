@@ -15,9 +15,11 @@ use zajil_model::opt_out::keyword::OfferedKeywords;
 use zajil_model::suppression::Wish;
 use zajil_model::time::Timestamp;
 use zajil_storage::{ListFilter, ListRequest, MessageRecord, StoreError};
+use zajil_transport::wamid::Wamid;
 
 use super::Callbacks;
 use super::reply::Reply;
+use crate::channel::ids;
 use crate::inbound;
 use crate::rows::read_all;
 
@@ -38,6 +40,17 @@ pub(super) struct Answer<'a> {
     pub(super) instance: InstanceId,
     pub(super) message: &'a InboundMessage,
     pub(super) quoted: Option<MessageId>,
+}
+
+impl Answer<'_> {
+    /// Whether the quote is unknown, and may name a message whose id at Meta is no longer stored.
+    fn may_quote(&self, sent: &MessageRecord) -> bool {
+        let named = self.message.reply_to.as_deref().and_then(Wamid::parse);
+        let oldest_kept = ids::kept_days(self.message.at.day()).last();
+        self.quoted.is_none()
+            && named.is_some_and(|named| named.is_by_business())
+            && left_at(sent).map(Timestamp::day) < oldest_kept
+    }
 }
 
 impl Callbacks {
@@ -70,7 +83,7 @@ impl Callbacks {
         // An edit names the person's own message, which is no quote.
         let is_edit = *answer.message.kind == *InboundMessage::EDIT;
         let answered = if answer.message.reply_to.is_some() && !is_edit {
-            // Without a record, the person has quoted a message that Zajil did not send.
+            // Without a record, Zajil did not send the quoted message, or has forgotten its id.
             match answer.quoted {
                 Some(id) => self.node.store.message(id).await?,
                 None => None,
@@ -87,8 +100,14 @@ impl Callbacks {
         }
         for earlier in sent {
             let keywords = self.keywords_of(answer.instance, &earlier).await?;
-            if let Some(wish) = keywords.read_late_answer(answer.message) {
-                return Ok(Some(wish));
+            let wish = if !is_edit && answer.may_quote(&earlier) {
+                let wish = keywords.read_answer(answer.message);
+                wish.map(|_| Wish::PossibleStop(None))
+            } else {
+                keywords.read_late_answer(answer.message)
+            };
+            if wish.is_some() {
+                return Ok(wish);
             }
         }
         Ok(None)
@@ -133,7 +152,9 @@ impl Callbacks {
             account: instance.account,
             instance: instance.id,
             message,
-            quoted: self.answered(instance.id, &mut reply).await?,
+            quoted: self
+                .answered((instance.account, instance.id), &mut reply)
+                .await?,
         };
         let wish = self.read_keyword(answer).await?;
         Ok(wish.map(|wish| (message.channel_id.clone(), wish)))

@@ -9,6 +9,7 @@ use zajil_model::hold::Hold;
 use zajil_model::instance::Instance;
 use zajil_model::refusal::{Failure, Reason, Refusal};
 use zajil_storage::StoreError;
+use zajil_transport::wamid::shared_part;
 use zajil_transport::{SessionEvent, TransportEvent};
 
 use super::Callbacks;
@@ -74,7 +75,7 @@ impl Callbacks {
                 continue;
             };
             let accepted = ids::channel_id_of(store, instance.id, sent_at.day(), id).await?;
-            if accepted.is_some_and(|accepted| accepted != *channel_id) {
+            if accepted.is_some_and(|accepted| shared_part(&accepted) != shared_part(channel_id)) {
                 let is_its_refusal = |event: &&_| matches!(event, TransportEvent::Refused { wa_id, .. } if wa_id == failed);
                 let first = at - events[..at].iter().rev().take_while(is_its_refusal).count();
                 events.drain(first..=at);

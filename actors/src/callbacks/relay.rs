@@ -3,22 +3,28 @@
 //! A change about a message or a status is stored beside the event that Zajil has for it anyway,
 //! and takes the place of the translation when that event is posted. So nothing is posted twice,
 //! and order and retries are those of every webhook. Any other change gets an event of its own.
+//!
+//! So does the status `sent` of a message that Meta has held back. It can come half an hour after
+//! Zajil's own event, which these webhooks therefore skip.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use zajil_model::id::{AccountId, MessageId};
-use zajil_model::inbound::Origin;
+use zajil_model::inbound::{Completeness, InboundMessage};
 use zajil_model::instance::Instance;
+use zajil_model::lifecycle::Status;
 use zajil_model::problem::Problem;
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{EventKind, Selection};
-use zajil_storage::StoreError;
+use zajil_storage::{Entry, StoreError};
 use zajil_transport::{Callback, Change, ChangeSubject, TransportEvent};
 
+use super::answered::Reference;
 use super::dispatch::{Dispatched, Post, Verified};
+use super::group::RECORD_ROWS;
 use super::reply::Reply;
 use super::{Callbacks, not_stored};
-use crate::feed::events::AccountEvent;
+use crate::feed::events::{self, AccountEvent};
 use crate::inbound::InboundRecord;
 use crate::inbound::changes::{self, ChangeKey, StoredChange};
 use crate::rows::{RowGroup, read_all};
@@ -36,8 +42,11 @@ pub(super) struct NewChange {
 enum Place {
     /// Beside a status of a message that Zajil sent.
     Status(ChangeKey),
-    /// Beside the inbound message or the echo that has this id of the channel.
-    Message(Box<str>),
+    /// In an event of its own, which says that Meta has sent this message after holding it back.
+    Released(MessageId),
+    /// Beside the inbound message or the echo that has this id of the channel. A placeholder and its
+    /// content share the id.
+    Message(Box<str>, Completeness),
     /// In an event of the instance.
     Instance,
     /// In an event of the account.
@@ -78,10 +87,11 @@ impl Callbacks {
         replies: &mut Vec<Reply>,
     ) -> Result<(), EngineError> {
         let selections = self.webhooks.meta_selections(instance.account).await?;
-        let mut origins = BTreeMap::new();
+        let mut messages = BTreeMap::<_, VecDeque<_>>::new();
         for reply in &*replies {
             if let Reply::Message(message) = reply {
-                origins.insert(&*message.channel_id, message.origin);
+                let with_id = messages.entry(&*message.channel_id).or_default();
+                with_id.push_back(&**message);
             }
         }
         let mut reads = Vec::new();
@@ -89,15 +99,18 @@ impl Callbacks {
             if !self.has_access(instance, change.subject).await? {
                 continue;
             }
-            let origin = origins.get(&*change.channel_id).copied();
-            reads.push(self.prepare_change(instance, change, origin, &selections));
+            // Messages and their changes are both in the order of the post.
+            let with_id = messages.get_mut(&*change.channel_id);
+            let message = with_id.and_then(VecDeque::pop_front);
+            reads.push(self.prepare_change(instance, change, message, &selections));
         }
-        let mut statuses = RowGroup::default();
+        let (mut statuses, mut released) = (RowGroup::default(), Vec::new());
         for change in read_all(reads).await?.into_iter().flatten() {
             match change.place {
                 Place::Status(key) => {
                     changes::put(&mut statuses, instance.account, key, &change.stored)
                 }
+                Place::Released(message) => released.push((message, change.stored)),
                 _ => replies.push(Reply::change(change)),
             }
         }
@@ -107,16 +120,38 @@ impl Callbacks {
                 .write(statuses.prepare(store, &self.periods).await?)
                 .await?;
         }
+        if !released.is_empty() {
+            Box::pin(self.append_released(instance, released)).await?;
+        }
         Ok(())
     }
 
-    /// Returns `None` if no webhook wants the change, or its message is erased. `origin` is that of
-    /// its inbound message. Zajil stores none for a message in a group, for example.
+    /// Does not use the intake, which may refuse: once the status is stored, the message is no
+    /// longer held back, so a repeated post would not cause the event.
+    async fn append_released(
+        &self,
+        instance: &Instance,
+        released: Vec<(MessageId, StoredChange)>,
+    ) -> Result<(), EngineError> {
+        let (account, shard) = (instance.account, instance.id.shard());
+        let (mut group, mut news) = (RowGroup::default(), Vec::new());
+        for (message, change) in BTreeMap::from_iter(released) {
+            changes::put(&mut group, account, changes::release_key(message), &change);
+            news.push(AccountEvent::Released { message });
+        }
+        let rows = group.prepare(&*self.node.store, &self.periods).await?;
+        let entries = Entry::of_rows(rows, RECORD_ROWS);
+        let epoch = self.node.open_epoch(shard).await?;
+        events::append_with(&self.node, shard, epoch, entries, account, &news).await
+    }
+
+    /// Returns `None` if no webhook wants the change, or its message is erased. `message` is its
+    /// inbound message. Zajil stores none for a message in a group, for example.
     async fn prepare_change(
         &self,
         instance: &Instance,
         change: Change,
-        origin: Option<Origin>,
+        message: Option<&InboundMessage>,
         selections: &[Selection],
     ) -> Result<Option<NewChange>, StoreError> {
         let mut stored = StoredChange {
@@ -128,7 +163,7 @@ impl Callbacks {
         };
         // `kind` is that of the event which Zajil has for the change anyway.
         let (mut place, mut kind, mut is_of_batch) = (Place::Instance, None, false);
-        match (change.subject, origin) {
+        match (change.subject, message) {
             (ChangeSubject::Status(wa_id, status), _) => {
                 if let Some(sent) = self.sent_by(instance.id, wa_id).await? {
                     let opt_outs = self.opt_outs.list().suppressions(instance.account).await?;
@@ -141,14 +176,20 @@ impl Callbacks {
                     stored.people = vec![message.recipient.clone()];
                     kind = status.and_then(EventKind::of_status);
                     is_of_batch = sent.chunk.queue.batch().is_some();
-                    if kind.is_some() {
+                    let is_released = status == Some(Status::Sent) && sent.state.held_back;
+                    if is_released && self.node.is_upgraded().await {
+                        place = Place::Released(sent.id());
+                    } else if kind.is_some() {
                         place = Place::Status(changes::key(sent.id(), status));
                     }
                 }
             }
-            (ChangeSubject::Message, Some(origin)) => {
-                place = Place::Message(change.channel_id);
-                kind = origin.is_listed().then_some(EventKind::MessageReceived);
+            (ChangeSubject::Message, Some(message)) => {
+                place = Place::Message(change.channel_id, message.completeness());
+                kind = message
+                    .origin
+                    .is_listed()
+                    .then_some(EventKind::MessageReceived);
             }
             (ChangeSubject::Business, _) => place = Place::Account,
             (ChangeSubject::Message | ChangeSubject::Number, _) => {}
@@ -161,9 +202,16 @@ impl Callbacks {
         if !selections.iter().any(is_wanted) {
             return Ok(None);
         }
-        for reference in change.references {
-            let id = self.our_id(instance.id, &reference, change.at).await?;
-            stored.ids.extend(id.map(|id| (reference, id)));
+        for named in change.references {
+            let reference = Reference {
+                id: &named,
+                at: change.at,
+                person: &stored.people,
+            };
+            let id = self
+                .our_id((instance.account, instance.id), reference)
+                .await?;
+            stored.ids.extend(id.map(|id| (named, id)));
         }
         let at = change.at;
         Ok(Some(NewChange { stored, at, place }))
@@ -181,11 +229,11 @@ impl NewChange {
         records: &[InboundRecord],
     ) -> Option<AccountEvent> {
         let mut has_event = false;
-        if let Place::Message(channel_id) = &self.place {
+        if let Place::Message(channel_id, completeness) = &self.place {
             // Without a new message, Meta has repeated one in other words.
-            let record = records
-                .iter()
-                .rfind(|record| record.message.channel_id == *channel_id)?;
+            let record = records.iter().rfind(|InboundRecord { message, .. }| {
+                message.channel_id == *channel_id && message.completeness() == *completeness
+            })?;
             (id, has_event) = (record.id, record.message.origin.is_listed());
         }
         changes::put(

@@ -3,7 +3,7 @@
 use zajil_model::address::Address;
 use zajil_model::id::InstanceId;
 use zajil_model::identity::AddressLink;
-use zajil_model::inbound::{InboundMessage, Sender};
+use zajil_model::inbound::{Completeness, InboundMessage, Sender};
 use zajil_model::opt_out::StopWords;
 use zajil_model::suppression::{CHANNEL, OptOutRequest, OptOutScope, REPLY, Wish};
 use zajil_model::time::Timestamp;
@@ -76,8 +76,17 @@ impl Reply {
         }
     }
 
-    pub(super) fn lacks_content(&self) -> bool {
-        matches!(self, Self::Message(message) if message.lacks_content())
+    pub(super) fn completeness(&self) -> Completeness {
+        match self {
+            Self::Message(message) => message.completeness(),
+            Self::Notice { .. } => Completeness::Complete,
+        }
+    }
+
+    /// Whether a message with the same token is this one, and not that of another person.
+    pub(super) fn is_in_conversation_of(&self, other: &InboundMessage) -> bool {
+        matches!(self, Self::Message(message) if message.channel_id == other.channel_id)
+            || other.sender.may_have(&self.addresses())
     }
 
     pub(super) fn at(&self) -> Timestamp {

@@ -1,4 +1,4 @@
-//! Looks up declared stop buttons, and names the reply of each possible opt-out.
+//! Looks up declared stop buttons.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use zajil_model::inbound::InboundMessage;
 use zajil_model::message::Payload;
 use zajil_model::opt_out::StopWords;
 use zajil_model::opt_out::button::{DeclaredButton, MAX_LABEL, read_untraced};
-use zajil_model::suppression::{OptOutRequest, Wish};
+use zajil_model::suppression::Wish;
 use zajil_storage::StoreError;
 
 use super::Callbacks;
@@ -20,7 +20,7 @@ impl Callbacks {
     /// Completes the rules of an account for one group. Reads nothing unless a reply is a tap.
     pub(super) async fn words_for(
         &self,
-        (account, instance): InstanceKey,
+        key @ (account, instance): InstanceKey,
         replies: &[Reply],
         mut words: StopWords,
     ) -> Result<StopWords, StoreError> {
@@ -37,7 +37,7 @@ impl Callbacks {
             if declared.is_empty() {
                 continue;
             }
-            let taps = read_all(taps.into_iter().map(|tap| self.trace(instance, tap))).await?;
+            let taps = read_all(taps.into_iter().map(|tap| self.trace(key, tap))).await?;
             words
                 .declared_taps
                 .extend(self.read_taps(instance, &declared, &taps).await?);
@@ -74,7 +74,7 @@ impl Callbacks {
 
     async fn trace<'a>(
         &self,
-        instance: InstanceId,
+        instance: InstanceKey,
         message: &'a InboundMessage,
     ) -> Result<Tap<'a>, StoreError> {
         let mut reply = Reply::Message(Box::new(message.clone()));
@@ -132,27 +132,4 @@ struct Tap<'a> {
 fn label_of(message: &InboundMessage) -> Option<&str> {
     let label = message.template_button()?;
     (label.chars().count() <= MAX_LABEL).then_some(label)
-}
-
-/// Gives each possible opt-out the id of its reply. It has no copy of the text, which an erasure
-/// and retention must delete.
-pub(super) fn name_replies(
-    requests: &mut [OptOutRequest],
-    records: &[InboundRecord],
-    words: &StopWords,
-) {
-    let unnamed = Wish::PossibleStop(None);
-    // Both are in the order of the replies, of which a person may write several in one second.
-    let mut records = records.iter();
-    for request in requests
-        .iter_mut()
-        .filter(|request| request.wish == unnamed)
-    {
-        let reply = records.find(|InboundRecord { message, .. }| {
-            message.at == request.at
-                && message.sender.main_address().as_ref() == Some(&request.recipient)
-                && words.read_message(message) == Some(unnamed)
-        });
-        request.wish = Wish::PossibleStop(reply.map(|reply| reply.id));
-    }
 }

@@ -26,6 +26,7 @@ mod keys;
 mod lost;
 mod many_numbers;
 mod media;
+mod message_ids;
 mod moves;
 mod opt_outs;
 mod outages;

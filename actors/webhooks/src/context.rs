@@ -213,6 +213,10 @@ impl EndpointContext {
                 let set = self.queries.opt_outs.suppressions(account).await?;
                 details.is_erased = set.is_erased(recipient, cursor.at);
             }
+            FeedEvent::Account(_, AccountEvent::Released { message }) => {
+                let key = changes::release_key(*message);
+                details.change = changes::find(&*self.node.store, key).await?;
+            }
             FeedEvent::Status(_, change) if is_meta => {
                 Box::pin(self.complete_status(&mut details, change.status)).await?;
             }

@@ -86,6 +86,9 @@ impl EndpointEvent {
             FeedEvent::Account(_, AccountEvent::Received { message }) => {
                 format!("message-{message}-received")
             }
+            FeedEvent::Account(_, AccountEvent::Released { message }) => {
+                format!("message-{message}-sent")
+            }
             FeedEvent::Account(_, AccountEvent::Relayed { change, .. }) => {
                 format!("change-{change}")
             }

@@ -105,12 +105,16 @@ impl EndpointContext {
         let others = stream::iter(others).buffered(MAX_READS);
         let others: Vec<Subject> = others.try_collect().await?;
         let (mut others, messages) = (others.into_iter(), self.messages(&ids).await?);
+        let replaced = self.replaced_by_release(record, &events, &messages).await?;
         let mut messages = messages.into_iter();
         let mut located = Vec::with_capacity(events.len());
         for (kind, event) in events {
             let (subject, message) = match &event {
                 FeedEvent::Status(_, change) => {
                     let message = messages.next().flatten();
+                    if kind == EventKind::MessageSent && replaced.contains(&change.id) {
+                        continue;
+                    }
                     (
                         self.subject_of_status(change.id, message.as_ref()).await?,
                         message,
@@ -183,6 +187,10 @@ impl EndpointContext {
                     *instance,
                     change.and_then(|change| change.people.into_iter().next()),
                 )
+            }
+            AccountEvent::Released { message: id } => {
+                let message = self.message(*id).await?;
+                return self.subject_of_status(*id, message.as_ref()).await;
             }
             AccountEvent::Instance { instance, .. } => (Some(*instance), None),
             AccountEvent::Batch(_)

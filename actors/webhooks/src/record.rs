@@ -73,10 +73,13 @@ impl EndpointRecord {
     }
 
     pub(super) fn wants_kind(&self, kind: EventKind, event: &FeedEvent) -> bool {
-        if let FeedEvent::Account(_, AccountEvent::Relayed { .. }) = event {
-            return self.selection.all_changes;
+        match event {
+            FeedEvent::Account(_, AccountEvent::Relayed { .. }) => self.selection.all_changes,
+            FeedEvent::Account(_, AccountEvent::Released { .. }) => {
+                self.selection.wants_kind(kind) && self.format == WebhookFormat::Meta
+            }
+            _ => self.selection.wants_kind(kind) && self.format.has(kind),
         }
-        self.selection.wants_kind(kind) && self.format.has(kind)
     }
 
     pub(super) fn wants(&self, event: &EndpointEvent) -> bool {

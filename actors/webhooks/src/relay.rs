@@ -1,19 +1,23 @@
-//! Tells callbacks whether the changes of Meta are to be stored, and lets a post wait for one.
+//! Tells callbacks whether the changes of Meta are to be stored, and lets a status wait for one.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use zajil_actors_records::feed::FeedEvent;
+use zajil_actors_records::inbound::changes;
 use zajil_actors_runtime::context::NodeContext;
 use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
-use zajil_model::id::AccountId;
+use zajil_actors_runtime::rows::read_all;
+use zajil_model::id::{AccountId, MessageId};
 use zajil_model::lifecycle::Status;
 use zajil_model::webhook::{EventKind, Selection, WebhookFormat};
-use zajil_storage::StoreError;
+use zajil_storage::{MessageRecord, StoreError};
 use zajil_tasks::boxed;
 
 use super::context::EndpointContext;
 use super::list::EndpointList;
-use super::{EventDetails, Webhooks};
+use super::{EndpointRecord, EventDetails, Webhooks};
 
 /// Enough for 5,000 numbers that each have an account of their own.
 const CACHED_ACCOUNTS: usize = 20_000;
@@ -79,9 +83,38 @@ impl EndpointContext {
             && event.kind == EventKind::MessageSent
             && event.change.is_none()
             && record.state.status == Status::Sent
-            && !record.state.held_back
             && self.now().since(event.event.at()) < SENT_PATIENCE
             && self.channels.route_of(instance).is_some()
+    }
+
+    /// Returns the messages whose event `sent` an endpoint skips, because Meta holds them back or
+    /// has done so. It gets Meta's own status when they are
+    /// [released](zajil_actors_records::feed::events::AccountEvent::Released). `messages` has an
+    /// entry for each status among `events`.
+    pub(super) async fn replaced_by_release(
+        &self,
+        endpoint: &EndpointRecord,
+        events: &[(EventKind, FeedEvent)],
+        messages: &[Option<MessageRecord>],
+    ) -> Result<BTreeSet<MessageId>, StoreError> {
+        if endpoint.format != WebhookFormat::Meta || !self.node.is_upgraded().await {
+            return Ok(BTreeSet::new());
+        }
+        let (mut messages, mut reads) = (messages.iter(), Vec::new());
+        for (kind, event) in events {
+            if let FeedEvent::Status(..) = event
+                && let Some(Some(message)) = messages.next()
+                && *kind == EventKind::MessageSent
+            {
+                reads.push(async move {
+                    let release =
+                        changes::find(&*self.node.store, changes::release_key(message.id()));
+                    let was_held = message.state.held_back || release.await?.is_some();
+                    Ok::<_, StoreError>(was_held.then(|| message.id()))
+                });
+            }
+        }
+        Ok(read_all(reads).await?.into_iter().flatten().collect())
     }
 }
 

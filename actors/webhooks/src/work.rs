@@ -31,7 +31,7 @@ mod tests;
 pub(super) const READ_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Interval at which a post looks for the change of Meta that it waits for.
-const CHANGE_POLL_INTERVAL: Duration = Duration::from_millis(200);
+const CHANGE_POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 pub(super) struct EndpointWork {
     pub(super) context: Arc<EndpointContext>,

@@ -3,7 +3,6 @@
 use zajil_actors::feed::events::{AccountEvent, BatchReport, InstanceEvent};
 use zajil_actors::feed::{FeedCursor, FeedEvent, FeedRequest, FeedType};
 use zajil_actors::opt_outs::SuppressionSet;
-use zajil_contract::causes::code;
 use zajil_contract::events::{Change, Changes, ListChanges};
 use zajil_contract::time::ApiTime;
 use zajil_contract::validate::ValidationReport;
@@ -72,16 +71,15 @@ fn account_change(at: ApiTime, event: &AccountEvent) -> Change {
             Change {
                 batch_id: Some(batch.get()),
                 status: Some(state.label().to_owned()),
-                reason: report
-                    .refused_start
-                    .map(|_| code::TOO_MANY_PEOPLE.to_owned()),
+                reason: super::data::start_refusal(report).map(|why| why.code().to_owned()),
                 ..blank(ChangeType::BatchStatus, at)
             }
         }
         // Not reached: no value of the parameter `types` selects these events.
         AccountEvent::EndpointDisabled { .. }
         | AccountEvent::EndpointGap(_)
-        | AccountEvent::Relayed { .. } => blank(event.kind().label().into(), at),
+        | AccountEvent::Relayed { .. }
+        | AccountEvent::Released { .. } => blank(event.kind().label().into(), at),
     }
 }
 

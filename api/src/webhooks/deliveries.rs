@@ -75,7 +75,10 @@ fn show_delivery(webhook_id: String, last: &DeliveryView) -> ShownDelivery {
 const fn message_of(event: &FeedEvent) -> Option<MessageId> {
     match event {
         FeedEvent::Status(_, change) => Some(change.id),
-        FeedEvent::Account(_, AccountEvent::Received { message }) => Some(*message),
+        FeedEvent::Account(
+            _,
+            AccountEvent::Received { message } | AccountEvent::Released { message },
+        ) => Some(*message),
         FeedEvent::Account(..) => None,
     }
 }

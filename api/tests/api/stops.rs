@@ -334,7 +334,11 @@ async fn mistaken_stop_word_can_be_undone_for_earlier_replies() {
 
 /// Sends a text that offers "SAIR" for a purpose, and waits until it has left.
 async fn offer_sair(server: &TestServer, phone: &str, purpose: &str) {
-    let mut message = text(&format!("Responda SAIR para {purpose}."));
+    offer_keyword(server, phone, "SAIR", purpose).await;
+}
+
+async fn offer_keyword(server: &TestServer, phone: &str, keyword: &str, purpose: &str) {
+    let mut message = text(&format!("Responda {keyword} para {purpose}."));
     message["recipient"] = json!(phone);
     let id = server.post("/messages/send", message).await.data()["message_id"].take();
     let path = format!("/messages/{id}/status");
@@ -346,6 +350,31 @@ async fn offer_sair(server: &TestServer, phone: &str, purpose: &str) {
     tokio::time::timeout(Duration::from_secs(60), sent)
         .await
         .unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn keyword_that_quotes_a_forgotten_id_is_a_possible_opt_out() {
+    let server = TestServer::new().await;
+    let mut offer = template("sale", "Thanks");
+    offer["components"][0]["text"] = json!("Responda 9 para não receber mais mensagens.");
+    server.post("/channel-templates", offer).await;
+    let instances = server.engine.directory().instances(server.account, None, 1);
+    let instance = instances.await.unwrap().remove(0);
+
+    for (phone, days_later, is_stopped) in [(SARA, 10, true), (OMAR, 1, false)] {
+        offer_keyword(&server, phone, "9", "não receber mais mensagens").await;
+        let reply = json!({
+            "channel_id": phone, "sender": { "phone": phone.parse::<u64>().unwrap() },
+            "at": server.engine.clock().now() + Duration::from_secs(days_later * 86_400),
+            "kind": "text", "text": "9",
+            "reply_to": "wamid.HBgMOTY2NTAxMjM0NTY3FQIAERgSMEExQjJDM0Q0RTVGNjA3MTgyAA==",
+        });
+        let event = TransportEvent::Inbound(serde_json::from_value(reply).unwrap());
+        let stored = server.engine.callbacks().store(&instance, vec![event]);
+        stored.await.unwrap();
+
+        assert_eq!(stored_as_stopped(&server, phone).await, [is_stopped, false]);
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

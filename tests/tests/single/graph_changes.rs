@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 use zajil_graph_simulator::credentials::{APP_SECRET, phone_number_id};
 use zajil_model::lifecycle::Status;
 use zajil_tests::cloud_api::{
-    CloudScenario, CloudScenarioBuilder, instance_request, post_signed_webhook,
+    CloudScenario, CloudScenarioBuilder, appointment_template, instance_request,
+    post_signed_webhook,
 };
 use zajil_tests::customer::{Customer, TextMessage};
 use zajil_tests::http::RequestOptions;
@@ -158,6 +159,155 @@ async fn sent_is_translated_if_meta_posts_no_status() -> Result<()> {
     let status = bot.posts(2).await[1]["entry"][0]["changes"][0]["value"]["statuses"][0].take();
     assert_eq!(status["id"], format!("wamid.zajil.{id}"));
     assert_eq!(status["status"], "sent");
+    Ok(())
+}
+
+/// Returns the only message or status of a post.
+fn item<'a>(post: &'a Value, list: &str) -> &'a Value {
+    &post["entry"][0]["changes"][0]["value"][list][0]
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn held_message_is_sent_only_when_meta_says_so() -> Result<()> {
+    let scenario = start().await?;
+    let customer = &scenario.customer;
+    let faults = json!([
+        { "fault": "statuses_lost", "probability": 1 },
+        { "fault": "held_then_dropped", "probability": 1 },
+    ]);
+    scenario.cloud_api.set_faults(faults).await;
+    let bot = Bot::register(customer, meta()).await?;
+    let native = Bot::register(customer, json!({ "events": ["message.sent"] })).await?;
+    post_twice(&scenario, &inbound(&text("wamid.1", SARA, "Hello"))).await;
+    let (sara, template) = (format!("+{SARA}"), appointment_template());
+    let accepted = scenario.send_template(&sara, &template).await;
+    let id = accepted.expect_status(201).data()["message_id"].take();
+    assert_eq!(native.posts(1).await[0]["data"]["held_back"], true);
+    // The posts about one person keep their order, so a `sent` would come before this message.
+    post_twice(&scenario, &inbound(&text("wamid.2", SARA, "Well?"))).await;
+    assert_eq!(
+        item(&bot.posts(2).await[1], "messages")["text"]["body"],
+        "Well?"
+    );
+    let request = scenario.cloud_api.ledger().remove(0);
+    let sent = json!({
+        "id": request.wamid, "status": "sent", "timestamp": now(), "recipient_id": SARA,
+        "biz_opaque_callback_data": request.id, "conversation": { "id": "c1" },
+    });
+
+    post_twice(
+        &scenario,
+        &callback("messages", json!({ "statuses": [sent] })),
+    )
+    .await;
+    post_twice(&scenario, &inbound(&text("wamid.3", SARA, "Thanks"))).await;
+
+    let posts = bot.posts(4).await;
+    let status = item(&posts[2], "statuses");
+    assert_eq!(status["id"], format!("wamid.zajil.{id}"));
+    assert_eq!(status["conversation"]["id"], "c1");
+    assert_eq!(item(&posts[3], "messages")["text"]["body"], "Thanks");
+    assert_eq!(bot.receiver.requests()[2].id, format!("message-{id}-sent"));
+    assert_eq!(native.posts(1).await.len(), 1);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn quote_by_user_id_names_the_id_that_the_program_knows() -> Result<()> {
+    let scenario = start().await?;
+    let (customer, sara) = (&scenario.customer, format!("+{SARA}"));
+    let bot = Bot::register(customer, json!({ "format": "meta", "statuses": "none" })).await?;
+    let write = async |mut message: Value| {
+        (message["from"], message["ids_with"]) = (json!(sara), json!("user_id"));
+        let written = scenario
+            .cloud_api
+            .command(Method::POST, "inbound", &message);
+        written.await.json()["id"].take()
+    };
+    let hello = write(json!({ "text": "Hello" })).await;
+    let hello_in_zajil = item(&bot.posts(1).await[0], "messages")["id"].clone();
+    let message = TextMessage::to(&sara, "order-1");
+    let id = customer.must_send(scenario.instance, &message).await;
+    customer.await_status(id, Status::Sent, seconds(20)).await;
+    let wamid = scenario.cloud_api.ledger().remove(0).wamid;
+
+    write(json!({ "text": "When?", "reply_to": wamid })).await;
+    bot.posts(2).await;
+    let revoke = json!({ "type": "revoke", "revoke": { "original_message_id": hello } });
+    write(json!({ "message": revoke })).await;
+
+    let posts = bot.posts(3).await;
+    let [quote, deletion] = [1, 2].map(|at| item(&posts[at], "messages"));
+    assert_eq!(quote["context"]["id"], format!("wamid.zajil.{id}"));
+    assert_eq!(deletion["revoke"]["original_message_id"], hello_in_zajil);
+    let stored = customer.inbound().await;
+    assert_eq!(stored[1]["reply_to"], id);
+    assert_eq!(stored[0]["target"], stored[2]["id"]);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn content_of_a_placeholder_arrives_once() -> Result<()> {
+    let scenario = start().await?;
+    let bot = Bot::register(&scenario.customer, meta()).await?;
+    let placeholder = |id: &str| {
+        json!({ "id": id, "from": SARA, "timestamp": now(), "type": "unsupported",
+            "errors": [{ "code": 131_060 }] })
+    };
+    let together = [text("wamid.2", SARA, "Price?"), placeholder("wamid.2")];
+
+    for body in [
+        inbound(&placeholder("wamid.1")),
+        inbound(&text("wamid.1", SARA, "Size?")),
+        callback("messages", json!({ "messages": together })),
+    ] {
+        post_twice(&scenario, &body).await;
+    }
+
+    let posts = bot.posts(3).await;
+    let texts = posts
+        .iter()
+        .map(|post| item(post, "messages")["text"]["body"].as_str());
+    assert_eq!(Vec::from_iter(texts), [None, Some("Size?"), Some("Price?")]);
+    assert_eq!(scenario.customer.inbound().await.len(), 3);
+    Ok(())
+}
+
+/// Repeats a post until it is confirmed. How often that takes depends on the machine.
+async fn post_until_stored(scenario: &CloudScenario, body: &Value) {
+    let body = body.to_string();
+    until("the post is confirmed", seconds(180), async || {
+        let response = post_signed_webhook(&scenario.node, APP_SECRET, &body).await;
+        response.is_success().then_some(())
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn thousand_long_messages_and_a_history_are_stored() -> Result<()> {
+    let scenario = start().await?;
+    let customer = &scenario.customer;
+    let _bot = Bot::register(customer, all_changes()).await?;
+    let story = "The parcel came on Monday and the colour was lovely. ".repeat(52);
+    let of_others = |n| text(&format!("wamid.{n}"), &format!("9665{n:08}"), &story);
+    let mut messages = Vec::from_iter((1..1_000).map(of_others));
+    messages.push(text("wamid.last", SARA, "STOP"));
+    let of_omar = |n| text(&format!("wamid.earlier.{n}"), OMAR, "Hello");
+    let chat = json!({ "id": OMAR, "messages": Vec::from_iter((0..250).map(of_omar)) });
+    let history = json!({ "history": [{ "threads": [chat] }] });
+
+    post_until_stored(
+        &scenario,
+        &callback("messages", json!({ "messages": messages })),
+    )
+    .await;
+    post_until_stored(&scenario, &callback("history", history)).await;
+
+    assert_eq!(customer.inbound().await.len(), 1_000);
+    let sara = customer.must_get(&format!("/people/{SARA}")).await;
+    assert_eq!(sara["opt_outs"][0]["scope"], "all");
+    let relayed = stored_about(customer, OMAR).await;
+    assert_eq!(relayed.as_array().map(Vec::len), Some(250));
     Ok(())
 }
 

@@ -1,6 +1,8 @@
 //! Mapping between our message ids and those of a channel, in both directions.
 //!
 //! The mapping is used to detect repeated events, and to resolve replies, quotes and reactions.
+//! Our id is stored under the whole text of the channel's id, under its [token](Wamid::token), or
+//! under both.
 
 use std::time::Duration;
 
@@ -12,6 +14,7 @@ use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::time::Day;
 use zajil_storage::{RowStore, StoreError, Table};
 use zajil_tasks::boxed;
+use zajil_transport::wamid::Wamid;
 
 use super::earlier::{self, EarlierIds};
 
@@ -30,7 +33,7 @@ pub(super) const NEIGHBOUR_BITS: u32 = 22;
 
 pub(super) type Hash = [u8; HASH_BYTES];
 
-/// Our ids by the hash of the channel's id.
+/// Our ids by the hash of the channel's id, or of its token.
 pub const MESSAGE_IDS: ExpiringTable<(InstanceId, Hash), MessageId> =
     ExpiringTable::new(Table::ChannelIds, "ours", 1, KEPT, Personal::No);
 
@@ -53,10 +56,21 @@ pub struct ChannelId<'a> {
 }
 
 impl ChannelId<'_> {
-    /// Adds the writes that store our id under this one.
+    /// Adds the writes that store our id under the whole text of this one.
     pub fn put_ours(self, id: MessageId, group: &mut RowGroup) {
-        let (hash, sort) = self.key();
+        let (hash, sort) = key(self.instance, self.hash());
         group.put(&MESSAGE_IDS, self.day, hash, sort, &id);
+    }
+
+    /// Adds the writes that store our id under the token of this one. Returns `false` if it has no
+    /// token. Zajil 0.5 does not look for these rows.
+    pub fn put_ours_by_token(self, id: MessageId, group: &mut RowGroup) -> bool {
+        let Some(wamid) = Wamid::parse(self.text) else {
+            return false;
+        };
+        let (hash, sort) = key(self.instance, hash_of(wamid.token()));
+        group.put(&MESSAGE_IDS, self.day, hash, sort, &id);
+        true
     }
 
     /// Adds the writes that store this id under ours.
@@ -66,16 +80,19 @@ impl ChannelId<'_> {
         group.put(&CHANNEL_IDS, self.day, hash, (self.instance, id), &text);
     }
 
-    fn key(self) -> (u64, (InstanceId, Hash)) {
-        let hash = self.hash();
-        let first = u64::from_be_bytes(*hash.first_chunk().expect("a hash has 16 bytes"));
-        (first, (self.instance, hash))
-    }
-
     pub(super) fn hash(self) -> Hash {
-        let digest = Sha256::digest(self.text.as_bytes());
-        *digest.first_chunk().expect("a digest has 32 bytes")
+        hash_of(self.text.as_bytes())
     }
+}
+
+fn key(instance: InstanceId, hash: Hash) -> (u64, (InstanceId, Hash)) {
+    let first = u64::from_be_bytes(*hash.first_chunk().expect("a hash has 16 bytes"));
+    (first, (instance, hash))
+}
+
+fn hash_of(bytes: &[u8]) -> Hash {
+    let digest = Sha256::digest(bytes);
+    *digest.first_chunk().expect("a digest has 32 bytes")
 }
 
 const fn neighbours_hash(instance: InstanceId, id: MessageId) -> u64 {
@@ -90,13 +107,26 @@ pub async fn our_ids(
 ) -> Result<Vec<Option<MessageId>>, StoreError> {
     let mut reads = Vec::new();
     for id in ids {
-        let (hash, sort) = id.key();
+        let (hash, sort) = key(id.instance, id.hash());
         let row = MESSAGE_IDS.row(id.day, hash, sort);
         reads.push(async move { row.get_if_intact(store).await });
     }
     let mut found = read_all(reads).await?;
     earlier.complete(store, ids, &mut found).await?;
     Ok(found)
+}
+
+/// Returns our id of a message with the same token, if it was stored for that day.
+#[boxed]
+pub async fn our_id_by_token(
+    store: &dyn RowStore,
+    instance: InstanceId,
+    day: Day,
+    wamid: &Wamid,
+) -> Result<Option<MessageId>, StoreError> {
+    let (hash, sort) = key(instance, hash_of(wamid.token()));
+    let row = MESSAGE_IDS.row(day, hash, sort);
+    row.get_if_intact(store).await
 }
 
 /// Returns the channel's id of a message that was sent in the last [`RETENTION_DAYS`] days.

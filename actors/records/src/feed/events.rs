@@ -62,6 +62,11 @@ pub enum AccountEvent {
         /// `None` if it concerns a whole business account.
         instance: Option<InstanceId>,
     },
+    /// Meta has sent a message that it had held back. Only webhooks in Meta's format get this, as
+    /// their status `sent`. Written from format 6 on.
+    Released {
+        message: MessageId,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -92,6 +97,9 @@ pub struct BatchReport {
     pub pause: Option<PauseCause>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refused_start: Option<TooManyPeople>,
+    /// Whether its start was refused because its template was edited.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_refused_by_edit: bool,
 }
 
 impl AccountEvent {
@@ -100,6 +108,7 @@ impl AccountEvent {
             // A relayed change has no type of its own, which earlier clients could not read in the
             // list of deliveries.
             Self::Received { .. } | Self::Relayed { .. } => EventKind::MessageReceived,
+            Self::Released { .. } => EventKind::MessageSent,
             Self::OptedOut { .. } => EventKind::RecipientOptedOut,
             Self::PossiblyOptedOut { .. } => EventKind::RecipientPossiblyOptedOut,
             Self::Instance { event, .. } => match event {

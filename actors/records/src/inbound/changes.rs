@@ -56,6 +56,12 @@ pub fn key(id: MessageId, status: Option<Status>) -> ChangeKey {
     (id, status.map_or(u16::MAX, |status| status as u16))
 }
 
+/// The status `sent` of a message that Meta had held back has a key of its own. Its row tells a
+/// webhook that is behind to skip Zajil's earlier event for that status.
+pub const fn release_key(id: MessageId) -> ChangeKey {
+    (id, u16::MAX - 1)
+}
+
 pub fn put(group: &mut RowGroup, account: AccountId, key: ChangeKey, change: &StoredChange) {
     let day = day_of(key.0);
     group.put(&CHANGES, day, key.0.get(), key, &encode(change));

@@ -20,8 +20,8 @@ pub struct Inbound {
     /// The person who wrote the message.
     pub sender: InboundSender,
     /// Type as the channel names it, such as `text`, `image` or `button`. A linked phone also has
-    /// `call`, and `unavailable` and `undecryptable`, whose content may follow in another message
-    /// with the same `message_key`.
+    /// `call`, `unavailable` and `undecryptable`. The content of the last two, and of `unsupported`,
+    /// may follow in another message with the same `message_key`.
     pub message_type: Box<str>,
     /// Text, caption, emoji or label.
     pub content: Option<Box<str>>,
@@ -46,7 +46,7 @@ pub struct Inbound {
     pub reply_to: Option<u64>,
     /// Id of the batch for which this message counts as a reply.
     pub batch_id: Option<u64>,
-    /// Id of the inbound message that an `edit` or a `delete` changes.
+    /// Id of the inbound message that an `edit`, a `delete` or a `revoke` changes.
     pub target: Option<u64>,
     /// The choices of a `poll_vote`. Empty if the person has withdrawn their vote.
     pub options: Option<Vec<Box<str>>>,

@@ -187,17 +187,18 @@ fn notice(post: &Value, content: &Value, body: String, now: Timestamp) -> Notice
     let mut named = Named::in_post(post);
     named.messages.remove(&channel_id);
     let at = time(&scalar(named.timestamp.unwrap_or(&entry["time"])), now);
+    let is_recent = now.since(at) < REPEATED_FOR;
+    if !is_recent && value["history"].is_array() {
+        // The ids of such old messages are not stored, and a history has thousands to look up.
+        named.messages.clear();
+    }
     let change = Change {
         body: body.into(),
         subject,
         channel_id,
         references: named.messages.into_iter().collect(),
         people: named.people.into_iter().collect(),
-        at: if now.since(at) < REPEATED_FOR {
-            at
-        } else {
-            now
-        },
+        at: if is_recent { at } else { now },
     };
     Notice {
         account: scalar(account).text().into(),

@@ -10,7 +10,7 @@ use zajil_transport::TransportEvent;
 
 use super::content::{Card, Interactive, Location, Media, NewAddress, QuickReply, Reaction, Text};
 use super::post::time;
-use crate::contact::{Contact, addresses};
+use crate::contact::{Contacts, addresses};
 use crate::json::{Items, Lenient, Scalar};
 use crate::metrics::Skipped;
 
@@ -87,17 +87,13 @@ pub(super) fn call(id: &Scalar<'_>, sender: Sender, at: Timestamp) -> Option<Tra
 /// `is_only`: the callback has one message and one contact, so these belong together.
 fn further_addresses(
     message: &InboundMessage,
-    contacts: &Items<Contact<'_>>,
+    contacts: &Contacts<'_>,
     is_only: bool,
 ) -> Option<Vec<Address>> {
     let mut addresses: Vec<_> = message.sender.addresses().collect();
-    let is_writer = |contact: &&Contact<'_>| {
-        is_only
-            || contact
-                .addresses()
-                .any(|address| addresses.contains(&address))
-    };
-    let contact = contacts.items().find(is_writer)?;
+    let of_address = |address: &Address| contacts.with(address.to_string().trim_start_matches('+'));
+    let only = contacts.first().filter(|_| is_only);
+    let contact = only.or_else(|| addresses.iter().find_map(of_address))?;
     let further: Vec<_> = contact
         .addresses()
         .filter(|address| !addresses.contains(address))
@@ -112,7 +108,7 @@ fn further_addresses(
 pub(super) fn read(
     json: &RawValue,
     origin: Origin,
-    contacts: &Items<Contact<'_>>,
+    contacts: &Contacts<'_>,
     is_only: bool,
     now: Timestamp,
     events: &mut Vec<TransportEvent>,
@@ -136,7 +132,7 @@ impl<'a> InboundItem<'a> {
     /// which Meta reports as a status.
     pub(super) fn call_by_person(
         &self,
-        contacts: &Items<Contact<'_>>,
+        contacts: &Contacts<'_>,
         now: Timestamp,
     ) -> Option<TransportEvent> {
         let event = call(&self.id, self.sender(contacts), time(&self.timestamp, now));
@@ -171,12 +167,7 @@ impl<'a> InboundItem<'a> {
     }
 
     /// Converts a message, unless it has no id or sender, or was sent to a group.
-    fn read(
-        &self,
-        json: &str,
-        contacts: &Items<Contact<'_>>,
-        now: Timestamp,
-    ) -> Option<InboundMessage> {
+    fn read(&self, json: &str, contacts: &Contacts<'_>, now: Timestamp) -> Option<InboundMessage> {
         let sender = self.sender(contacts);
         let is_personal = self.group_id.get().is_none() && sender.addresses().next().is_some();
         let Some(channel_id) = self.id.boxed().filter(|_| is_personal) else {
@@ -194,7 +185,11 @@ impl<'a> InboundItem<'a> {
             channel_id,
             sender,
             at: time(&self.timestamp, now),
-            kind: self.kind.get().unwrap_or("unsupported").into(),
+            kind: self
+                .kind
+                .get()
+                .unwrap_or(InboundMessage::UNSUPPORTED)
+                .into(),
             text: edited.as_ref().unwrap_or(self).shown_text(),
             selected: self.selected(),
             media: self.media.and_then(Media::file),
@@ -205,12 +200,9 @@ impl<'a> InboundItem<'a> {
         })
     }
 
-    fn sender(&self, contacts: &Items<Contact<'_>>) -> Sender {
-        let is_writer = |contact: &&Contact<'_>| {
-            let by_number = self.from.get().is_some() && self.from == contact.wa_id;
-            by_number || self.from_user_id.get().is_some() && self.from_user_id == contact.user_id
-        };
-        let contact = contacts.items().find(is_writer);
+    fn sender(&self, contacts: &Contacts<'_>) -> Sender {
+        let by_user_id = contacts.with(self.from_user_id.text());
+        let contact = by_user_id.or_else(|| contacts.with(self.from.text()));
         // A notice about a new user id also has the old one.
         let previous = self.system.0.as_ref();
         let previous = previous.map(|notice| &notice.previous_user_id);

@@ -18,7 +18,7 @@ use super::preference::PreferenceItem;
 use super::single_status;
 use super::status::Status;
 use super::warning;
-use crate::contact::Contact;
+use crate::contact::{Contact, Contacts};
 use crate::json::{Items, Lenient, Scalar};
 use crate::metrics::{Skipped, UnreadNames};
 
@@ -197,12 +197,10 @@ impl Read {
             &change.contacts.items(),
             unread,
         );
-        let (messages, contacts) = (
-            change.messages.0.as_deref().unwrap_or_default(),
-            &change.contacts,
-        );
-        let is_only =
-            messages.len() == 1 && contacts.items().count() == 1 && change.statuses.0.is_none();
+        let messages = change.messages.0.as_deref().unwrap_or_default();
+        let has_one_contact = change.contacts.items().count() == 1;
+        let is_only = messages.len() == 1 && has_one_contact && change.statuses.0.is_none();
+        let contacts = &Contacts::new(&change.contacts);
         for message in messages {
             inbound::read(message, origin, contacts, is_only, self.now, &mut events);
         }
@@ -216,7 +214,7 @@ impl Read {
             events.extend(preference.event(self.now, unread));
             events.extend(
                 preference
-                    .further_addresses(contacts)
+                    .further_addresses(&change.contacts)
                     .map(TransportEvent::SamePerson),
             );
         }

@@ -17,7 +17,7 @@ const MAX_TEXT: usize = 65_536;
 /// Characters of names, and of the text in a quote: more than a phone shows.
 const MAX_LABEL: usize = 255;
 
-pub(super) const UNSUPPORTED: &str = "unsupported";
+pub(super) const UNSUPPORTED: &str = InboundMessage::UNSUPPORTED;
 pub(super) const CALL: &str = "call";
 
 pub(super) struct Content<'a> {

@@ -170,6 +170,22 @@ fn history_is_split_by_person() {
 }
 
 #[test]
+fn old_messages_of_a_history_need_no_lookup() {
+    let mut old = text(SARA, "Hello");
+    old["timestamp"] = json!(1_000_000_000);
+    let mut recent = text(SARA, "Hello");
+    recent["timestamp"] = json!(4_000_000_000_u64);
+    let chat = json!({"id": SARA, "messages": [old, recent]});
+
+    let changes = changes(&of_number(json!({"history": [{"threads": [chat]}]})));
+
+    assert_eq!(
+        [changes[0].references.len(), changes[1].references.len()],
+        [0, 1]
+    );
+}
+
+#[test]
 fn oversized_change_leaves_the_others_intact() {
     let messages = [text(SARA, &"a".repeat(200_000)), text(OMAR, "Price?")];
 

@@ -7,15 +7,18 @@ use crate::message::Purpose;
 use crate::message::limits::MAX_TTL_SECONDS;
 use crate::opt_out::button::is_same_label;
 use crate::problem::{self, Problem};
+use crate::time::Timestamp;
 
 mod changes;
 mod command;
 mod components;
 mod draft;
+mod history;
 mod news;
 mod pattern;
 mod reads;
 mod slots;
+mod version;
 
 pub use changes::{MovedToMarketing, TemplateChanges};
 pub use command::TemplateCommand;
@@ -23,10 +26,12 @@ pub use components::{
     Button, ButtonKind, Component, ComponentKind, LinkButton, NewButton, TemplateComponents,
 };
 pub use draft::{HeaderFile, TemplateDraft};
+pub use history::{carry_history, default_language};
 pub use news::{TemplateNews, TemplateState};
 pub use pattern::{ComponentsPattern, MAX_COMPONENTS};
 pub use reads::{ReadCause, TemplateReads};
 pub use slots::{FILE_NAME, HEADER, ParameterFault, TemplateSlots, check_value};
+pub use version::TemplateVersion;
 
 /// Meta's limit for the name of a template.
 pub const MAX_NAME: usize = 512;
@@ -115,6 +120,16 @@ pub struct TemplateDetails {
     /// Seconds for which the channel tries to deliver a message. -1 stands for 30 days.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ttl_seconds: Option<i32>,
+    /// The most that 1,000 deliveries may cost, in the smallest unit of the currency of the
+    /// business account.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_price: Option<u64>,
+    /// When a read last found another text. This field and the next are Zajil's own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub edited_at: Option<Timestamp>,
+    /// Whether this was the only language that could be sent before others were added.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_usual_language: bool,
 }
 
 impl ChannelTemplate {

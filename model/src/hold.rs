@@ -337,6 +337,7 @@ mod tests {
             extra_fields: Some(Box::new(ExtraFields {
                 json: "{}".into(),
                 is_direct_send,
+                asks_marketing_api: false,
             })),
             ..message(Payload::Text("hello".into()))
         };

@@ -112,6 +112,11 @@ pub fn decide_retry(
             failure: failed(Reason::Temporary),
             until: now + Duration::from_secs(u64::from(seconds)),
         },
+        Refusal::Reconsider { seconds, .. } => RetryDecision::Hold {
+            scope: HoldScope::Recipient,
+            failure: failed(Reason::TemplateUnavailable),
+            until: now + Duration::from_secs(u64::from(seconds)),
+        },
         Refusal::Throttled { .. } if attempts >= MAX_THROTTLED_ATTEMPTS => {
             RetryDecision::Fail(failed(Reason::AttemptsExhausted))
         }

@@ -11,12 +11,12 @@ use std::time::Duration;
 
 use zajil_model::address::Address;
 use zajil_model::advice::Advice;
-use zajil_model::channel_template::ChannelTemplate;
+use zajil_model::channel_template::{ChannelTemplate, TemplateVersion};
 use zajil_model::fault::CallbackNeed;
 use zajil_model::first_contacts::Budget;
 use zajil_model::id::{AccountId, Epoch, InstanceId};
 use zajil_model::instance::{TransportKind, TransportSettings};
-use zajil_model::message::{Message, MessageRef};
+use zajil_model::message::{Message, MessageRef, Purpose};
 use zajil_model::pace::PaceSpec;
 use zajil_model::pairing::FirstSync;
 use zajil_model::phone::Phone;
@@ -40,6 +40,8 @@ pub mod polling;
 pub mod proof;
 pub mod secrets;
 pub mod sink;
+pub mod templates;
+pub mod wamid;
 
 pub use callback::{Callback, CallbackRoute, Notice, PlainPost, PlainStatus, StatusKind, Verifier};
 pub use events::{Change, ChangeSubject, Quality, SentTo, SessionEvent, TransportEvent};
@@ -69,6 +71,10 @@ pub struct Outbound {
     pub is_trial: bool,
     /// The message, after the check for opt-outs.
     pub message: Cleared<MessageRef>,
+    /// The purpose for which the opt-outs were checked.
+    pub purpose: Purpose,
+    /// In a row of a batch: the versions of its template that the sender has reviewed.
+    pub reviewed: Option<Arc<[TemplateVersion]>>,
 }
 
 /// Properties of a channel that change how messages are sent.
@@ -132,6 +138,8 @@ pub struct TransportSpec {
     pub media: Arc<dyn MediaIds>,
     /// Without it, quotes and reactions are sent with the id that they have.
     pub message_ids: Option<Arc<dyn MessageIds>>,
+    /// Without it, the transport knows templates only from the channel's refusals.
+    pub templates: Option<Arc<dyn templates::Templates>>,
     /// Set if [`Capabilities::is_device`].
     pub device: Option<Arc<dyn Device>>,
 }
@@ -304,11 +312,6 @@ pub trait TransportFactory: Send + Sync + fmt::Debug {
     /// beginning with these, and approves every change.
     fn sample_templates(&self) -> Option<&[ChannelTemplate]> {
         None
-    }
-
-    /// Whether an instance can send templates whose header is a GIF.
-    fn sends_gifs(&self, _settings: &TransportSettings) -> bool {
-        true
     }
 
     /// What follows if the channel accepts messages and posts no callbacks.

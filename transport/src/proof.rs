@@ -66,6 +66,7 @@ pub enum Probe {
     UnknownTemplate,
     WrongParameters,
     UnknownFile,
+    WrongRoute,
 }
 
 impl Probe {

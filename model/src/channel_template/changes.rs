@@ -58,6 +58,18 @@ impl<'t> TemplateChanges<'t> {
         self.changed.iter().map(|(now, _)| *now)
     }
 
+    /// Returns the templates whose batches have to look at them again: those with another text or
+    /// category, and new ones, which may take the place of a deleted one.
+    pub fn to_review(&self) -> impl Iterator<Item = &ChannelTemplate> {
+        let differs = |now: &ChannelTemplate, before: &ChannelTemplate| {
+            now.category != before.category || now.version() != before.version()
+        };
+        let changed = self.changed.iter();
+        changed
+            .filter(move |(now, before)| before.is_none_or(|before| differs(now, before)))
+            .map(|(now, _)| *now)
+    }
+
     pub fn removed(&self) -> impl Iterator<Item = &ChannelTemplate> {
         self.removed.iter().copied()
     }
@@ -107,9 +119,15 @@ impl MovedToMarketing {
             let key = (template.name.clone(), template.language.clone());
             if !is_marketing(template) {
                 self.0.retain(|moved| *moved != key);
-            } else if before.is_some_and(|before| !is_marketing(before)) && !self.0.contains(&key) {
-                self.0.push(key);
+            } else if before.is_some_and(|before| !is_marketing(before)) {
+                self.add(&key.0, &key.1);
             }
+        }
+    }
+
+    pub fn add(&mut self, name: &str, language: &str) {
+        if !self.contains(name, language) {
+            self.0.push((name.into(), language.into()));
         }
         self.0.drain(..self.0.len().saturating_sub(MAX_MOVED));
     }

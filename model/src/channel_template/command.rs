@@ -47,6 +47,15 @@ impl TemplateCommand {
         }
     }
 
+    /// Whether the change deletes the template, or gives it another text.
+    pub fn affects_batches(&self) -> bool {
+        match self {
+            Self::Edit(old, draft) => old.version() != draft.submitted().version(),
+            Self::Delete(_) => true,
+            Self::Create(_) | Self::Unpause(_) => false,
+        }
+    }
+
     /// Whether the template is as wanted already. A pause may end by itself at any time.
     pub fn is_done(&self) -> bool {
         matches!(self, Self::Unpause(template) if template.status == Approved)

@@ -62,7 +62,12 @@ impl TemplateDraft {
             parts.take_examples(&[]);
             parts
         });
-        self.keeps_content = self.category == TemplateCategory::Authentication && new == old;
+        self.keeps_content |= self.category == TemplateCategory::Authentication && new == old;
+    }
+
+    /// Passes on Meta's object with the maximum price.
+    pub fn set_max_price(&mut self, spec: Value) {
+        self.options.insert(rules::MAX_PRICE.to_owned(), spec);
     }
 
     /// Adds examples to the parts that have none. `examples` has the names of a message's parameters.
@@ -107,16 +112,20 @@ impl TemplateDraft {
     /// Returns the template that the draft is until its review.
     pub fn submitted(&self) -> ChannelTemplate {
         let mut components = self.components.clone();
-        if self.category == TemplateCategory::Authentication {
+        if self.category == TemplateCategory::Authentication && !self.keeps_content {
             components.fill_body(LOGIN_TEXT);
         }
+        let price = self.options.get(rules::MAX_PRICE);
         ChannelTemplate {
             name: self.name.clone(),
             language: self.language.clone(),
             category: self.category,
             status: TemplateStatus::Pending,
             components: components.json().to_string().into(),
-            details: TemplateDetails::default(),
+            details: TemplateDetails {
+                max_price: price.and_then(|spec| spec["bid_amount"].as_u64()),
+                ..TemplateDetails::default()
+            },
         }
     }
 }

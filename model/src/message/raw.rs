@@ -42,6 +42,9 @@ pub struct ExtraFields {
     pub json: Box<str>,
     /// Whether Meta makes a template of the message, so that it can begin a conversation.
     pub is_direct_send: bool,
+    /// Whether the request was made to the path of the Marketing Messages API.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub asks_marketing_api: bool,
 }
 
 impl RawMessage {

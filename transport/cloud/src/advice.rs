@@ -35,12 +35,16 @@ pub(crate) fn of(failure: Failure) -> Advice {
     let (resend, remedy) = match failure.code {
         131_049 => (Resend::After(PERSON_LIMIT_WAIT), problem::person_limited()),
         MARKETING_STOPPED => (Resend::Never, problem::marketing_stopped()),
+        // Meta also uses this code for an old app and for unaccepted terms, which can change.
+        131_026 => (Resend::OnRequest, usual.remedy),
         131_053 => (Resend::Yes, problem::file_unreadable()),
         131_048 => (usual.resend, problem::number_reported()),
-        132_000 | 132_012 => (usual.resend, problem::parameters_unfit()),
+        132_000 | 132_012 if reason != Reason::TemplateEdited => {
+            (usual.resend, problem::parameters_unfit())
+        }
         CLOSED_COUNTRY => (usual.resend, problem::country_closed()),
         TEST_NUMBER => (usual.resend, problem::test_number()),
-        131_063 => (usual.resend, problem::marketing_api_only()),
+        131_061 | 131_063 | errors::NOT_JOINED => (usual.resend, problem::marketing_api_only()),
         errors::INVALID_OR_SYNCING | 134_101 if reason == Reason::TemplateUnavailable => {
             (usual.resend, problem::template_is_new())
         }
@@ -131,7 +135,8 @@ mod tests {
 
         resends(&[130_429, 131_016, 131_042, 132_015, 135_000], Resend::Yes);
         resends(&[131_049], Resend::After(PERSON_LIMIT_WAIT));
-        resends(&[131_026, 131_050], Resend::Never);
+        resends(&[131_050], Resend::Never);
+        resends(&[131_026], Resend::OnRequest);
         resends(&[130_472, 132_000], Resend::OnRequest);
     }
 }

@@ -17,8 +17,21 @@ pub(crate) const MARKETING_STOPPED: u32 = 131_050;
 /// parameter is wrong.
 pub(crate) const DROPPED: u32 = 135_000;
 
-/// The parameters or the category do not match the template, so it has probably changed at Meta.
-pub(crate) const TEMPLATE_MISMATCH: [u32; 4] = [131_055, 132_000, 132_012, 134_100];
+/// The parameters do not match the template.
+pub(crate) const PARAMETERS_UNFIT: [u32; 2] = [132_000, 132_012];
+
+/// Only the Marketing Messages API takes the template: it has a maximum price, or the account has
+/// closed the other route for marketing.
+pub(crate) const NEEDS_MARKETING_API: [u32; 2] = [131_061, 131_063];
+
+/// The Marketing Messages API refuses a template of another category.
+pub(crate) const NOT_MARKETING: [u32; 2] = [131_055, 134_100];
+
+/// The account cannot use the Marketing Messages API, as a rule because it has not joined it.
+pub(crate) const NOT_JOINED: u32 = 134_102;
+
+/// The template does not exist, or is in review.
+const NOT_APPROVED: u32 = 132_001;
 
 /// A parameter is wrong, or the template has not reached the Marketing Messages API yet.
 pub(crate) const INVALID_OR_SYNCING: u32 = 131_009;
@@ -79,6 +92,13 @@ pub(crate) const fn may_be_about_message(code: u32) -> bool {
     matches!(code, 0 | 3 | 10 | 200..=299 | 131_005)
 }
 
+/// Whether an error is a reason to read the template of its message again.
+pub(crate) fn suggests_template_change(code: u32) -> bool {
+    let others = [NOT_JOINED, NOT_APPROVED];
+    let all = [PARAMETERS_UNFIT, NEEDS_MARKETING_API, NOT_MARKETING, others];
+    all.as_flattened().contains(&code)
+}
+
 pub(crate) fn is_known(code: u32) -> bool {
     known_refusal(code, 0).is_some()
 }
@@ -115,8 +135,8 @@ fn known_refusal(code: u32, subcode: u32) -> Option<Refusal> {
         (131_048, _) => hold(Marketing, 6 * HOUR),
         (131_064, _) => hold(FirstContacts, HOUR),
 
-        (132_001 | 134_101, _) => hold(Template, UNTIL_REPAIRED),
-        (131_063 | 132_068 | 132_069 | 134_102, _) => hold(Template, HOUR),
+        (NOT_APPROVED | 134_101, _) => hold(Template, UNTIL_REPAIRED),
+        (131_061 | 131_063 | 132_068 | 132_069 | NOT_JOINED, _) => hold(Template, HOUR),
         (132_015, _) => hold(Template, 3 * HOUR),
         (132_016, _) => hold(Template, DAY),
 
@@ -157,7 +177,10 @@ pub(crate) fn with_wait(refusal: Refusal, wait: Duration) -> Refusal {
             scope,
             seconds: own.max(seconds),
         },
-        Refusal::Permanent(_) | Refusal::HoldInstance | Refusal::Postponed { .. } => refusal,
+        Refusal::Permanent(_)
+        | Refusal::HoldInstance
+        | Refusal::Postponed { .. }
+        | Refusal::Reconsider { .. } => refusal,
     }
 }
 
@@ -191,6 +214,7 @@ pub(crate) fn reason(refusal: Refusal) -> Reason {
     match refusal {
         Refusal::Permanent(reason) => reason,
         Refusal::Temporary | Refusal::Postponed { .. } => Reason::Temporary,
+        Refusal::Reconsider { .. } => Reason::TemplateUnavailable,
         Refusal::HoldInstance => Reason::Session,
         Refusal::Throttled { .. } => Reason::Throttled,
         Refusal::Hold { scope, .. } => match scope {

@@ -6,7 +6,7 @@ use zajil_model::refusal::{Reason, Refusal};
 use zajil_model::time::Timestamp;
 use zajil_transport::{Outbound, SentTo, TransportEvent};
 
-use crate::errors::{self, MARKETING_STOPPED, TEMPLATE_MISMATCH};
+use crate::errors::{self, MARKETING_STOPPED};
 use crate::outcome::{Outcome, Particulars};
 
 pub(crate) fn of(
@@ -43,8 +43,6 @@ pub(crate) fn of(
         stop_marketing: true,
         at,
     });
-    let is_mismatch = TEMPLATE_MISMATCH.contains(&code);
-    let template = is_mismatch.then_some(TransportEvent::Template { name: None });
     let explained = particulars.error.filter(|error| error.code == code);
     let explained = explained.map(|error| TransportEvent::Explained { wa_id, error });
     let named = particulars.id.map(|channel_id| TransportEvent::Named {
@@ -66,16 +64,9 @@ pub(crate) fn of(
             sent_to: SentTo::Included,
         }
     });
-    [
-        explained,
-        Some(event),
-        named,
-        identified,
-        preference,
-        template,
-    ]
-    .into_iter()
-    .flatten()
+    [explained, Some(event), named, identified, preference]
+        .into_iter()
+        .flatten()
 }
 
 fn person(address: &Address) -> Sender {

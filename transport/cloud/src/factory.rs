@@ -187,10 +187,6 @@ impl TransportFactory for CloudFactory {
         Some(self)
     }
 
-    fn sends_gifs(&self, settings: &TransportSettings) -> bool {
-        fields::is_on(settings, fields::MARKETING_MESSAGES)
-    }
-
     fn callback_need(&self) -> CallbackNeed {
         if self.marketing_needs_callbacks {
             CallbackNeed::Required

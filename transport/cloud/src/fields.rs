@@ -18,7 +18,8 @@ pub(crate) const LIMIT_ACCOUNT_ID: &str = "limit_waba_id";
 
 pub(crate) const APP_ID: &str = "app_id";
 
-/// Whether marketing templates go through the Marketing Messages API.
+pub(crate) const MESSAGING_ACCOUNT_ID: &str = "messaging_account_id";
+/// Whether marketing templates go through the Marketing Messages API where Meta allows both routes.
 pub(crate) const MARKETING_MESSAGES: &str = "marketing_messages";
 /// Secret that authorizes requests.
 pub(crate) const ACCESS_TOKEN: &str = "access_token";
@@ -67,7 +68,14 @@ pub const FIELDS: &[Field] = &[
         secret: false,
         required: false,
         max_length: MAX_ID,
-        about: "true to send marketing templates through Meta's Marketing Messages API.",
+        about: "true to use Meta's Marketing Messages API even before Meta requires it.",
+    },
+    Field {
+        name: MESSAGING_ACCOUNT_ID,
+        secret: false,
+        required: false,
+        max_length: MAX_ID,
+        about: "ID of the Messaging account to bill, if the token reaches several of this number.",
     },
     Field {
         name: LIMIT_ACCOUNT_ID,

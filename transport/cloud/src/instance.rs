@@ -9,19 +9,20 @@ use http::{Method, Uri};
 use tokio_util::sync::CancellationToken;
 use zajil_model::hold::HoldScope;
 use zajil_model::id::InstanceId;
-use zajil_model::message::{MessageRef, Payload, Purpose};
+use zajil_model::message::Payload;
 use zajil_model::phone::Phone;
 use zajil_model::refusal::{Reason, Refusal};
 use zajil_model::send_window::MAX_IN_FLIGHT;
 use zajil_tasks::boxed;
 use zajil_transport::event_queue::EventQueue;
+use zajil_transport::templates::Templates;
 use zajil_transport::{
     EventSink, MediaIds, MessageIds, Outbound, SessionEvent, StopMode, Transport, TransportEvent,
     TransportSpec,
 };
 
 use crate::accounts::Business;
-use crate::fields::{Access, MARKETING_MESSAGES, is_on};
+use crate::fields::{Access, MARKETING_MESSAGES, MESSAGING_ACCOUNT_ID, is_on};
 use crate::graph::{MAX_ANSWER, request};
 use crate::numbers::{Number, Numbers};
 use crate::outage::Outage;
@@ -34,9 +35,12 @@ use crate::{events, payload};
 
 mod media;
 mod reference;
+mod routes;
 mod syncing;
+mod template;
 
 pub(crate) use media::ATTEMPT_TIMEOUT;
+use routes::{Route, Routes};
 
 /// Time limit of a probe. Meta responds within two seconds.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -49,8 +53,11 @@ pub(crate) struct Instance {
     pub(crate) access: Access,
     messages: Uri,
     marketing_messages: Option<Uri>,
-    /// Whether marketing templates go through the Marketing Messages API.
-    uses_marketing_api: bool,
+    /// Whether marketing templates go through the Marketing Messages API where Meta allows both.
+    prefers_marketing_api: bool,
+    routes: Routes,
+    messaging_account: Option<Box<str>>,
+    templates: Option<Arc<dyn Templates>>,
     pub(crate) id: InstanceId,
     /// The phone number that was known when the instance was opened.
     phone: Option<Phone>,
@@ -84,10 +91,16 @@ impl CloudTransport {
     ) -> Self {
         let event_queue = EventQueue::new(sink, shared.tasks.clone(), shared.metrics.clone());
         let (owner, id) = (spec.account, access.account.clone());
+        let messaging_account = spec.settings.get(MESSAGING_ACCOUNT_ID);
         let instance = Arc::new(Instance {
             number: shared.numbers.get(&access.number, Business { owner, id }),
             marketing_messages: access.marketing_messages(&shared.graph),
-            uses_marketing_api: is_on(&spec.settings, MARKETING_MESSAGES),
+            prefers_marketing_api: is_on(&spec.settings, MARKETING_MESSAGES),
+            routes: Routes::default(),
+            messaging_account: messaging_account
+                .filter(|id| !id.is_empty())
+                .map(Into::into),
+            templates: spec.templates,
             access,
             messages,
             id: spec.instance,
@@ -206,23 +219,50 @@ impl Instance {
             .next()
             .is_some();
         let turn = self.shared.polled_messages.fetch_add(1, Ordering::Relaxed);
-        let sending = Arc::clone(self).send(frame, has_files);
+        let sending = Arc::clone(self).send(frame);
         match polling.thread_for(turn) {
             Some(thread) if !has_files => polling.spawn(thread, tasks, sending),
             _ => drop(tasks.spawn(sending)),
         }
     }
 
-    async fn send(self: Arc<Self>, frame: Outbound, has_files: bool) {
-        let (mut particulars, began_at) = (Particulars::default(), self.shared.clock.mono());
-        let payload = &frame.message.get().message().payload;
-        let outcome = if has_files {
-            // Boxed, so that the tasks of other messages stay small.
-            Box::pin(self.send_files(&frame, &mut particulars)).await
-        } else {
-            self.post(&frame, &[], &mut particulars).await
+    async fn send(self: Arc<Self>, frame: Outbound) {
+        let mut particulars = Particulars::default();
+        let outcome = match &frame.message.get().message().payload {
+            Payload::Template(template) => {
+                self.send_template(&frame, template, &mut particulars).await
+            }
+            _ => {
+                self.exchange(&frame, Route::Messages, &mut particulars)
+                    .await
+            }
         };
         self.release(1);
+        if !frame.is_trial {
+            self.hold_account(outcome);
+        }
+        let at = self.shared.clock.now();
+        self.report(events::of(&frame, outcome, particulars, at).collect());
+        if outcome == Outcome::NotSent {
+            self.go_offline();
+        }
+    }
+
+    /// Posts a message with its files, and judges a failure by the outcomes of other messages.
+    async fn exchange(
+        &self,
+        frame: &Outbound,
+        route: Route,
+        particulars: &mut Particulars,
+    ) -> Outcome {
+        let began_at = self.shared.clock.mono();
+        let payload = &frame.message.get().message().payload;
+        let outcome = if payload.files().next().is_some() {
+            // Boxed, so that the tasks of other messages stay small.
+            Box::pin(self.send_files(frame, route, particulars)).await
+        } else {
+            self.post(frame, route, &[], particulars).await
+        };
         let attempt = Attempt {
             is_first: frame.attempt <= 1,
             is_template: matches!(payload, Payload::Template(_)),
@@ -235,21 +275,7 @@ impl Instance {
             ended_at: now,
         };
         let outcome = self.service_errors.note(outcome, attempt, now);
-        let mut outcome = self.suspects.note(outcome, exchange);
-        if let Payload::Template(template) = &frame.message.get().message().payload
-            && self.marketing_messages.as_ref() == Some(self.uri_for(frame.message.get()))
-        {
-            let template = format!("{} {}", template.name, template.language);
-            outcome = self.syncs.note(template, outcome, now);
-        }
-        if !frame.is_trial {
-            self.hold_account(outcome);
-        }
-        let at = self.shared.clock.now();
-        self.report(events::of(&frame, outcome, particulars, at).collect());
-        if outcome == Outcome::NotSent {
-            self.go_offline();
-        }
+        self.suspects.note(outcome, exchange)
     }
 
     /// Holds the whole account if Meta refused the message because of the account. So the other
@@ -292,11 +318,13 @@ impl Instance {
     async fn post(
         &self,
         frame: &Outbound,
+        route: Route,
         files: &[Box<str>],
         particulars: &mut Particulars,
     ) -> Outcome {
+        let account = self.messaging_account.as_deref();
         let body = match self.with_channel_id(frame.message.get().message()).await {
-            Ok(message) => payload::body(&message, frame.wa_id, files),
+            Ok(message) => payload::body(&message, frame.wa_id, files, account),
             Err(outcome) => return outcome,
         };
         let Some(body) = body else {
@@ -305,7 +333,11 @@ impl Instance {
                 code: 0,
             };
         };
-        let uri = self.uri_for(frame.message.get()).clone();
+        // Both routes take the same body.
+        let uri = match (route, &self.marketing_messages) {
+            (Route::Marketing, Some(uri)) => uri.clone(),
+            _ => self.messages.clone(),
+        };
         let authorization = self.access.authorization.clone();
         let request = request(Method::POST, uri, authorization, body);
         let reply = self.shared.graph.call(request, MAX_ANSWER);
@@ -313,20 +345,6 @@ impl Instance {
             biased;
             reply = reply => Outcome::of(&reply, particulars),
             () = self.aborted.cancelled() => Outcome::Ambiguous,
-        }
-    }
-
-    /// Both APIs take the same body. If the account is not enrolled for the Marketing Messages API,
-    /// Meta passes the message on to the other.
-    fn uri_for(&self, message: &MessageRef) -> &Uri {
-        let uses_marketing_api = |template: &str| {
-            let recorder = &self.shared.graph.recorder;
-            let of_proof = recorder.uses_marketing_api(self.id, template);
-            message.purpose() == Purpose::Marketing && of_proof.unwrap_or(self.uses_marketing_api)
-        };
-        match (&self.marketing_messages, &message.message().payload) {
-            (Some(uri), Payload::Template(template)) if uses_marketing_api(&template.name) => uri,
-            _ => &self.messages,
         }
     }
 

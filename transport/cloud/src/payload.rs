@@ -12,6 +12,8 @@ use zajil_model::message::{MediaKind, Message, Payload, TemplateMessage};
 use zajil_model::phone::Phone;
 use zajil_model::wa_id::WaId;
 
+use crate::fields::MESSAGING_ACCOUNT_ID;
+
 mod contacts;
 mod interactive;
 mod media;
@@ -37,6 +39,8 @@ struct Request<'a> {
     /// status belongs to.
     #[serde(serialize_with = "text")]
     biz_opaque_callback_data: WaId,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    messaging_account_id: Option<&'a str>,
     #[serde(rename = "type")]
     kind: &'a str,
     #[serde(flatten)]
@@ -115,16 +119,22 @@ struct Location<'a> {
     address: Option<&'a str>,
 }
 
-/// Returns the request body for a message. `files` are Meta's ids of its files. `None` if the API
-/// does not support the message.
-pub(crate) fn body(message: &Message, wa_id: WaId, files: &[Box<str>]) -> Option<Vec<u8>> {
+/// Returns the request body for a message. `files` are Meta's ids of its files, and `account` is the
+/// Messaging account to bill unless the message names one. `None` if the API does not support the
+/// message.
+pub(crate) fn body(
+    message: &Message,
+    wa_id: WaId,
+    files: &[Box<str>],
+    account: Option<&str>,
+) -> Option<Vec<u8>> {
     let content = Content::of(&message.payload, files)?;
     let (to, recipient) = match &message.recipient {
         Address::Phone(phone) => (Some(*phone), None),
         Address::User(id) => (None, Some(id)),
     };
     let quoted = message.reply_to.as_deref();
-    let extra_fields = match &message.extra_fields {
+    let extra_fields: BTreeMap<_, _> = match &message.extra_fields {
         Some(extra) => serde_json::from_str(&extra.json).ok()?,
         None => BTreeMap::new(),
     };
@@ -138,6 +148,7 @@ pub(crate) fn body(message: &Message, wa_id: WaId, files: &[Box<str>]) -> Option
             .filter(|_| !matches!(content, Content::Reaction { .. }))
             .map(|message_id| Context { message_id }),
         biz_opaque_callback_data: wa_id,
+        messaging_account_id: account.filter(|_| !extra_fields.contains_key(MESSAGING_ACCOUNT_ID)),
         kind: content.kind(),
         content,
         extra_fields,

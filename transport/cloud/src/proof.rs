@@ -10,6 +10,7 @@ use zajil_transport::proof::{
 use zajil_transport::{Callback as _, Secrets};
 
 use crate::factory::CloudFactory;
+use crate::fields::MESSAGING_ACCOUNT_ID;
 use crate::management::access;
 
 mod probes;
@@ -42,10 +43,17 @@ impl Prover for CloudFactory {
             Probe::UnknownTemplate => ("template", template("zajil_no_such_template")),
             Probe::WrongParameters => ("template", template(SAMPLE_TEMPLATE)),
             Probe::UnknownFile => ("image", json!({ "id": "1000000000000001" })),
+            Probe::WrongRoute => {
+                let utility = json!({ "name": SAMPLE_TEMPLATE, "language": { "code": LANGUAGE } });
+                ("template", utility)
+            }
         };
         let to = to.to_string();
-        let body =
+        let mut body =
             json!({ "messaging_product": "whatsapp", "to": to, "type": kind, kind: content });
+        if let Some(account) = from.settings.get(MESSAGING_ACCOUNT_ID) {
+            body[MESSAGING_ACCOUNT_ID] = account.into();
+        }
         probes::send(graph, access, probe, body.to_string()).await
     }
 }

@@ -27,6 +27,7 @@ const MAX_CARD_BUTTONS: usize = 2;
 const MAX_LANGUAGE: usize = 8;
 
 pub(super) const TTL: &str = "message_send_ttl_seconds";
+pub(super) const MAX_PRICE: &str = "optimization_spec";
 
 /// Collects the faults of a draft.
 pub(super) struct Checker {
@@ -57,6 +58,9 @@ pub(super) fn check(draft: &TemplateDraft) -> Vec<Problem> {
     }
     if let Some(seconds) = draft.options.get(TTL).and_then(Value::as_i64) {
         checker.time_to_live(seconds);
+    }
+    if draft.options.contains_key(MAX_PRICE) && draft.category != TemplateCategory::Marketing {
+        checker.add(MAX_PRICE, problem::template_needs_marketing());
     }
     if draft.keeps_content {
         return checker.faults;

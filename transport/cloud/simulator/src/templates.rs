@@ -9,6 +9,8 @@ use crate::credentials::WABA_ID;
 mod builtin;
 mod changes;
 
+pub(crate) use changes::changes_only_price;
+
 /// Meta's limit for an account.
 pub(crate) const MAX_TEMPLATES: usize = 6_000;
 

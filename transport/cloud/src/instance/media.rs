@@ -11,6 +11,7 @@ use zajil_tasks::try_join_all;
 use zajil_transport::{MediaIdError, Outbound};
 
 use super::Instance;
+use super::routes::Route;
 use crate::errors::{self, UNAVAILABLE};
 use crate::graph::CALL_TIMEOUT;
 use crate::outcome::{Outcome, Particulars};
@@ -33,19 +34,20 @@ impl Instance {
     pub(super) async fn send_files(
         &self,
         frame: &Outbound,
+        route: Route,
         particulars: &mut Particulars,
     ) -> Outcome {
         let ids = match self.file_ids(frame, &[], particulars).await {
             Ok(ids) => ids,
             Err(outcome) => return outcome,
         };
-        let outcome = self.post(frame, &ids, particulars).await;
+        let outcome = self.post(frame, route, &ids, particulars).await;
         if !matches!(outcome, Outcome::UnknownFile { .. }) {
             return outcome;
         }
         // Meta certainly did not send the message, so a second request cannot duplicate it.
         match self.file_ids(frame, &ids, particulars).await {
-            Ok(ids) => self.post(frame, &ids, particulars).await,
+            Ok(ids) => self.post(frame, route, &ids, particulars).await,
             Err(outcome) => outcome,
         }
     }

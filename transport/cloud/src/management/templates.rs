@@ -16,6 +16,9 @@ use crate::profile::rating;
 const FIELDS: &str = "id,name,language,category,status,components,rejected_reason,quality_score,\
                       correct_category,message_send_ttl_seconds";
 
+/// The field with the maximum price. Meta does not know it in every account.
+const PRICE_FIELD: &str = ",optimization_spec";
+
 /// Page size.
 const PAGE: usize = 200;
 
@@ -45,6 +48,13 @@ struct Item<'a> {
     rejected_reason: Scalar<'a>,
     message_send_ttl_seconds: Scalar<'a>,
     quality_score: Lenient<Quality<'a>>,
+    optimization_spec: Lenient<MaxPrice<'a>>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, bound = "'de: 'a")]
+struct MaxPrice<'a> {
+    bid_amount: Scalar<'a>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -72,9 +82,23 @@ pub(super) async fn read(
     access: &Access,
     name: Option<&str>,
 ) -> Result<Vec<ChannelTemplate>, ManagementError> {
+    match read_pages(graph, access, name, PRICE_FIELD).await {
+        Err(ManagementError::Refused { code: 100, .. }) => {
+            read_pages(graph, access, name, "").await
+        }
+        read => read,
+    }
+}
+
+async fn read_pages(
+    graph: &Graph,
+    access: &Access,
+    name: Option<&str>,
+    more_fields: &str,
+) -> Result<Vec<ChannelTemplate>, ManagementError> {
     let filter = name.map(|name| format!("&name={}", encoded(name)));
     let first = format!(
-        "{}/message_templates?fields={FIELDS}&limit={PAGE}{}",
+        "{}/message_templates?fields={FIELDS}{more_fields}&limit={PAGE}{}",
         access.account,
         filter.unwrap_or_default()
     );
@@ -143,9 +167,12 @@ impl Item<'_> {
                 id: self.id.boxed(),
                 quality: quality.map(Into::into),
                 rejection_reason: reason.map(|reason| reason.to_ascii_lowercase().into()),
-                rejection_explanation: None,
                 ttl_seconds: self.message_send_ttl_seconds.number(),
                 next_category: parse(self.correct_category.text()).filter(|next| *next != category),
+                max_price: self
+                    .optimization_spec
+                    .and_then(|spec| spec.bid_amount.number()),
+                ..TemplateDetails::default()
             },
         })
     }

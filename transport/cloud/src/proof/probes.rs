@@ -10,6 +10,7 @@ use zajil_transport::proof::ProbeOutcome::{Accepted, AsAssumed, Differs};
 use zajil_transport::proof::{Probe, Probed};
 
 use super::recorder::{challenge, items, parsed};
+use crate::errors::NOT_MARKETING;
 use crate::fields::{APP_ID, APP_SECRET, Access};
 use crate::graph::{Graph, MAX_ANSWER, encoded, request, unexpected};
 use crate::management::{access, get, refused, subscription};
@@ -23,7 +24,10 @@ const LIMITS: Limits = Limits {
 };
 
 pub(super) async fn send(graph: &Graph, access: &Access, probe: Probe, body: String) -> Probed {
-    let uri = access.messages(graph);
+    let uri = match probe {
+        Probe::WrongRoute => access.marketing_messages(graph),
+        _ => access.messages(graph),
+    };
     let uri = uri.ok_or_else(|| refused("invalid settings".to_owned()))?;
     let request = request(Method::POST, uri, access.authorization.clone(), body.into());
     let reply = graph.call(request, MAX_ANSWER).await;
@@ -33,6 +37,9 @@ pub(super) async fn send(graph: &Graph, access: &Access, probe: Probe, body: Str
         (Probe::UnknownTemplate, Outcome::Refused { code: 132_001, .. }, _)
         | (Probe::WrongParameters, Outcome::Refused { code: 132_000, .. }, _)
         | (Probe::UnknownFile, Outcome::UnknownFile { .. }, _) => Ok(AsAssumed),
+        (Probe::WrongRoute, Outcome::Refused { code, .. }, _) if NOT_MARKETING.contains(&code) => {
+            Ok(AsAssumed)
+        }
         (_, _, Some((code, text))) => Ok(Differs(format!("Meta's error is {code}: {text}"))),
         _ => match parsed(&reply.body)["messages"][0]["id"].as_str() {
             Some(id) => Ok(Accepted(id.to_owned())),

@@ -401,19 +401,6 @@ async fn abort_makes_messages_in_flight_ambiguous() {
 }
 
 #[tokio::test]
-async fn mismatch_in_a_response_asks_for_a_read() {
-    let server = Server::start().await;
-    let client = TestClient::new(&server.url);
-    let (transport, mut events) = online(&client).await;
-
-    transport.submit(vec![frame(1, "offer")]);
-    server.sent().await.answer(400, &error(132_000));
-
-    assert_eq!(refused(&events.next().await).1, 132_000);
-    assert_eq!(events.next().await, TransportEvent::Template { name: None });
-}
-
-#[tokio::test]
 async fn explanation_comes_before_its_refusal() {
     let server = Server::start().await;
     let client = TestClient::new(&server.url);

@@ -289,6 +289,7 @@ impl TestClient {
             phone: None,
             media: self.media.clone(),
             message_ids: None,
+            templates: None,
         };
         let transport = self.factory.open(spec, sink).await.unwrap();
         let read = VecDeque::new();
@@ -350,6 +351,8 @@ pub(crate) fn frame_with(id: u32, payload: Payload) -> Outbound {
         wa_id: wa_id(id),
         attempt: 1,
         is_trial: false,
+        purpose: Purpose::Service,
+        reviewed: None,
         message: cleared.unwrap(),
     }
 }

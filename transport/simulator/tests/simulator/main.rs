@@ -86,6 +86,8 @@ fn frames(instance: InstanceId, first: u64, count: u64) -> Vec<Outbound> {
             wa_id,
             attempt: 1,
             is_trial: false,
+            purpose: Purpose::Service,
+            reviewed: None,
             message,
         }
     };
@@ -117,6 +119,7 @@ impl TestInstance {
             phone: None,
             media: Arc::new(NoMedia),
             message_ids: None,
+            templates: None,
         };
         let transport = factory.open(spec, sink).await.unwrap();
         Self { transport, events }
@@ -388,6 +391,7 @@ async fn ten_thousand_local_instances_need_no_task() {
             phone: None,
             media: Arc::new(NoMedia),
             message_ids: None,
+            templates: None,
         };
         transports.push(factory.open(spec, sink).await.unwrap());
     }
@@ -464,6 +468,7 @@ async fn slow_instance_gets_all_events_and_delays_no_other() {
         phone: None,
         media: Arc::new(NoMedia),
         message_ids: None,
+        templates: None,
     };
     let sink = EventSink::new(move |batch| sender.try_send(batch).unwrap());
     let slow = factory.open(spec, sink).await.unwrap();

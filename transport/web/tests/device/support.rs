@@ -164,6 +164,7 @@ impl Rig {
             phone: None,
             media: Arc::new(NoMedia),
             message_ids: None,
+            templates: None,
             device: Some(self.device.clone()),
         };
         let events = self.events.clone();
@@ -234,6 +235,8 @@ impl Rig {
                     wa_id,
                     attempt: 1,
                     is_trial: false,
+                    purpose: Purpose::Service,
+                    reviewed: None,
                     message
                 }])
                 .is_empty()

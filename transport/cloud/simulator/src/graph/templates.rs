@@ -31,10 +31,10 @@ pub(super) async fn create(
 pub(super) fn edit(simulator: &Simulator, id: &str, body: &[u8]) -> Result<Response, ApiError> {
     let request: Value = serde_json::from_slice(body).unwrap_or_default();
     let mut templates = simulator.templates.write();
-    review(
-        simulator,
-        templates.edit(id, &request, simulator.clock.mono())?,
-    );
+    let template = templates.edit(id, &request, simulator.clock.mono())?;
+    if !crate::templates::changes_only_price(&request) {
+        review(simulator, template);
+    }
     Ok(ok(&json!({"success": true})))
 }
 

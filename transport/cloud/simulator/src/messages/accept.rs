@@ -37,13 +37,11 @@ pub(super) fn accept(
     }
     let mut person = recipient(request)?;
     let category = match check_content(simulator, number, request, &person)? {
-        "marketing" if is_marketing_api => "marketing_lite",
-        "marketing" if simulator.setup.read().requires_marketing_api => {
-            return Err(ApiError::new(131_063));
-        }
+        "marketing" => marketing_category(simulator, request, is_marketing_api)?,
         _ if is_marketing_api => return Err(ApiError::new(134_100)),
         category => category,
     };
+    check_messaging_account(simulator, request)?;
     simulator.check_restrictions(category != "service")?;
     let mut faults = select_faults(simulator, number, request, &person);
     if lacks_file(simulator, number, request) {
@@ -75,6 +73,7 @@ pub(super) fn accept(
             .filter(|_| !simulator.deviates(Deviation::NoCallbackData))
             .map(Into::into),
         shows_pricing: !simulator.deviates(Deviation::NoPricing),
+        cost: script.cost.clone(),
         category,
         steps: steps(simulator, &plan),
         reported: faults.has(Fault::StatusFirst).then(CancellationToken::new),
@@ -139,6 +138,41 @@ fn check_content(
         return Err(ApiError::new(131_062));
     }
     Ok(category)
+}
+
+/// Returns the price category of a marketing template, which depends on the route that takes it.
+fn marketing_category(
+    simulator: &Simulator,
+    request: &Value,
+    is_marketing_api: bool,
+) -> Result<&'static str, ApiError> {
+    let named = &request["template"];
+    let [name, language] =
+        [&named["name"], &named["language"]["code"]].map(|text| text.as_str().unwrap_or_default());
+    let has_max_price = (simulator.templates.read().find(name, language))
+        .is_some_and(|template| template.0["optimization_spec"]["bid_amount"].is_number());
+    let setup = simulator.setup.read();
+    let refusal = match (has_max_price, setup.requires_marketing_api) {
+        (true, _) => Some(131_061),
+        (false, is_required) => is_required.then_some(131_063),
+    };
+    let may_fall_back = refusal.is_none() && request["product_policy"] != "STRICT";
+    match (is_marketing_api, refusal) {
+        (true, _) if setup.has_joined_marketing_api => Ok("marketing_lite"),
+        (true, _) if !may_fall_back => Err(ApiError::new(134_102)),
+        (_, Some(code)) => Err(ApiError::new(code)),
+        (_, None) => Ok("marketing"),
+    }
+}
+
+fn check_messaging_account(simulator: &Simulator, request: &Value) -> Result<(), ApiError> {
+    let accounts = &simulator.setup.read().messaging_accounts;
+    let named = &request["messaging_account_id"];
+    if accounts.len() < 2 || accounts.iter().any(|id| named == id) {
+        return Ok(());
+    }
+    let details = "Parameter 'messaging_account_id' must name a Messaging account of the number";
+    Err(ApiError::with_details(100, details))
 }
 
 /// Returns the price category of a message without a template. With Direct Send, the request names

@@ -52,6 +52,7 @@ impl Templates {
             "category",
             "parameter_format",
             "message_send_ttl_seconds",
+            "optimization_spec",
         ] {
             if let Some(value) = request.get(field) {
                 edited.0[field] = value.clone();
@@ -62,6 +63,7 @@ impl Templates {
             check(&mut edited)?;
         }
         match edited.text("status") {
+            "APPROVED" if changes_only_price(request) => {}
             "APPROVED" => {
                 require(
                     request["category"].is_null(),
@@ -112,6 +114,12 @@ impl Templates {
     fn is_free(&self, key: &str, now: Mono) -> bool {
         self.blocked.get(key).is_none_or(|until| *until <= now)
     }
+}
+
+/// Such an edit needs no review, and does not use up the edit of the day.
+pub(crate) fn changes_only_price(request: &Value) -> bool {
+    let fields = request.as_object();
+    fields.is_some_and(|fields| fields.keys().eq(["optimization_spec"]))
 }
 
 fn key(template: &Template) -> String {

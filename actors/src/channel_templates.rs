@@ -15,6 +15,7 @@ use zajil_model::instance::Instance;
 use zajil_model::time::{Mono, Timestamp};
 use zajil_tasks::boxed;
 
+use crate::batch::Batches;
 use crate::channel_management::{ChannelError, ChannelManagement};
 use crate::directory::Directory;
 use crate::instance::Instances;
@@ -28,6 +29,7 @@ mod announced;
 mod change;
 mod news;
 pub(crate) mod read;
+mod senders;
 mod shared_read;
 mod simulated;
 
@@ -45,6 +47,7 @@ pub struct ChannelTemplates {
     directory: Directory,
     management: ChannelManagement,
     instances: Instances,
+    batches: Batches,
     /// On the owner.
     read_locks: Arc<Cache<InstanceId, ReadLock>>,
     /// On the owner: the start of the last read that has succeeded.
@@ -62,12 +65,14 @@ impl ChannelTemplates {
         directory: Directory,
         management: ChannelManagement,
         instances: Instances,
+        batches: Batches,
     ) -> Self {
         Self {
             node,
             directory,
             management,
             instances,
+            batches,
             read_locks: Arc::new(Cache::new(CACHE_CAPACITY)),
             read_at: Arc::new(Cache::new(CACHE_CAPACITY)),
             asked_at: Arc::new(Cache::new(CACHE_CAPACITY)),

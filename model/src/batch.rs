@@ -27,6 +27,7 @@ mod prominence;
 pub mod rate;
 mod restored;
 pub mod retry;
+pub mod review;
 mod rules;
 
 pub use distribution::pick_instance;

@@ -26,8 +26,9 @@ use super::job::BatchJob;
 use super::outlook::Outlooks;
 use super::record::BatchRecord;
 use super::reports::BatchReports;
+use super::review::{ReviewTimes, TemplateReview};
 use super::watch::BatchWatch;
-use super::{BatchError, BatchPorts, BatchShared, BatchesInner, notify, price, rate, store};
+use super::{BatchError, BatchPorts, BatchShared, BatchesInner, notify, rate, store};
 
 /// Maximum number of waiting commands: people repeat a command a few times, not more.
 const MAX_QUEUED_COMMANDS: usize = 32;
@@ -45,7 +46,8 @@ pub(super) enum BatchMsg {
     Command(BatchJob),
     /// Regular check, which the node requests every second.
     Review,
-    Counted(Result<Box<(Totals, Outlooks, Option<PauseCause>)>, BatchError>),
+    Counted(Result<Box<(Totals, Outlooks)>, BatchError>),
+    TemplateRead(Result<TemplateReview, BatchError>),
     Stored(Box<PendingUpdate>, Result<WriteResult, StoreError>),
     /// Instances were notified. Contains the names of the instances that have not confirmed.
     Notified(BatchJob, Vec<String>),
@@ -80,6 +82,7 @@ pub(super) struct BatchActorState {
     reports: BatchReports,
     watch: BatchWatch,
     check: Option<RunningCheck>,
+    reviews: ReviewTimes,
     /// Why the batch must pause, as soon as the running job has ended.
     must_pause: Option<PauseCause>,
 }
@@ -107,6 +110,7 @@ impl Actor for BatchActor {
             reports: BatchReports::new(now),
             watch: BatchWatch::new(state),
             check: None,
+            reviews: ReviewTimes::default(),
             must_pause: None,
         })
     }
@@ -131,6 +135,7 @@ impl Actor for BatchActor {
             }
             BatchMsg::Review => self.on_tick(&myself, state),
             BatchMsg::Counted(totals) => self.on_counted(&myself, state, totals),
+            BatchMsg::TemplateRead(read) => self.on_template_read(&myself, state, read),
             BatchMsg::Stored(change, written) => self.on_stored(&myself, state, *change, written),
             BatchMsg::Notified(job, missing) => self.on_notified(&myself, state, job, missing),
         }
@@ -165,7 +170,8 @@ impl BatchActor {
             }
             // Write the batch although nothing changes, to detect changes by another node.
             Ok(CommandEffect::Unchanged)
-                if job.notifies_instances() && !matches!(job, BatchJob::Tick(_)) =>
+                if job.notifies_instances()
+                    && !matches!(job, BatchJob::Tick(_) | BatchJob::Template(_, None)) =>
             {
                 self.store(myself, state, job, record, round);
             }
@@ -189,6 +195,7 @@ impl BatchActor {
         let effect = match job {
             BatchJob::Restore(step, _) => step.apply(record, now),
             BatchJob::Replace(step, _) => step.apply(record, progress, now)?,
+            BatchJob::Template(review, _) => review.apply(record, progress, now)?,
             BatchJob::Checked(checked) => record.on_checked(*checked, now),
             BatchJob::Command(BatchCommand::Start, after, max, _) if was == BatchState::Draft => {
                 record.start_by_hand(*after, *max, progress, now)?
@@ -200,6 +207,10 @@ impl BatchActor {
                 if *command == BatchCommand::Seal && record.copying.is_some() {
                     record.check_complete()?;
                 }
+                let resumes = *command == BatchCommand::Resume && was == BatchState::Paused;
+                if let Some(why) = record.why_template_stops().filter(|_| resumes) {
+                    return Err(why.into());
+                }
                 record.life.command_after(*after, *command, now)?
             }
             BatchJob::Change(change, _) => change.apply(record, now)?,
@@ -207,11 +218,7 @@ impl BatchActor {
             BatchJob::Start => record.start_as_scheduled(progress, now)?,
             BatchJob::Tick(unsettled) => record.life.on_tick(*unsettled, now),
             BatchJob::Pause(cause) if was == BatchState::Running => {
-                record.pause_cause = Some(*cause);
-                price::on_pause(record, *cause);
-                // It counts as a command, so that a late copy of a resume cannot undo it.
-                let (life, pause) = (&mut record.life, BatchCommand::Pause);
-                life.command_after(life.commands, pause, now)?
+                record.pause_for(*cause, now)?
             }
             BatchJob::Pause(_) | BatchJob::RetryNotify => CommandEffect::Unchanged,
         };
@@ -241,7 +248,7 @@ impl BatchActor {
         let before = self.shared.record();
         let event = state
             .reports
-            .on_change(&before.life, &record, self.accepted_rows());
+            .on_change(&before, &record, self.accepted_rows());
         let change = Box::new(PendingUpdate {
             job,
             record,
@@ -394,12 +401,17 @@ impl BatchActor {
         {
             upload.forget();
         }
+        if let Some(asks_channel) = state.reviews.begin(&record, now, mono) {
+            self.read_template(myself, Arc::clone(&record), asks_channel);
+        }
         if state.notify_at.is_some_and(|again| again <= mono) {
             self.begin(myself, state, BatchJob::RetryNotify, 0);
         } else if !life.state.is_ended() && now >= life.times_out_at() {
             self.begin(myself, state, BatchJob::Tick(u64::MAX), 0);
-        } else if life.state == BatchState::Draft && (life.doubt.is_some() || life.is_counting()) {
-            // Its start waits for the operator, or for the check.
+        } else if life.state == BatchState::Draft
+            && (life.doubt.is_some() || life.is_counting() || state.reviews.is_reading)
+        {
+            // Its start waits for the operator, for the check, or for its template.
         } else if life.state == BatchState::Draft {
             if record.start_at.is_some_and(|at| at <= now) {
                 self.begin(myself, state, BatchJob::Start, 0);
@@ -410,6 +422,32 @@ impl BatchActor {
             self.count(myself, state, record);
         } else if state.notify_at.is_none() && self.is_idle(mono) {
             myself.stop(None);
+        }
+    }
+
+    fn read_template(&self, myself: &ActorRef<BatchMsg>, record: Arc<BatchRecord>, asks: bool) {
+        let (ports, myself) = (self.ports.clone(), myself.clone());
+        self.ports.tracker.spawn(async move {
+            let read = TemplateReview::read(&ports, &record, asks).await;
+            myself.send_message(BatchMsg::TemplateRead(read)).ok();
+        });
+    }
+
+    fn on_template_read(
+        &self,
+        myself: &ActorRef<BatchMsg>,
+        state: &mut BatchActorState,
+        read: Result<TemplateReview, BatchError>,
+    ) {
+        state.reviews.is_reading = false;
+        match read {
+            Ok(review) => {
+                state.waiting.push_back(BatchJob::Template(review, None));
+                if !state.busy {
+                    self.run_next(myself, state);
+                }
+            }
+            Err(error) => tracing::warn!(%error, "cannot read the template of a batch"),
         }
     }
 
@@ -433,8 +471,7 @@ impl BatchActor {
                     Outlooks::default()
                 };
                 let totals = ports.queries.totals(record.totals_filter()).await?;
-                let new_price = price::check(&ports, &record).await?;
-                Ok(Box::new((totals, outlooks, new_price)))
+                Ok(Box::new((totals, outlooks)))
             };
             myself.send_message(BatchMsg::Counted(counted.await)).ok();
         });
@@ -444,10 +481,10 @@ impl BatchActor {
         &self,
         myself: &ActorRef<BatchMsg>,
         state: &mut BatchActorState,
-        counted: Result<Box<(Totals, Outlooks, Option<PauseCause>)>, BatchError>,
+        counted: Result<Box<(Totals, Outlooks)>, BatchError>,
     ) {
         state.counting = false;
-        let (totals, outlooks, new_price) = match counted {
+        let (totals, outlooks) = match counted {
             Ok(counted) => *counted,
             Err(error) => {
                 tracing::warn!(%error, "cannot count the messages of a batch");
@@ -469,7 +506,7 @@ impl BatchActor {
             .on_counted(counts, &record, accepted_rows, now);
         let complete = counts.iter().sum::<u64>() >= accepted_rows;
         let batch = (&*record, self.ports.directory.channels());
-        let cause = state.watch.judge(batch, &totals, &outlooks).or(new_price);
+        let cause = state.watch.judge(batch, &totals, &outlooks);
         if complete && rate::unsettled(&counts) == 0 && !state.busy && record.life.sealed {
             self.begin(myself, state, BatchJob::Tick(0), 0);
         } else if cause.is_some() {

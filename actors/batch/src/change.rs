@@ -122,6 +122,7 @@ impl ChangeBatch {
         if (new.start_at, new.rules.max_people) != (record.start_at, record.rules.max_people) {
             // A start that is being counted, or was refused, was meant for the former settings.
             record.life.counted_start = None;
+            record.set_refused_start(None);
         }
         record.has_zones |= new.rules.needs_zones();
         (record.name, record.start_at, record.deadline) = (new.name, new.start_at, new.deadline);

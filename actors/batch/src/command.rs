@@ -47,11 +47,14 @@ owner_request!(
     #[timeout(JOB_TIMEOUT)]
     #[redirect(Err(BatchError::Moved))]
     async fn execute(self, batches: &Batches) -> Result<BatchUpdate, BatchError> {
+        let goes_on = matches!(self.command, BatchCommand::Start | BatchCommand::Resume);
+        if goes_on {
+            Box::pin(batches.review_before_sending(self.account, self.id)).await?;
+        }
         let job = |reply| BatchJob::Command(self.command, self.after, self.max_people, reply);
         let mut update = batches
             .run_job((self.account, self.id), self.after, job)
             .await?;
-        let goes_on = matches!(self.command, BatchCommand::Start | BatchCommand::Resume);
         if goes_on && update.view.check.is_some() {
             update.view = Box::pin(batches.view_after_check(self.account, self.id)).await?;
         }

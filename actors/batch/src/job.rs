@@ -11,6 +11,7 @@ use super::change::ChangeBatch;
 use super::incomplete::MarkCopy;
 use super::replace::ReplaceStep;
 use super::restore::RestoreStep;
+use super::review::TemplateReview;
 
 pub(super) type BatchReply = oneshot::Sender<Result<Barrier, BatchError>>;
 
@@ -22,6 +23,8 @@ pub(super) enum BatchJob {
     MarkCopy(Box<MarkCopy>, BatchReply),
     Restore(RestoreStep, BatchReply),
     Replace(ReplaceStep, BatchReply),
+    /// The templates of the instances were read, for a request or by the actor itself.
+    Template(TemplateReview, Option<BatchReply>),
     /// A check of the audience has ended.
     Checked(Checked),
     /// The start time has come.
@@ -44,6 +47,7 @@ impl BatchJob {
                 | Self::Replace(_, reply)
                 | Self::Change(_, reply)
                 | Self::Restore(_, reply)
+                | Self::Template(_, Some(reply))
                 | Self::MarkCopy(_, reply),
                 answer,
             ) => drop(reply.send(answer)),

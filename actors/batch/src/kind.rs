@@ -66,6 +66,7 @@ impl LoadedBatch {
         let life = &self.record.life;
         life.state != BatchState::Draft
             || life.is_counting()
+            || self.record.lacks_review()
             || self.record.start_at.is_some()
             || life.times_out_at() <= now
     }

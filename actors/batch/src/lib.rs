@@ -66,6 +66,7 @@ pub mod replace;
 mod reports;
 pub mod restore;
 pub mod retry;
+pub mod review;
 mod row_conversion;
 mod row_lookup;
 mod row_notes;

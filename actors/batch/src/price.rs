@@ -1,18 +1,14 @@
-//! Counts the charges that a batch is expected to cause. Also pauses a batch, once, if the channel
-//! has changed the category of its template from utility to marketing, which costs more.
+//! Counts the charges that a batch is expected to cause.
 
 use rustc_hash::FxHashMap;
-use zajil_model::batch::BatchState;
-use zajil_model::batch::auto_pause::PauseCause;
-use zajil_model::channel_template::TemplateCategory::{Marketing, Utility};
 use zajil_model::message::Payload;
 use zajil_model::phone::Country;
 use zajil_model::results::{Charge, PriceCategory};
 use zajil_storage::MessageRecord;
-use zajil_tasks::{boxed, try_join_all};
+use zajil_tasks::boxed;
 
 use super::record::BatchRecord;
-use super::{BatchError, BatchPorts, Batches};
+use super::{BatchError, Batches};
 
 /// Number of rows whose countries are read for an estimate. A larger batch is assumed to have the
 /// same share of each country, so that its page does not wait for millions of rows.
@@ -56,43 +52,5 @@ impl Batches {
             *count = *count * rows.max(read) / read;
         }
         Ok(record.charges(&countries))
-    }
-}
-
-pub(super) async fn check(
-    ports: &BatchPorts,
-    record: &BatchRecord,
-) -> Result<Option<PauseCause>, BatchError> {
-    let is_watched =
-        record.rules.auto_pause.on_restriction && record.life.state == BatchState::Running;
-    let chosen = record
-        .text
-        .channel_template
-        .as_ref()
-        .map(|chosen| &chosen.template);
-    let Some(chosen) = chosen.filter(|chosen| is_watched && chosen.category == Utility) else {
-        return Ok(None);
-    };
-    let senders = record.senders.iter();
-    let reads = senders.map(|sender| {
-        ports
-            .directory
-            .channel_templates(sender.instance, Some(&*chosen.name))
-    });
-    let mut stored = try_join_all(reads).await?.into_iter().flatten();
-    let is_price_raised =
-        stored.any(|now| now.language == chosen.language && now.category == Marketing);
-    Ok(is_price_raised.then_some(PauseCause {
-        is_price_raised,
-        ..PauseCause::restriction(None)
-    }))
-}
-
-/// Stores the new category with the pause, so that a resume accepts the price for good.
-pub(super) fn on_pause(record: &mut BatchRecord, cause: PauseCause) {
-    if cause.is_price_raised
-        && let Some(chosen) = &mut record.text.channel_template
-    {
-        chosen.template.category = Marketing;
     }
 }

@@ -9,6 +9,7 @@ pub use zajil_model::batch::Duplicates;
 use zajil_model::batch::audience::{Audience, Inherited};
 use zajil_model::batch::auto_pause::PauseCause;
 use zajil_model::batch::retry::RetryOf;
+use zajil_model::batch::review::Review;
 use zajil_model::batch::{Batch, BatchRules, BatchState};
 use zajil_model::channel_template::ChannelTemplate;
 use zajil_model::column::Condition;
@@ -16,7 +17,6 @@ use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, TemplateId};
 use zajil_model::instance::{Instance, TransportKind};
 use zajil_model::message::{MediaMessage, OnAmbiguous, Payload, Purpose};
 use zajil_model::phone::Country;
-use zajil_model::problem::code;
 use zajil_model::refusal::Failure;
 use zajil_model::time::Timestamp;
 
@@ -95,7 +95,7 @@ impl BatchText {
     }
 }
 
-/// Template that the channel approved, as it was when the batch was created.
+/// Template that the channel approved, as it was when the batch was created or its edit accepted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChosenTemplate {
     pub template: ChannelTemplate,
@@ -107,6 +107,8 @@ pub struct ChosenTemplate {
     /// Whether white space that the channel refuses in a value becomes one space.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub replaces_line_breaks: bool,
+    #[serde(default)]
+    pub review: Review,
 }
 
 /// An instance that sends rows of a batch.
@@ -217,11 +219,11 @@ impl BatchRecord {
         senders.all(|sender| is_simulator(&sender.transport))
     }
 
-    /// Whether the batch was meant to start, and has not because it has too many people.
+    /// Whether the batch was meant to start, and has not because of its people or its template.
     pub fn has_refused_start(&self) -> bool {
-        let refusal = self.why_not_started();
         self.life.state == BatchState::Draft
-            && refusal.is_some_and(|problem| problem.code() == code::TOO_MANY_PEOPLE)
+            && self.replacement.is_none()
+            && self.why_not_started().is_some()
     }
 
     /// Returns what a failure of a row means to the sender.

@@ -88,7 +88,7 @@ impl Batches {
         old: &BatchRecord,
         revision: Revision,
     ) -> Result<BatchRecord, BatchError> {
-        let record = BatchRecord {
+        let mut record = BatchRecord {
             id: self.0.ports.ids.allocate().await?,
             text: revision.text,
             audience: revision.audience,
@@ -101,6 +101,7 @@ impl Batches {
             replacement: Some(Replacement::Unfinished(old.id)),
             ..old.clone()
         };
+        record.set_refused_start(None);
         self.store_new(&record).await?;
         Ok(record)
     }

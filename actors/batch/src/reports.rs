@@ -7,8 +7,8 @@ use zajil_actors_records::audit::{AuditLine, AuditLog};
 use zajil_actors_records::feed::Feed;
 use zajil_actors_records::feed::events::{AccountEvent, BatchReport};
 use zajil_actors_runtime::metrics::Metrics;
+use zajil_model::batch::BatchState;
 use zajil_model::batch::auto_pause::PauseCause;
-use zajil_model::batch::{Batch, BatchState};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::{RowWrite, StatusCounts, StoreError, WriteResult};
 use zajil_tasks::boxed;
@@ -66,11 +66,11 @@ impl BatchEvents for BatchReporter {
 
 impl BatchReporter {
     async fn on_paused(&self, record: &BatchRecord, cause: PauseCause, at: Timestamp) {
-        let (batch, rule) = (record.id, cause.rule.label());
+        let (batch, rule) = (record.id, cause.shown_rule().label());
         let failure = cause.failure.map(|failure| failure.reason.label());
         let code = cause.failure.map(|failure| failure.code);
         tracing::warn!(account = %record.account, %batch, rule, failure, code, "a batch has paused by itself");
-        self.metrics.batch_paused(cause.rule);
+        self.metrics.batch_paused(cause.shown_rule());
         let line = AuditLine {
             at,
             actor: "system".to_owned(),
@@ -106,14 +106,15 @@ impl BatchReports {
     /// number of its messages.
     pub(super) fn on_change(
         &self,
-        before: &Batch,
+        before: &BatchRecord,
         record: &BatchRecord,
         total: u64,
     ) -> Option<AccountEvent> {
         let state = record.life.state;
-        let is_start = before.state == BatchState::Draft && state == BatchState::Running;
-        let is_refused = before.is_counting() && record.life.refused_start().is_some();
-        (state != before.state || is_refused).then(|| self.event(record, is_start, total))
+        let is_start = before.life.state == BatchState::Draft && state == BatchState::Running;
+        let is_refused = (before.life.is_counting() && record.life.refused_start().is_some())
+            || (record.is_refused_by_edit() && !before.is_refused_by_edit());
+        (state != before.life.state || is_refused).then(|| self.event(record, is_start, total))
     }
 
     /// Adopts new counts. Returns an event if there is progress and [`PROGRESS_INTERVAL`] has
@@ -143,6 +144,7 @@ impl BatchReports {
             counts: self.counts,
             pause: record.pause_cause,
             refused_start: record.life.refused_start(),
+            is_refused_by_edit: record.is_refused_by_edit(),
         }))
     }
 }

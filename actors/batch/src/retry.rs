@@ -54,7 +54,7 @@ impl Batches {
         rules.end_at = rules.end_at.filter(|end| *end > now);
         check_not_past(start_at, now)?;
         check_end(rules.end_at, start_at, now)?;
-        let record = BatchRecord {
+        let mut record = BatchRecord {
             rules,
             id: ports.ids.allocate().await?,
             senders: plan.senders.clone(),
@@ -68,6 +68,7 @@ impl Batches {
             retry_of: Some(retry_of),
             ..source.clone()
         };
+        record.set_refused_start(None);
         let mut relatives = plan.relatives.clone();
         relatives.add_attempt(plan.attempt(&record));
         let mut rows = store::new_rows(&record);

@@ -1,5 +1,6 @@
 //! Starts a draft, by hand or at its time, or has its people counted first.
 
+use zajil_model::batch::auto_pause::PauseCause;
 use zajil_model::batch::check::{Checked, TooManyPeople};
 use zajil_model::batch::{BatchCommand, BatchState, CommandEffect};
 use zajil_model::problem::Problem;
@@ -12,7 +13,10 @@ impl BatchRecord {
     /// Says why the last start was refused, or why every start would be.
     pub fn why_not_started(&self) -> Option<Problem> {
         let refused = self.life.refused_start().map(TooManyPeople::problem);
-        self.check_not_replaced().err().or(refused)
+        let edited = self
+            .why_template_stops()
+            .filter(|_| self.is_refused_by_edit());
+        self.check_not_replaced().err().or(edited).or(refused)
     }
 
     /// `after` is the number of commands that the draft had when the start was issued.
@@ -27,6 +31,12 @@ impl BatchRecord {
         retry::check_start(self, now)?;
         check_end(self.rules.end_at, None, now)?;
         let max_people = max_people.or(self.rules.max_people);
+        if self.edited_template().is_some() {
+            if after != self.life.commands && !self.is_refused_by_edit() {
+                return Err(BatchError::Outdated);
+            }
+            return Ok(self.refuse_start_for_edit(max_people, now));
+        }
         if !self.must_count(max_people, progress) {
             return Ok(self.life.command_after(after, BatchCommand::Start, now)?);
         }
@@ -50,7 +60,11 @@ impl BatchRecord {
             return Ok(CommandEffect::Unchanged);
         }
         let max_people = self.rules.max_people;
-        if self.life.state == BatchState::Draft && self.must_count(max_people, progress) {
+        let is_draft = self.life.state == BatchState::Draft;
+        if is_draft && self.edited_template().is_some() {
+            return Ok(self.refuse_start_for_edit(max_people, now));
+        }
+        if is_draft && self.must_count(max_people, progress) {
             return Ok(self.life.begin_counting(max_people));
         }
         Ok(self.life.start(now)?)
@@ -62,6 +76,17 @@ impl BatchRecord {
         self.life.count_change();
         self.drop_due_start(now);
         CommandEffect::Changed
+    }
+
+    /// The pause counts as a command, so that a late copy of a resume cannot undo it.
+    pub(super) fn pause_for(
+        &mut self,
+        cause: PauseCause,
+        now: Timestamp,
+    ) -> Result<CommandEffect, BatchError> {
+        self.pause_cause = Some(cause);
+        let life = &mut self.life;
+        Ok(life.command_after(life.commands, BatchCommand::Pause, now)?)
     }
 
     pub(super) fn on_checked(&mut self, checked: Checked, now: Timestamp) -> CommandEffect {

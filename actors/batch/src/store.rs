@@ -304,6 +304,8 @@ impl BatchRecord {
         let checked_until = self.is_checked().then(|| self.life.checked_until());
         let has_end = self.rules.hours.is_some() || self.rules.end_at.or(checked_until).is_some();
         let is_under_way = matches!(phase, PartPhase::Running | PartPhase::Paused);
+        let chosen = self.text.channel_template.as_ref();
+        let chosen = chosen.filter(|_| !self.lacks_review());
         let rules = PartRules {
             has_zones: self.has_zones,
             hours: self.rules.hours.clone(),
@@ -312,6 +314,7 @@ impl BatchRecord {
             checked_until,
             unconfirmed,
             is_retry: self.retry_of.is_some(),
+            reviewed: chosen.map(|chosen| chosen.review.versions.clone()),
         };
         PartState {
             phase,

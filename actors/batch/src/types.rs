@@ -7,6 +7,7 @@ use zajil_actors_limits::opt_outs::OptOutList;
 use zajil_actors_records::batch_parts::BatchInstances;
 use zajil_actors_records::directory::{Directory, DirectoryError};
 use zajil_actors_records::identity::Identity;
+use zajil_actors_records::latest_templates::LatestTemplates;
 use zajil_actors_runtime::Barrier;
 use zajil_actors_runtime::ids::{IdGenerator, ShardClocks};
 use zajil_actors_runtime::metrics::AcceptedMetrics;
@@ -246,6 +247,7 @@ pub struct BatchPorts {
     /// Issues the ids of batches.
     pub ids: IdGenerator,
     pub directory: Directory,
+    pub templates: LatestTemplates,
     pub events: Arc<dyn BatchEvents>,
     pub opt_outs: OptOutList,
     pub identity: Identity,

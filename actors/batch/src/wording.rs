@@ -148,6 +148,7 @@ mod tests {
                 parameters: values(parameters),
                 components: None,
                 replaces_line_breaks: false,
+                review: Default::default(),
             })),
             ..BatchText::default()
         })

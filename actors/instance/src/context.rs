@@ -14,6 +14,7 @@ use zajil_actors_records::channel::Channels;
 use zajil_actors_records::directory::Directory;
 use zajil_actors_records::identity::Identity;
 use zajil_actors_records::identity::recent::RecentLinks;
+use zajil_actors_records::latest_templates::LatestTemplates;
 use zajil_actors_records::media::MediaLibrary;
 use zajil_actors_runtime::context::NodeContext;
 use zajil_actors_runtime::timer::Timer;
@@ -55,6 +56,7 @@ pub struct InstanceContext {
     pub directory: Directory,
     pub devices: Arc<Devices>,
     pub media: MediaLibrary,
+    pub templates: LatestTemplates,
     pub opt_outs: OptOutList,
     pub marketing_caps: MarketingCaps,
     pub daily_limits: DailyLimits,
@@ -86,6 +88,7 @@ pub struct InstanceContext {
 pub struct InstancePorts {
     pub directory: Directory,
     pub media: MediaLibrary,
+    pub templates: LatestTemplates,
     pub opt_outs: OptOutList,
     pub reports: mpsc::Sender<Report>,
     pub devices: Devices,
@@ -98,6 +101,7 @@ impl InstanceContext {
         let InstancePorts {
             directory,
             media,
+            templates,
             opt_outs,
             reports,
             devices,
@@ -118,6 +122,7 @@ impl InstanceContext {
             directory,
             devices: Arc::new(devices),
             media,
+            templates,
             opt_outs,
             identity: Identity::new(node.store.clone(), node.clock.clone()),
             recent_links: RecentLinks::default(),

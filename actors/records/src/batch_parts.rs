@@ -8,6 +8,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use zajil_model::batch::hours::{LocalHours, SendingHours};
 use zajil_model::batch::rate::PartRate;
+use zajil_model::channel_template::TemplateVersion;
 use zajil_model::fault::Fault;
 use zajil_model::first_contacts::FirstContactUsage;
 use zajil_model::hold::HeldContent;
@@ -68,6 +69,9 @@ pub struct PartRules {
     /// Whether all rows are copies, also those that do not name their original.
     #[serde(default)]
     pub is_retry: bool,
+    /// The versions of its template with which rows may be sent.
+    #[serde(default)]
+    pub reviewed: Option<Arc<[TemplateVersion]>>,
 }
 
 impl PartState {

@@ -14,6 +14,7 @@ use zajil_model::problem::{self, Problem};
 use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::{RowStore, StoreError};
 use zajil_tasks::Tasks;
+use zajil_transport::templates::TemplateFacts;
 
 use crate::channel::Channels;
 use apps::AppCache;
@@ -134,6 +135,7 @@ struct DirectoryInner {
     defaults: ReadCache<AccountId, AccountDefaults>,
     opt_out_rules: ReadCache<AccountId, accounts::OptOutRules>,
     keywords: ReadCache<InstanceId, Arc<OfferedKeywords>>,
+    template_facts: ReadCache<channel_templates::FactsKey, Option<TemplateFacts>>,
 }
 
 impl Directory {
@@ -173,6 +175,12 @@ impl Directory {
                 &clock,
                 &tracker,
             ),
+            template_facts: ReadCache::new(
+                channel_templates::FACTS_CACHE_CAPACITY,
+                channel_templates::FACTS_LIFETIME,
+                &clock,
+                &tracker,
+            ),
             defaults: ReadCache::new(
                 accounts::DEFAULTS_CACHE_CAPACITY,
                 Lifetime::SETTINGS,
@@ -208,6 +216,7 @@ impl Directory {
         self.inner.instances.by_id.clear();
         self.inner.instances.accounts.clear();
         self.inner.defaults.clear();
+        self.inner.template_facts.clear();
         self.inner.keys.forget_all();
         self.inner.opt_out_rules.clear();
         self.inner.apps.on_instance_changed();

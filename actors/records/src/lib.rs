@@ -13,4 +13,5 @@ pub mod feed;
 pub mod idempotency;
 pub mod identity;
 pub mod inbound;
+pub mod latest_templates;
 pub mod media;

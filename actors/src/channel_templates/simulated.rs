@@ -2,7 +2,7 @@
 //! also after a restart.
 
 use zajil_model::channel_template::{
-    ChannelTemplate, ReadCause, TemplateChanges, TemplateCommand, TemplateStatus,
+    ChannelTemplate, ReadCause, TemplateChanges, TemplateCommand, TemplateStatus, carry_history,
 };
 use zajil_model::instance::Instance;
 use zajil_transport::ManagementError;
@@ -42,14 +42,17 @@ impl ChannelTemplates {
             let message = format!("an instance has at most {MAX_TEMPLATES} templates; delete one");
             return Err(ManagementError::Refused { code: 0, message }.into());
         }
-        stored.retain(|template| {
-            (&*template.name, &*template.language) == command.name_and_language()
-        });
+        let (name, language) = command.name_and_language();
+        stored.retain(|template| *template.name == *name);
         let status = TemplateStatus::Approved;
         let changed = command
             .result()
             .map(|template| ChannelTemplate { status, ..template });
-        self.replace(instance, &stored, changed.as_slice()).await?;
+        let mut current = stored.clone();
+        current.retain(|template| *template.language != *language);
+        current.extend(changed.clone());
+        carry_history(&stored, &mut current, None);
+        self.replace(instance, &stored, &current).await?;
         Ok(changed)
     }
 
@@ -60,9 +63,11 @@ impl ChannelTemplates {
         new: &[ChannelTemplate],
     ) -> Result<(), EngineError> {
         let changes = TemplateChanges::between(old, new);
-        Ok(self
-            .directory
+        let directory = &self.directory;
+        directory
             .change_channel_templates(instance.id, &changes)
-            .await?)
+            .await?;
+        self.tell_batches(instance, &changes);
+        Ok(())
     }
 }

@@ -106,6 +106,7 @@ requests! {
     batch::replace::ReplaceBatch,
     daily_limit::holdings::RecallBlocks,
     callbacks::standby::HoldReplies,
+    batch::review::ReviewTemplate,
 }
 
 fn execute_as<'a, Q: OwnerRequest + 'a>(engine: &'a Engine, body: &[u8]) -> BoxFuture<'a, Reply>

@@ -220,6 +220,7 @@ const BOOKKEEPING: &[Declaration] = &[
     runtime::shard_router::ownership_store::MEMBERS.declaration,
     runtime::shard_router::ownership_store::OWNERS.declaration,
     runtime::stored_format::UPGRADED.declaration,
+    upgrade::FORMAT_5.declaration,
 ];
 
 /// Each of [`META_ROWS`], such as the epoch of a store or the hold after a restore.

@@ -14,6 +14,15 @@ use crate::rows::{Kept, Personal, TypedTable};
 use crate::runtime::shard_router::{READ_TIMEOUT, StoredOwnership};
 use crate::runtime::stored_format::{GetStoredFormat, UPGRADED};
 
+/// Version 0.5 stores this mark when all nodes before it have left.
+pub(crate) const FORMAT_5: TypedTable<(), (), ()> = TypedTable::plain(
+    Table::Meta,
+    "mark of the upgrade from 0.4",
+    Kept::Forever("one row says that a step was done"),
+    Personal::No,
+)
+.prefixed("format_5");
+
 /// Versions 0.4 and 0.5 store this mark when all nodes before 0.4 have left.
 pub(crate) const FORMAT_4: TypedTable<(), (), ()> = TypedTable::plain(
     Table::Meta,
@@ -102,7 +111,8 @@ impl Engine {
     }
 
     async fn has_format_mark(&self) -> Result<bool, StoreError> {
-        Ok(UPGRADED.row((), ()).get(self.rows()).await?.is_some())
+        Ok(UPGRADED.row((), ()).get(self.rows()).await?.is_some()
+            || FORMAT_5.row((), ()).get(self.rows()).await?.is_some())
     }
 }
 
@@ -116,6 +126,7 @@ mod tests {
         let (third, fourth) = (FORMAT_3.row((), ()).key, FORMAT_4.row((), ()).key);
         assert_key(&third, Table::Meta, &[b"written_format"], &[]);
         assert_key(&fourth, Table::Meta, &[b"format_4"], &[]);
-        assert_key(&UPGRADED.row((), ()).key, Table::Meta, &[b"format_5"], &[]);
+        assert_key(&FORMAT_5.row((), ()).key, Table::Meta, &[b"format_5"], &[]);
+        assert_key(&UPGRADED.row((), ()).key, Table::Meta, &[b"format_6"], &[]);
     }
 }

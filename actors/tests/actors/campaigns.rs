@@ -68,6 +68,7 @@ impl World {
             parameters: Vec::new(),
             components: None,
             replaces_line_breaks: false,
+            review: Default::default(),
         }));
         new
     }

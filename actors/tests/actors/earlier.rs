@@ -131,7 +131,7 @@ async fn node_of_version_0_4_is_given_no_shards() {
 #[tokio::test(start_paused = true)]
 async fn upgrade_ends_when_the_last_node_reads_the_format() {
     let cluster = TestCluster::new(2).await;
-    cluster.set_fault::<GetStoredFormat>(2, CallFault::Format4);
+    cluster.set_fault::<GetStoredFormat>(2, CallFault::Format5);
     assert!(!is_upgraded(&cluster).await);
 
     cluster.set_fault::<GetStoredFormat>(2, CallFault::Delay(Duration::ZERO));

@@ -174,6 +174,7 @@ mod tests {
             counts: Some([1; Status::COUNT]),
             pause: None,
             refused_start: None,
+            is_refused_by_edit: false,
         };
         let finished = AccountEvent::Batch(Box::new(report));
         let mut queue = empty_queue(NOW);

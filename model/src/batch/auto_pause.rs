@@ -48,6 +48,8 @@ crate::listed_enum! {
         Limited => "limited_percent",
         OptOuts => "opt_out_percent",
         Restriction => "on_restriction",
+        /// Never stored: see [`PauseCause::is_template_edited`].
+        TemplateEdited => "template_edited",
     }
 }
 
@@ -63,6 +65,10 @@ pub struct PauseCause {
     /// The restriction is that the template has become marketing.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_price_raised: bool,
+    /// The template has another text. Version 0.5 takes this for a restriction, but could not read a
+    /// batch with another rule.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_template_edited: bool,
 }
 
 impl PauseCause {
@@ -73,6 +79,16 @@ impl PauseCause {
             count: 0,
             of: 0,
             is_price_raised: false,
+            is_template_edited: false,
+        }
+    }
+
+    /// Returns the rule that users see.
+    pub const fn shown_rule(self) -> PauseRule {
+        if self.is_template_edited {
+            PauseRule::TemplateEdited
+        } else {
+            self.rule
         }
     }
 }
@@ -140,10 +156,9 @@ impl Window {
             .map(|counted| counted.0);
         is_share(count, of, percent).then_some(PauseCause {
             rule,
-            failure,
             count,
             of,
-            is_price_raised: false,
+            ..PauseCause::restriction(failure)
         })
     }
 }
@@ -238,10 +253,9 @@ impl OutcomeWatch {
         (count >= MIN_OPT_OUTS && of >= count && is_share(count, of, percent)).then_some(
             PauseCause {
                 rule: PauseRule::OptOuts,
-                failure: None,
                 count,
                 of,
-                is_price_raised: false,
+                ..PauseCause::restriction(None)
             },
         )
     }

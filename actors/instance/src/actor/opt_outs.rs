@@ -6,7 +6,7 @@ use std::sync::Arc;
 use zajil_actors_limits::opt_outs::SuppressionSet;
 use zajil_model::address::Address;
 use zajil_model::channel_template::MovedToMarketing;
-use zajil_model::message::{MessageRef, Purpose};
+use zajil_model::message::{MessageRef, Payload, Purpose};
 use zajil_model::send_window::WindowEntry;
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
@@ -29,6 +29,13 @@ impl OptOutCheck {
 
     pub(super) fn set_moved(&mut self, moved: MovedToMarketing) {
         self.moved = moved;
+    }
+
+    /// Treats the template of a message as marketing, until the next read of templates.
+    pub(super) fn note_marketing(&mut self, message: &MessageRef) {
+        if let Payload::Template(template) = &message.message().payload {
+            self.moved.add(&template.name, &template.language);
+        }
     }
 
     pub(super) fn set(&mut self, set: Arc<SuppressionSet>) {
@@ -81,6 +88,8 @@ impl OptOutCheck {
             attempt: prepared.attempt,
             is_trial: false,
             message: cleared,
+            purpose,
+            reviewed: None,
         })
     }
 }

@@ -77,6 +77,9 @@ impl InstanceState {
         if matches!(refusal, Refusal::Permanent(_)) {
             self.on_answer(submitted_at);
         }
+        if matches!(refusal, Refusal::Reconsider { is_marketing, .. } if is_marketing) {
+            self.opt_outs.note_marketing(&prepared.ready.item.message);
+        }
         let random = self.me.random.random();
         let counted = prepared.ready.item.counted(prepared.attempt);
         match decide_retry(refusal, code, counted, now, random) {

@@ -46,6 +46,8 @@ impl InstanceState {
                     .lock()
                     .leave_to_actor(ready.id);
             }
+            let part = ready.queue.batch().and_then(|id| self.inbox.part_state(id));
+            frame.reviewed = part.and_then(|part| part.rules.reviewed.clone());
             self.places.on_submitted(ready, now);
             self.faults.on_submitted(ready.id, now);
             frame.is_trial = self

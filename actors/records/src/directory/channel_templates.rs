@@ -7,11 +7,12 @@ use zajil_actors_runtime::read_cache::Lifetime;
 use zajil_actors_runtime::rows::{Kept, Personal, Terminated, TypedRow, TypedTable};
 use zajil_model::channel_template::{ChannelTemplate, MAX_NAME, MovedToMarketing, TemplateChanges};
 use zajil_model::channel_warning::Rejection;
-use zajil_model::id::InstanceId;
+use zajil_model::id::{Epoch, InstanceId};
 use zajil_model::instance::Instance;
 use zajil_model::opt_out::keyword::OfferedKeywords;
 use zajil_storage::{RowWrite, StoreError, Table};
 use zajil_tasks::boxed;
+use zajil_transport::templates::TemplateFacts;
 
 use super::Directory;
 
@@ -55,6 +56,17 @@ pub(super) const KEYWORD_CACHE_CAPACITY: usize = 10_000;
 /// reads its replies, so as a rule it knows a new keyword at once.
 pub(super) const KEYWORD_LIFETIME: Lifetime = Lifetime::of(Duration::from_secs(60));
 
+/// Number of templates in use whose facts are cached: four for each of 5,000 numbers, in each of the
+/// two generations of the cache.
+pub(super) const FACTS_CACHE_CAPACITY: usize = 40_000;
+
+/// The owner of an instance both changes and sends its templates, so it knows a change at once. The
+/// lifetime only covers a late write of the former owner.
+pub(super) const FACTS_LIFETIME: Lifetime = Lifetime::of(Duration::from_secs(600));
+
+/// An instance, the epoch in which this node owns it, and the name and language of a template.
+pub(crate) type FactsKey = (InstanceId, Epoch, Box<str>, Box<str>);
+
 fn template_row(instance: InstanceId, name: &str, language: &str) -> TypedRow<ChannelTemplate> {
     TEMPLATES.row(instance, (Terminated(name.to_owned()), language.to_owned()))
 }
@@ -86,6 +98,25 @@ impl Directory {
                     .collect())
             }
         }
+    }
+
+    #[boxed]
+    pub async fn channel_template(
+        &self,
+        instance: InstanceId,
+        like: &ChannelTemplate,
+    ) -> Result<Option<ChannelTemplate>, StoreError> {
+        let row = template_row(instance, &like.name, &like.language);
+        row.get(self.store()).await
+    }
+
+    pub(crate) async fn template_facts(
+        &self,
+        key: &FactsKey,
+    ) -> Result<Option<TemplateFacts>, StoreError> {
+        let facts = |stored: Option<ChannelTemplate>| stored.as_ref().map(TemplateFacts::of);
+        let read = || self.read_row(template_row(key.0, &key.2, &key.3), facts);
+        self.inner.template_facts.get(key, read).await
     }
 
     /// Returns the keywords that any template of an instance offers for unsubscribing.
@@ -124,8 +155,11 @@ impl Directory {
             writes.push(rejection_row(instance, &template.name, &template.language).delete());
         }
         for batch in writes.chunks(ROW_BATCH_SIZE) {
-            self.store().write(batch.to_vec()).await?;
+            let written = self.store().write(batch.to_vec()).await;
             self.inner.keywords.forget(&instance);
+            let facts = &self.inner.template_facts;
+            facts.forget_where(|key| key.0 == instance);
+            written?;
         }
         Ok(())
     }

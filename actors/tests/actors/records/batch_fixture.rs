@@ -14,6 +14,7 @@ use zajil_actors::feed::events::AccountEvent;
 use zajil_actors::identity::Identity;
 use zajil_actors::metrics::AcceptedMetrics;
 use zajil_actors::runtime::shard_router::{ClusterAccess, ShardRouter};
+use zajil_actors_records::latest_templates::LatestTemplates;
 use zajil_model::batch::audience::Audience;
 use zajil_model::batch::{BatchCommand, BatchRules, BatchState};
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
@@ -122,7 +123,9 @@ impl BatchFixture {
     async fn on(node: Node, account: Account, instances: Vec<Arc<Instance>>) -> Self {
         let listeners = Arc::new(Listeners::default());
         let port: Arc<Listeners> = Arc::clone(&listeners);
+        let (clock, tasks) = (node.as_clock(), zajil_tasks::Tasks::default());
         let ports = BatchPorts {
+            templates: LatestTemplates::new(node.directory.clone(), &clock, &tasks).0,
             rows: node.store.clone(),
             log: node.store.clone(),
             queries: node.store.clone(),

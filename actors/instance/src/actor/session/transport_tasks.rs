@@ -34,6 +34,7 @@ impl SessionManager {
                 phone: instance.phone,
                 media: Arc::new(context.media.clone()),
                 message_ids: Some(Arc::new(ChannelIds(context.node.clone()))),
+                templates: Some(context.templates.of(instance.id, epoch)),
                 device: None,
             };
             if let Some(opening) = opening {

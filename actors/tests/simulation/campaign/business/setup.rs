@@ -126,6 +126,7 @@ fn offer(plan: &Plan, instances: &[Arc<Instance>]) -> NewBatch {
         parameters: Vec::new(),
         components: None,
         replaces_line_breaks: false,
+        review: Default::default(),
     }));
     new
 }

@@ -32,6 +32,7 @@ pub(crate) mod results;
 mod retry;
 mod sources;
 mod start;
+mod template;
 mod test_send;
 pub(crate) mod troubles;
 mod update;
@@ -50,6 +51,7 @@ pub(crate) fn serve(router: &mut Router) {
         .serve(pause_batch)
         .serve(resume_batch)
         .serve(cancel_batch)
+        .serve(template::accept_batch_template)
         .serve(audience::add_batch_audience)
         .serve(audience::preview_batch_audience)
         .serve(create::create_batch)

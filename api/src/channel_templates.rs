@@ -56,6 +56,8 @@ fn show_channel_template(
         rejection_reason: template.details.rejection_reason.clone(),
         rejection_explanation: template.details.rejection_explanation.clone(),
         next_category: template.details.next_category.map(Into::into),
+        message_send_ttl_seconds: template.details.ttl_seconds,
+        max_price: template.details.max_price,
         remedy: remedy.as_ref().map(Problem::to_string),
         remedy_cause: remedy.as_ref().map(Cause::from),
         parameters: TemplateSlots::of(template)

@@ -30,6 +30,7 @@ pub(crate) mod webhook;
 pub(crate) fn serve(router: &mut Router) {
     router
         .serve(send::graph_send)
+        .serve(send::graph_send_marketing)
         .serve(files::graph_upload)
         .serve(files::graph_download)
         .serve(files::graph_delete)

@@ -104,7 +104,8 @@ pub struct BatchData {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(inline)]
     pub pause: Option<PauseData>,
-    /// Why the batch has stayed a draft: it has more people than its start expected.
+    /// Why the batch has stayed a draft: it has more people than its start expected, or its
+    /// template was changed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub start_refusal: Option<Cause>,
 }

@@ -71,4 +71,15 @@ routes! {
         body: GraphPost<'a>,
         returns: File,
     }
+
+    /// Sends a template, through the Marketing Messages API if it is marketing.
+    GraphSendMarketing {
+        graph_send_marketing: POST "/{id}/marketing_messages",
+        access: Graph(Grant::SEND),
+        class: AcceptsMessages,
+        no_audit: Message,
+        path: [id: String = "The number"],
+        body: GraphPost<'a>,
+        returns: File,
+    }
 }

@@ -60,7 +60,7 @@ request_body! {
         /// Your own phone number, with its country code.
         recipient: WrittenAddress,
         /// `callback_url`, `template_pages`, or a message that Meta should refuse:
-        /// `unknown_template`, `wrong_parameters`, `unknown_file`.
+        /// `unknown_template`, `wrong_parameters`, `unknown_file`, `wrong_route`.
         probe: Probe,
     }
 }
@@ -104,6 +104,7 @@ impl FromValue for Probe {
             ("unknown_template", Self::UnknownTemplate),
             ("wrong_parameters", Self::WrongParameters),
             ("unknown_file", Self::UnknownFile),
+            ("wrong_route", Self::WrongRoute),
         ])(value)
     }
 }

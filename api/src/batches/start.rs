@@ -49,8 +49,8 @@ async fn start(
     let batches = call.batches();
     let started = batches.command_with_limit(record, BatchCommand::Start, max_people);
     let BatchUpdate { view, barrier } = started.await.map_err(|error| call.doubting(error))?;
-    if let Some(refusal) = view.record.life.refused_start() {
-        return Err(refusal.problem().into());
+    if let Some(refusal) = view.record.why_not_started() {
+        return Err(refusal.into());
     }
     if view.record.life.is_counting() {
         call.set_status(StatusCode::ACCEPTED);

@@ -26,17 +26,21 @@ pub(crate) fn show_batch_pause(
         doubt.and_then(|_| record.why_unconfirmed())
     });
     let why = why.unwrap_or(problem::paused_by_client());
+    let remedy = failure.map(|failure| advice(failure).remedy);
     Some(BatchPause {
         by: cause.map_or(PausedBy::Client, |_| PausedBy::Rule),
         since: ApiTime(record.life.paused_since?),
-        rule: cause.map(|cause| cause.rule.into()),
+        rule: cause.map(|cause| cause.shown_rule().into()),
         reason: failure.map(|failure| failure.reason.into()),
         channel_code: failure.and_then(channel_code),
         count: counted.map(|cause| cause.count),
         of: counted.map(|cause| cause.of),
         message: why.to_string(),
         cause: Some(Cause::from(&why)),
-        remedy: failure.map(|failure| advice(failure).remedy.to_string()),
+        remedy: remedy
+            .or_else(|| record.why_template_stops())
+            .as_ref()
+            .map(Problem::to_string),
     })
 }
 
@@ -44,8 +48,9 @@ pub(crate) fn show_batch_pause(
 pub(crate) fn sentence(cause: PauseCause) -> Problem {
     let PauseCause { count, of, .. } = cause;
     let why = cause.failure.map(|failure| failure.reason.message());
-    match (cause.rule, why) {
+    match (cause.shown_rule(), why) {
         _ if cause.is_price_raised => problem::paused_by_price(),
+        (PauseRule::TemplateEdited, _) => problem::paused_by_edit(),
         (PauseRule::Restriction, None) => problem::paused_by_quality(),
         (PauseRule::Restriction, Some(why)) => problem::quoted(why),
         (PauseRule::OptOuts, _) => problem::paused_by_opt_outs(count, of),

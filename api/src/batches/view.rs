@@ -14,8 +14,9 @@ use zajil_model::lifecycle::Status;
 use zajil_model::problem::Problem;
 use zajil_model::results::MessageResult;
 
-use super::results::{ButtonLabels, estimate_cost};
+use super::results::ButtonLabels;
 use super::troubles::{show_batch_pause, show_batch_wait, show_failed_rows};
+use crate::cost::cost_of;
 use crate::state::ApiState;
 use crate::stats::{counts, show_instance_stats};
 
@@ -70,7 +71,7 @@ pub(crate) async fn show_batch_detail(
     view: &BatchView,
     missing: Vec<String>,
 ) -> BatchDetail {
-    let cost = estimate_cost(api, view.record.account, view.results.charges().collect()).await;
+    let cost = cost_of(api, view.record.account, &view.results).await;
     let deleted_instances = deleted_instances(api, &view.record).await;
     let retry_options = super::retry::options(api, view).await;
     let name_of = |id| {
@@ -113,6 +114,7 @@ pub(crate) async fn show_batch_detail(
             error: check.error.clone(),
         }),
         pause: show_batch_pause(&view.record, advice),
+        template_change: super::template::show_template_change(&view.record),
         waiting: view.waiting.iter().map(wait).collect(),
         failures: view.failures.iter().map(failed).collect(),
         held_back: view.held_back,

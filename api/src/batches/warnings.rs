@@ -6,7 +6,6 @@ use zajil_actors::batch::{BatchRecord, BatchView, SAMPLED_PEOPLE};
 use zajil_contract::time::ApiTime;
 use zajil_model::address::Address;
 use zajil_model::batch::Forecast;
-use zajil_model::channel_template::TemplateCategory::{Marketing, Utility};
 use zajil_model::id::InstanceId;
 use zajil_model::instance::TransportSettings;
 use zajil_model::lifecycle::Status;
@@ -85,7 +84,7 @@ pub(super) async fn beyond_estimates(
     let others = (waiting > stored).then(|| problem::queue_shared(waiting - stored));
     others
         .into_iter()
-        .chain(higher_price(api, record).await)
+        .chain(super::template::warnings(api, record).await)
         .collect()
 }
 
@@ -110,23 +109,6 @@ async fn bulk_depth(api: &ApiState, record: &BatchRecord, id: InstanceId) -> Opt
     Some(bulk)
 }
 
-async fn higher_price(api: &ApiState, record: &BatchRecord) -> Option<Problem> {
-    let (chosen, sender) = (
-        &record.text.channel_template.as_ref()?.template,
-        record.senders.first()?,
-    );
-    let stored = api
-        .directory()
-        .channel_templates(sender.instance, Some(&*chosen.name));
-    let now = stored
-        .await
-        .ok()?
-        .into_iter()
-        .find(|now| now.language == chosen.language)?;
-    (chosen.category == Utility && now.details.next_category.unwrap_or(now.category) == Marketing)
-        .then_some(problem::price_rises())
-}
-
 pub(super) fn united_states(charges: &[(Charge, u64)]) -> Option<Problem> {
     let is_lost = |charge: &Charge| {
         charge.category == PriceCategory::Marketing && charge.country() == Some("US")
@@ -143,6 +125,7 @@ pub(super) async fn at_start(api: &ApiState, view: &BatchView) -> Vec<Problem> {
     if let rows @ 1.. = view.counts[Status::Cancelled as usize] {
         warnings.push(problem::rows_cancelled(rows, view.record.id));
     }
+    warnings.extend(Box::pin(crate::instances::unheard::stops(api, &view.record)).await);
     warnings.extend(last_windows(api, view).await);
     warnings.extend(used_daily_limit(api, &view.record, None).await);
     let beyond = beyond_estimates(api, &view.record, view.eta, view.progress.accepted);

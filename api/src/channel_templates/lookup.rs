@@ -3,12 +3,11 @@
 use std::sync::Arc;
 
 use zajil_contract::validate::ValidationReport;
-use zajil_model::channel_template::{ChannelTemplate, TemplateSlots};
+use zajil_model::channel_template::{ChannelTemplate, TemplateSlots, default_language};
 use zajil_model::instance::Instance;
 use zajil_model::problem::{self, Problem};
 
 use crate::error::Answer;
-use crate::outgoing::channel_rules::channel_of;
 use crate::state::ApiState;
 
 /// Finds a template that can be sent, with its variables, or reports an error. In errors, field
@@ -24,6 +23,24 @@ pub(crate) async fn find(
         .channel_templates()
         .find(instance, name, language)
         .await?;
+    if let Some(chosen) = default_language(&templates).cloned() {
+        // A translation that was never sent gives no reason to doubt the choice.
+        templates.retain(|other| other.status.takes_messages() || other.details.is_usual_language);
+        if templates.len() > 1 {
+            report.add_warning(problem::language_assumed(
+                &chosen.language,
+                languages(&templates),
+            ));
+        }
+        let slots = TemplateSlots::of(&chosen);
+        return Ok(Some((chosen, slots)));
+    }
+    if templates.iter().any(|one| one.status.takes_messages()) {
+        templates.retain(|one| one.status.takes_messages());
+    } else {
+        templates.sort_by_key(|one| !one.details.is_usual_language);
+        templates.truncate(1);
+    }
     match templates.len() {
         0 => {
             let others = api.channel_templates().find(instance, name, None);
@@ -38,21 +55,11 @@ pub(crate) async fn find(
                 report.add_error(format_args!("{path_prefix}language"), error);
             }
         }
-        1 if !templates[0].status.takes_messages() => {
+        1 => {
             let status = templates[0].status.label();
             report.add_error(
                 format_args!("{path_prefix}name"),
                 problem::template_not_approved(status),
-            );
-        }
-        1 => {
-            let slots = TemplateSlots::of(&templates[0]);
-            if !slots.has_gif() || channel_of(api, instance)?.sends_gifs(&instance.settings) {
-                return Ok(templates.pop().zip(Some(slots)));
-            }
-            report.add_error(
-                format_args!("{path_prefix}name"),
-                problem::template_has_gif(),
             );
         }
         _ => {

@@ -64,11 +64,23 @@ pub(super) async fn edit_channel_template(
     call: &Call<EditChannelTemplate>,
 ) -> Answer<Reply<ListedChannelTemplate>> {
     let body = call.body()?;
+    let has_option = body.message_send_ttl_seconds.is_some() || body.optimization_spec.is_some();
+    if body.components.is_none() && (!has_option || body.category.is_some()) {
+        return Err(ApiError::field("components", problem::required()));
+    }
     call.run_once(Box::pin(async {
         let instance = find_in_field(call, &body.instance).await?;
         let old = current(call, &instance, &body.name, body.language.as_deref()).await?;
         let category = body.category.unwrap_or(old.category);
-        let mut draft = TemplateDraft::new(&old.name, &old.language, category, &body.components.0);
+        let parts = body
+            .components
+            .as_ref()
+            .map_or(&old.components, |parts| &parts.0);
+        let mut draft = TemplateDraft::new(&old.name, &old.language, category, parts);
+        draft.keeps_content = body.components.is_none();
+        if let Some(spec) = body.optimization_spec {
+            draft.set_max_price(spec.0);
+        }
         if let Some(seconds) = body.message_send_ttl_seconds {
             draft.edit_time_to_live(&old, seconds);
         }

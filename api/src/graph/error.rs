@@ -138,7 +138,7 @@ pub(super) fn code_of(reason: Reason, channel_code: u32) -> u32 {
         | Reason::LeftGroup
         | Reason::Excluded
         | Reason::OutcomeChanged => UNDELIVERABLE,
-        Reason::InvalidContent => INVALID_PARAMETER,
+        Reason::InvalidContent | Reason::TemplateEdited => INVALID_PARAMETER,
         Reason::Session => NOT_REGISTERED,
         Reason::Poison | Reason::Dropped => UNKNOWN_ERROR,
         Reason::NoOpenWindow => NO_OPEN_WINDOW,

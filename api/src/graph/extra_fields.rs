@@ -21,9 +21,10 @@ use crate::sends::raw::{is_free_name, limited_json};
 pub(super) fn add(
     instance: &Instance,
     fields: Vec<Member<'_>>,
+    asks_marketing_api: bool,
     delivery: &mut DeliveryOptions,
 ) -> Answer<bool> {
-    if fields.is_empty() {
+    if fields.is_empty() && !(asks_marketing_api && instance.transport == CLOUD) {
         return Ok(false);
     }
     for (name, _) in &fields {
@@ -53,6 +54,7 @@ pub(super) fn add(
     delivery.extra_fields = Some(Box::new(ExtraFields {
         json: limited_json("body", &JsonValue::Object(fields))?,
         is_direct_send: category != "service",
+        asks_marketing_api,
     }));
     Ok(category == "authentication")
 }

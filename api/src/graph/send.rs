@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use serde::Serialize;
-use zajil_contract::graph::{GraphPost, GraphSend, MessageBody, NewMessage};
+use zajil_contract::graph::{GraphPost, GraphSend, GraphSendMarketing, MessageBody, NewMessage};
 use zajil_contract::route::File;
 use zajil_contract::validate::ValidationReport;
 use zajil_model::address::{Address, UserId};
@@ -29,20 +29,40 @@ use crate::state::ApiState;
 
 pub(super) async fn graph_send(call: &Call<GraphSend>) -> Answer<Reply<File>> {
     let instance = numbers::find(call, &call.id).await?;
-    let (posted, mut report) = call.body_and_report()?;
-    // The response has no place for warnings, and Meta would have obeyed the field.
-    for path in report.take_ignored() {
-        report.add(problem::field_not_passed_on(&path).at(path));
-    }
-    call.validate(report)?;
+    let (posted, report) = call.body_and_report()?;
+    validate(call, report)?;
     match posted {
-        GraphPost::Message(message) => send_message(message, call, &instance).await,
+        GraphPost::Message(message) => send_message(message, call, &instance, false).await,
         GraphPost::ReadMark(mark) => {
             call.run_once(Box::pin(send_read_mark(mark, call, &instance)))
                 .await
         }
         GraphPost::Invalid => Err(ApiError::INTERNAL),
     }
+}
+
+pub(super) async fn graph_send_marketing(call: &Call<GraphSendMarketing>) -> Answer<Reply<File>> {
+    let instance = numbers::find(call, &call.id).await?;
+    let (posted, report) = call.body_and_report()?;
+    validate(call, report)?;
+    let is_template = |body: &MessageBody<'_>| matches!(body, MessageBody::Content { kind, .. } if kind == "template");
+    match posted {
+        GraphPost::Message(message) if is_template(&message.body) => {
+            send_message(message, call, &instance, true).await
+        }
+        _ => Err(ApiError::field(
+            "type",
+            problem::marketing_path_needs_template(),
+        )),
+    }
+}
+
+fn validate(call: &Context, mut report: ValidationReport) -> Answer<()> {
+    // The response has no place for warnings, and Meta would have obeyed the field.
+    for path in report.take_ignored() {
+        report.add(problem::field_not_passed_on(&path).at(path));
+    }
+    call.validate(report)
 }
 
 #[derive(Serialize)]
@@ -70,6 +90,7 @@ async fn send_message(
     message: NewMessage<'_>,
     call: &Context,
     instance: &Arc<Instance>,
+    asks_marketing_api: bool,
 ) -> Answer<Reply<File>> {
     let mut delivery = DeliveryOptions {
         on_ambiguous: SendContext::of(call).await?.on_ambiguous,
@@ -98,7 +119,9 @@ async fn send_message(
             }
         };
         let has_code_template = delivery.ttl.is_some();
-        let is_direct_code = extra_fields::add(instance, message.extra_fields, &mut delivery)?;
+        let fields = message.extra_fields;
+        let is_direct_code =
+            extra_fields::add(instance, fields, asks_marketing_api, &mut delivery)?;
         if has_code_template || is_direct_code {
             refuse_held_code(call, instance, &payload, &delivery).await?;
             // Meta's format has no priority, and a code must not expire behind other messages.

@@ -66,6 +66,9 @@ fn show(template: &ChannelTemplate, now: Timestamp) -> Value {
         "status": upper(template.status.label()),
         "category": upper(template.category.label()),
         "message_send_ttl_seconds": details.ttl_seconds,
+        "optimization_spec": details.max_price.map(|amount| {
+            json!({ "bid_strategy": "LOWEST_COST_WITH_BID_CAP", "bid_amount": amount })
+        }),
         "correct_category": details.next_category.map(|next| upper(next.label())),
         "rejected_reason": upper(details.rejection_reason.as_deref().unwrap_or("none")),
         "quality_score": { "score": colour(details.quality.as_deref()), "date": now.as_seconds() },

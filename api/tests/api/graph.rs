@@ -301,15 +301,12 @@ async fn preview_url_beside_the_text_is_accepted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn refusal_of_marketing_path_names_the_route_with_opt_outs() {
+async fn marketing_path_takes_only_templates() {
     let server = TestServer::new().await;
     let path = PATH.replace("messages", "marketing_messages");
 
     let refused = call(&server, signed("POST", &path, &server.key), &text()).await;
 
-    assert!(
-        refused.text.contains("/NUMBER/messages"),
-        "{}",
-        refused.text
-    );
+    let why = zajil_model::problem::marketing_path_needs_template().to_string();
+    assert!(refused.text.contains(&why), "{}", refused.text);
 }

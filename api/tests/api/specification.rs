@@ -74,6 +74,7 @@ const RELEASED: &str = "
     POST /integration/v1/batches/{id}/seal
     POST /integration/v1/batches/{id}/pause
     POST /integration/v1/batches/{id}/resume
+    POST /integration/v1/batches/{id}/accept-template
     POST /integration/v1/batches/{id}/cancel
     POST /integration/v1/batches/preview
     POST /integration/v1/batches/audience/preview

@@ -132,6 +132,15 @@ request_body! {
 }
 
 request_body! {
+    /// The edit of a template that you have read.
+    #[schema(example = json!({ "version": "3f9a01c2" }))]
+    pub struct TemplateAcceptance {
+        /// The `version` in the batch's `template_change`.
+        version: Text<1, MAX_NAME>,
+    }
+}
+
+request_body! {
     /// What a draft gets in place of its own. Fields that are left out stay as they are.
     #[schema(example = json!({ "content": "Hello, our summer offer begins tomorrow." }))]
     pub struct BatchReplacement {

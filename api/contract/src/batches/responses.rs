@@ -5,7 +5,7 @@ use utoipa::ToSchema;
 
 use super::{
     AudienceCheck, AutoPauseRules, BatchPause, BatchWait, ButtonTaps, Cost, Exclusion, FailedRows,
-    SendingHours,
+    SendingHours, TemplateChange,
 };
 use crate::causes::Cause;
 use crate::channel_templates::TemplateComponents;
@@ -28,7 +28,7 @@ pub struct BatchContent {
     pub parameters: std::collections::BTreeMap<String, String>,
     /// Id of the file of all messages, while the account has it.
     pub media_id: Option<u64>,
-    /// Its parts in Meta's format, as they were when the batch was created.
+    /// Its parts in Meta's format, as they were when the batch was created or an edit was accepted.
     #[schema(value_type = Option<Vec<Object>>)]
     pub components: Option<TemplateComponents>,
     /// As in `POST /batches`.
@@ -115,7 +115,8 @@ pub struct BatchSummary {
     /// The batch does not start if it would send to more people than this.
     pub max_people: Option<u64>,
     /// Why its last start was refused, or why it cannot be started: `too_many_people`,
-    /// `batch_replaced` or `replacement_unfinished`.
+    /// `template_edited_since`, `template_variables_edited`, `batch_replaced` or
+    /// `replacement_unfinished`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub start_refusal: Option<Cause>,
     /// Id of the batch that has taken its place, with another text, audience or exclusion.
@@ -166,6 +167,8 @@ pub struct BatchDetail {
     pub audience_check: Option<AudienceCheck>,
     /// Why the batch is paused.
     pub pause: Option<BatchPause>,
+    /// Set while an edit of the template keeps the batch from sending.
+    pub template_change: Option<TemplateChange>,
     /// What the unsettled rows of each instance wait for.
     #[schema(required = false)]
     pub waiting: Vec<BatchWait>,

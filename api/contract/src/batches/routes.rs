@@ -10,8 +10,8 @@ use zajil_model::zone::Zone;
 use super::{
     AsInList, Audience, AudiencePreviewRequest, BatchChange, BatchContent, BatchDetail,
     BatchReplacement, BatchStart, BatchSummary, BatchTest, ForExcel, NewBatch, NewRetry, Preview,
-    PreviewRequest, RetryPreview, TestMessage, read_added_audience, read_audience_preview,
-    read_batch_change, read_new_batch, read_replacement, read_retry,
+    PreviewRequest, RetryPreview, TemplateAcceptance, TestMessage, read_added_audience,
+    read_audience_preview, read_batch_change, read_new_batch, read_replacement, read_retry,
 };
 use crate::lists::{IncludesHiddenRows, ListName, RowNumber, UploadResult};
 use crate::messages::MessageSummary;
@@ -110,6 +110,21 @@ routes! {
         returns: BatchDetail,
         message: "Batch resumed",
         reference: "Batches" [200 = "The batch is running.", 202 = (about::BATCH_UNCONFIRMED)],
+    }
+
+    /// Lets a batch send the edited text of its template.
+    ///
+    /// A batch that the edit has paused resumes, and a draft whose start it has refused starts. Any
+    /// other batch keeps its state.
+    AcceptBatchTemplate {
+        accept_batch_template: POST "/batches/{id}/accept-template",
+        access: KeyOrUser(Grant::SEND, Sender),
+        audit: BatchUpdated,
+        path: [id: BatchId],
+        body: TemplateAcceptance,
+        returns: BatchDetail,
+        message: "Template accepted",
+        reference: "Batches" [200 = "The batch has the new text.", 202 = (about::BATCH_UNCONFIRMED)],
     }
 
     /// Cancels a batch.

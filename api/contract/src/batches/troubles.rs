@@ -15,7 +15,8 @@ pub struct BatchPause {
     pub by: PausedBy,
     /// Start of the pause.
     pub since: ApiTime,
-    /// The rule that has paused the batch: `same_failure`, or a field of `auto_pause`.
+    /// The rule that has paused the batch: `same_failure`, `template_edited`, or a field of
+    /// `auto_pause`.
     pub rule: Option<PauseRule>,
     /// Reason of the most frequent failure that the rule counted, or of the restriction.
     pub reason: Option<FailureReason>,
@@ -31,6 +32,23 @@ pub struct BatchPause {
     pub cause: Option<Cause>,
     /// What to do before you resume the batch.
     pub remedy: Option<String>,
+}
+
+/// An edit of the template since the batch was created. The batch sends nothing until you accept it.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct TemplateChange {
+    /// The text that was reviewed, with a line for each part and each button.
+    pub before: String,
+    /// The text that the template has now.
+    pub after: String,
+    /// Identifies the new text in `POST /batches/{id}/accept-template`.
+    pub version: String,
+    /// Whether the values in the rows still fit the variables. If not, the edit cannot be accepted.
+    pub fits: bool,
+    /// Whether the batch starts or resumes when the edit is accepted.
+    pub continues: bool,
+    /// What to do.
+    pub cause: Cause,
 }
 
 /// What the unsettled rows of one instance wait for.

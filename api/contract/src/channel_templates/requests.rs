@@ -22,7 +22,7 @@ request_body! {
         /// Name of the template.
         #[schema(example = "order_update")]
         name: String,
-        /// Language of the template. May be left out if the template has only one.
+        /// Language of the template. Without it, the language that was approved first is sent.
         #[schema(example = "en_US")]
         language: Option<String>,
         /// Values by the names of the template variables. `{{column}}` inserts the value of a
@@ -97,6 +97,9 @@ request_body! {
         sub_category: Option<Text<1, MAX_NAME>>,
         /// Meta's word for a special layout, such as `ORDER_DETAILS`. Up to 512 characters.
         display_format: Option<Text<1, MAX_NAME>>,
+        /// The maximum price of a marketing template, in Meta's format: `bid_amount` for 1,000
+        /// deliveries, in the smallest unit of the currency, and `bid_strategy`. Up to 32 KiB.
+        optimization_spec: Option<ChannelValue>,
         /// What Meta may alter in pictures and texts, in its own format. Up to 32 KiB.
         degrees_of_freedom_spec: Option<ChannelValue>,
         /// The template of Meta's library that has the content. Up to 512 characters.
@@ -128,8 +131,9 @@ request_body! {
         language: Option<String>,
         /// Another category, for a template that is rejected or paused.
         category: Option<TemplateCategory>,
-        /// All parts, as for a new template. They replace the present ones.
-        components: Components,
+        /// All parts, as for a new template. They replace the present ones. Required, unless the
+        /// edit changes only `message_send_ttl_seconds` or `optimization_spec`.
+        components: Option<Components>,
         /// An example of each variable, as for a new template.
         examples: Option<Parameters>,
         /// Up to 20 quick replies of `components` that opt out. Earlier declarations stay.
@@ -137,6 +141,9 @@ request_body! {
         /// Seconds for which Meta tries to deliver a message: 30 to 900 for authentication, 30 to
         /// 43,200 for utility (for both, -1 means 30 days), 43,200 to 2,592,000 for marketing.
         message_send_ttl_seconds: Option<i64>,
+        /// The maximum price of a marketing template, in Meta's format: `bid_amount` for 1,000
+        /// deliveries, in the smallest unit of the currency, and `bid_strategy`. Up to 32 KiB.
+        optimization_spec: Option<ChannelValue>,
     }
 }
 
@@ -151,6 +158,7 @@ impl NewChannelTemplate {
                 "message_send_ttl_seconds",
                 self.message_send_ttl_seconds.map(Value::from),
             ),
+            ("optimization_spec", json(&self.optimization_spec)),
             ("sub_category", text(&self.sub_category)),
             ("display_format", text(&self.display_format)),
             (
@@ -175,7 +183,7 @@ impl NewChannelTemplate {
 
 /// JSON that only the channel checks. Meta's examples also have lists inside strings.
 #[derive(Debug)]
-pub struct ChannelValue(Value);
+pub struct ChannelValue(pub Value);
 
 impl FromValue for ChannelValue {
     fn from_value(value: JsonValue<'_>) -> Result<Self, Problem> {

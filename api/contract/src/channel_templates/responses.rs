@@ -31,6 +31,11 @@ pub struct ListedChannelTemplate {
     pub rejection_explanation: Option<Box<str>>,
     /// The category to which the channel is going to move the template.
     pub next_category: Option<TemplateCategory>,
+    /// Seconds for which Meta tries to deliver a message, if the template sets that time.
+    pub message_send_ttl_seconds: Option<i32>,
+    /// The most that 1,000 deliveries may cost, in the smallest unit of the currency of the business
+    /// account.
+    pub max_price: Option<u64>,
     /// What you can do if the template cannot be sent, or its quality is low.
     pub remedy: Option<String>,
     /// `remedy` with its code.

@@ -24,6 +24,7 @@ pub struct ValidationReport {
     /// In the order in which they were found. Each has its field.
     errors: Vec<Problem>,
     ignored: Vec<String>,
+    warnings: Vec<Problem>,
 }
 
 impl ValidationReport {
@@ -78,6 +79,12 @@ impl ValidationReport {
         }
     }
 
+    pub fn add_warning(&mut self, warning: Problem) {
+        if self.warnings.len() < MAX_WARNINGS && !self.warnings.contains(&warning) {
+            self.warnings.push(warning);
+        }
+    }
+
     /// Drops all errors except those of the whole body and of these fields.
     pub fn keep_errors_of(&mut self, names: &[&str]) {
         self.errors
@@ -110,6 +117,9 @@ impl ValidationReport {
             self.add(problem.at(path));
         }
         self.absorb_ignored(parent, part.ignored);
+        part.warnings
+            .into_iter()
+            .for_each(|warning| self.add_warning(warning));
     }
 
     pub fn absorb_ignored(&mut self, parent: FieldPath<'_>, ignored: Vec<String>) {
@@ -123,7 +133,8 @@ impl ValidationReport {
     }
 
     pub fn warnings(self) -> Vec<Problem> {
-        self.ignored.into_iter().map(problem::ignored).collect()
+        let ignored = self.ignored.into_iter().map(problem::ignored);
+        ignored.chain(self.warnings).collect()
     }
 
     /// Returns the warnings, or all errors if there are any.

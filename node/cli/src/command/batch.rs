@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::Subcommand;
 use zajil_contract::batches::{
-    BatchDetail, BatchSummary, CancelBatch, GetBatch, GetBatchRefusals, GetBatchReport,
-    ListBatches, PauseBatch, ResumeBatch,
+    AcceptBatchTemplate, BatchDetail, BatchSummary, CancelBatch, GetBatch, GetBatchRefusals,
+    GetBatchReport, ListBatches, PauseBatch, ResumeBatch, TemplateAcceptance,
 };
 use zajil_contract::route::{Call, JsonRoute};
 use zajil_contract::words::BatchState;
@@ -154,6 +154,17 @@ pub enum BatchAction {
         #[arg(value_name = "CAMPAIGN")]
         campaign: String,
     },
+    /// Continue a campaign with the new text of its edited template.
+    ///
+    /// A campaign that the edit has paused resumes, and one that it has kept from starting starts.
+    #[command(after_help = examples(&["zajil campaign accept-template guests 3f9a01c2"]))]
+    AcceptTemplate {
+        /// Name or id of the campaign.
+        #[arg(value_name = "CAMPAIGN")]
+        campaign: String,
+        /// Version of the new text. `zajil campaign show` prints it with both texts.
+        version: String,
+    },
     /// Cancel all waiting messages of a campaign.
     #[command(after_help = examples(&["zajil campaign cancel guests"]))]
     Cancel {
@@ -234,6 +245,15 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
         }
         BatchAction::Resume { campaign } => {
             show(&client, ResumeBatch::call(find(campaign).await?), json).await
+        }
+        BatchAction::AcceptTemplate { campaign, version } => {
+            let body = TemplateAcceptance::fields().version(version);
+            show(
+                &client,
+                AcceptBatchTemplate::call(find(campaign).await?, body),
+                json,
+            )
+            .await
         }
         BatchAction::Cancel { campaign } => {
             show(&client, CancelBatch::call(find(campaign).await?), json).await

@@ -1,6 +1,6 @@
 //! A batch for people: its counts, then what holds it up, and the next step.
 
-use zajil_contract::batches::{BatchDetail, BatchPause, BatchWait, FailedRows};
+use zajil_contract::batches::{BatchDetail, BatchPause, BatchWait, FailedRows, TemplateChange};
 use zajil_contract::words::{BatchState, PausedBy, Status, WaitReason};
 use zajil_model::problem::INSTANCE_PLACEHOLDER;
 
@@ -75,7 +75,10 @@ pub fn text(detail: &BatchDetail) -> String {
     }
     let deleted = detail.deleted_instances.iter();
     paragraphs.extend(deleted.map(|name| format!("The number {} was deleted.\n", shown(name))));
-    paragraphs.extend(own_pause(detail).map(|pause| paused(pause, instance)));
+    match &detail.template_change {
+        Some(change) => paragraphs.push(template_change(batch.id, change)),
+        None => paragraphs.extend(own_pause(detail).map(|pause| paused(pause, instance))),
+    }
     paragraphs.extend(detail.audience_check.as_ref().map(|check| {
         let details = lines(&[("The last attempt failed", shown(&check.error))]);
         format!(
@@ -104,7 +107,8 @@ pub fn text(detail: &BatchDetail) -> String {
     paragraphs.extend(results::zones(&detail.time_zones, is_running));
     paragraphs.extend(results::replies(detail));
     paragraphs.extend(detail.cost.as_ref().and_then(results::cost));
-    paragraphs.extend(Some(steps::text(detail)).filter(|steps| !steps.is_empty()));
+    let has_steps = |steps: &String| !steps.is_empty() && detail.template_change.is_none();
+    paragraphs.extend(Some(steps::text(detail)).filter(has_steps));
     paragraphs.join("\n")
 }
 
@@ -129,6 +133,25 @@ fn paused(pause: &BatchPause, instance: Option<&str>) -> String {
     let (message, code) = (shown(&pause.message), code(pause.channel_code));
     let details = lines(&[to_do(pause.remedy.as_deref(), instance)]);
     format!("Paused automatically: {message}{code}\n{details}")
+}
+
+fn template_change(id: u64, change: &TemplateChange) -> String {
+    let indented = |text: &str| output::escaped_lines(text).replace('\n', "\n    ");
+    let (before, after) = (indented(&change.before), indented(&change.after));
+    let purpose = if change.continues { "send" } else { "use" };
+    let step = if change.fits {
+        let version = shown(&change.version);
+        format!(
+            "Each variable keeps its value. To {purpose} the new text: \
+             zajil campaign accept-template {id} {version}"
+        )
+    } else {
+        shown(&change.cause.message)
+    };
+    format!(
+        "The template was changed, so the campaign sends nothing.\n  \
+         Previous text:\n    {before}\n  New text:\n    {after}\n{step}\n"
+    )
 }
 
 fn waiting(waiting: &BatchWait) -> String {

@@ -3,7 +3,7 @@
 //! Messages and templates take the ordinary routes. Meanwhile the nodes record the shapes of Meta's
 //! answers, and each assumption is judged by its own, so that one difference is reported once.
 //!
-//! The three faulty messages skip the queue, and so its limits and holds. They are not sent if the
+//! The four faulty messages skip the queue, and so its limits and holds. They are not sent if the
 //! person has opted out or the number is paused.
 
 use std::path::PathBuf;
@@ -35,8 +35,8 @@ mod template;
 const FIRST_PART: &str = "
   - send hello_world, a text, buttons, a list, a picture, a reaction and a read mark
   - ask you for a reply and a photo, which Zajil stores like any inbound message
-  - call the callback URL, and send three faulty messages that Meta should refuse
-  - store a picture, and create a marketing template at Meta";
+  - call the callback URL, and send four faulty messages that Meta should refuse
+  - store a picture, and create two marketing templates at Meta";
 
 const WITH_LINKED_PHONE: &str = "
   - send two texts, a picture, a poll, a reaction and a read mark, and edit and delete a text
@@ -121,7 +121,7 @@ async fn ask(session: &Session<'_>) -> Result<()> {
     } else {
         format!(
             "{first}
-  - send the template {template} up to three times, edit it and delete it
+  - send the template {template} up to three times, and edit and delete both templates
   - ask you to tap its opt-out button, which opts you out of marketing until you send START
 Meta's test number is free. With any other, Meta may bill these messages."
         )
@@ -164,9 +164,11 @@ fn summarize(session: &Session<'_>) {
     }
     if session.may_have_template {
         let (name, instance) = (session.report.template(), &session.args.instance);
+        let second = session.report.second_template();
         session.say(&format!(
-            "The template is not deleted. Repeat the command with --continue in ten minutes, or run
-  zajil template channel delete {name} --number {instance}"
+            "The templates are not deleted. Repeat the command with --continue in ten minutes, or run
+  zajil template channel delete {name} --number {instance}
+  zajil template channel delete {second} --number {instance}"
         ));
     }
 }

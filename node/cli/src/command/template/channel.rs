@@ -120,6 +120,10 @@ struct Draft {
     /// How many seconds Meta keeps trying to deliver a message, such as 300 for a login code.
     #[arg(long, value_name = "SECONDS", allow_negative_numbers = true)]
     delivery_ttl: Option<i64>,
+    /// The most that 1,000 deliveries of a marketing template may cost, in the smallest unit of your
+    /// currency at Meta. For 2.5 cents a message, give 2500. `none` removes the maximum.
+    #[arg(long, value_name = "AMOUNT", value_parser = max_price)]
+    max_price: Option<Value>,
     #[command(flatten)]
     content: ContentArgs,
 }
@@ -135,6 +139,7 @@ macro_rules! drafted {
             .given($draft.delivery_ttl, |body, ttl| {
                 body.message_send_ttl_seconds(ttl)
             })
+            .given($draft.max_price, |body, spec| body.optimization_spec(spec))
             .examples($content.examples)
             .components($content.parts)
             .given($content.stop_buttons, |body, all| body.stop_buttons(all))
@@ -171,7 +176,7 @@ pub(super) async fn run(client: &NodeClient, args: ChannelArgs, json: bool) -> R
             post(client, UnpauseChannelTemplate::call(named.body())).await?
         }
         Some(ChannelAction::Delete(named)) => {
-            post(client, DeleteChannelTemplate::call(named.body())).await?;
+            output::warnings(&post(client, DeleteChannelTemplate::call(named.body())).await?);
             output::print_done(&format!("deleted {}", named.name), json)?;
             return Ok(());
         }
@@ -217,11 +222,23 @@ async fn edit(
     let old = find(client, &draft.named).await?.0.components;
     let mut kept = old.clone();
     removals.apply(&mut kept);
+    let needs_review = kept != old
+        || draft.category.is_some()
+        || draft.delivery_ttl.is_some()
+        || !draft.content.leave_unchanged(&old);
+    if let Some(spec) = draft.max_price.as_ref().filter(|_| !needs_review) {
+        let body = ChannelTemplateEdit::fields()
+            .instance(draft.named.instance)
+            .name(draft.named.name)
+            .language(draft.named.language);
+        return post(
+            client,
+            EditChannelTemplate::call(body.optimization_spec(spec)),
+        )
+        .await;
+    }
     ensure!(
-        kept != old
-            || draft.category.is_some()
-            || draft.delivery_ttl.is_some()
-            || !draft.content.leave_unchanged(&old),
+        needs_review,
         "this changes no part of the template: give an option such as --body. To turn a button \
          into an opt-out button without a review, use `zajil template channel stop-button create`"
     );
@@ -290,10 +307,23 @@ fn text(template: &ListedChannelTemplate) -> String {
         "stop buttons",
         stop_buttons::describe(template.stop_buttons.as_deref()),
     ));
+    let max_price = |amount| format!("{amount} for 1,000 deliveries, in cents or the like");
+    fields.push(("max price", shown(&template.max_price.map(max_price))));
     fields.push(("becomes", shown(&template.next_category)));
     fields.push(("explanation", shown(&template.rejection_explanation)));
     fields.push(("to do", shown(&template.remedy)));
     output::aligned(&fields)
+}
+
+/// Returns Meta's object for a maximum price.
+fn max_price(text: &str) -> Result<Value, &'static str> {
+    let amount = match text.parse::<u32>() {
+        Ok(amount @ 1..) => Some(amount),
+        _ if text == "none" => None,
+        _ => return Err("give a whole number, such as 2500 for 2.5 cents a message, or `none`"),
+    };
+    let strategy = amount.map(|_| "LOWEST_COST_WITH_BID_CAP");
+    Ok(serde_json::json!({ "bid_strategy": strategy, "bid_amount": amount }))
 }
 
 /// Returns the text of a component, or the kind of its file.

@@ -38,6 +38,7 @@ assumptions! {
     RecipientIds after FirstMessage: "statuses name the recipient", read_recipient();
     Reply after FirstMessage: "your reply arrives", receive_reply();
     Quote after Reply: "a reply names the message that it quotes", read_quote();
+    MessageIds after Reply: "an id has a token that its other form shares", read_ids();
     Window after Reply: "a reply opens the 24-hour window", read_window();
     Photo after Reply: "your photo can be downloaded", receive_photo();
     ReadMark after Reply: "a read mark is accepted", mark_read();
@@ -49,6 +50,7 @@ assumptions! {
     UnknownTemplate after FirstMessage: "the response has 132001", probe(Probe::UnknownTemplate);
     WrongParameters after FirstMessage: "the response has 132000", probe(Probe::WrongParameters);
     UnknownFile after Window: "the response refuses the media id", probe(Probe::UnknownFile);
+    WrongRoute after FirstMessage: "the marketing route refuses a utility template", probe(Probe::WrongRoute);
     TemplateCreation after FirstMessage: "a new template is found by name", create_template();
     TemplatePages after TemplateCreation: "a cursor leads to page 2", probe(Probe::TemplatePages);
     TemplateReview after TemplateCreation: "Meta approves the template", await_review();
@@ -58,7 +60,8 @@ assumptions! {
     StartWord after StopButton: "START ends the opt-out", receive_start();
     MarketingApi after TemplateReview: "that API takes the same message", send_as_marketing();
     TemplateEdit after TemplateReview: "the template can be edited", edit_template();
-    TemplateDeletion: "the template is deleted", delete_template();
+    TimeToLive after TemplateReview: "an edit may have only a time to live", edit_time_to_live();
+    TemplateDeletion: "the templates are deleted", delete_template();
     OpenSession: "the session is open, and not paused", check_session();
     FirstSync after OpenSession: "the phone has given its settings and history", await_sync();
     Greeting after OpenSession: "a text is delivered", send_greeting();

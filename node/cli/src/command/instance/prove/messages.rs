@@ -12,6 +12,7 @@ use zajil_contract::sends::{
 use zajil_contract::words::Status::{Delivered, Failed, Pending, Processing, Read, Sent};
 use zajil_contract::words::{Direction, FileStatus, MessageType};
 use zajil_transport::proof::{LANGUAGE, SAMPLE_TEMPLATE};
+use zajil_transport::wamid::Wamid;
 
 use super::assumptions::Assumption::FirstMessage;
 use super::session::{Session, Tried, differs, expect, not_tried};
@@ -89,6 +90,20 @@ impl Session<'_> {
     pub(super) async fn read_quote(&mut self) -> Tried {
         let is_quoted = self.reply()?.reply_to == Some(self.first_message);
         expect(is_quoted, "if you did not choose Reply, repeat the proof")
+    }
+
+    /// A message has an id with the person's phone number, and one with their user id. Zajil matches
+    /// them by the token inside, which it finds only in ids of the known structure.
+    pub(super) async fn read_ids(&mut self) -> Tried {
+        let sent = self.call(GetMessage::call(self.first_message)).await?;
+        let sent = sent.channel_message_id.unwrap_or_default();
+        let by_business = |id: &str| Wamid::parse(id).map(|id| id.is_by_business());
+        let sides = [
+            by_business(&sent),
+            by_business(&self.reply()?.message_key.id),
+        ];
+        let why = "the structure is new: a quote by the other form will not find its message";
+        expect(sides == [Some(true), Some(false)], why)
     }
 
     pub(super) async fn read_window(&mut self) -> Tried {

@@ -73,6 +73,11 @@ impl Report {
         format!("{TEMPLATE_PREFIX}{}", self.started_at)
     }
 
+    /// An approved template can be edited only once a day, so the second edit needs another one.
+    pub(super) fn second_template(&self) -> String {
+        format!("{}_ttl", self.template())
+    }
+
     pub(super) fn finding(&mut self, assumption: Assumption) -> &mut Finding {
         self.assumptions.entry(assumption).or_default()
     }

@@ -1,4 +1,4 @@
-//! The template of a proof, from its creation to its deletion.
+//! The templates of a proof, from their creation to their deletion.
 
 use serde_json::{Value, json};
 use zajil_contract::channel_templates::{
@@ -25,6 +25,9 @@ const DEAD_LINK: &str = "https://zajil.invalid/picture.png";
 /// Errors of the Marketing Messages API for a template that has not reached it yet.
 const SYNCING: [&str; 2] = [".code = 134101", ".code = 131009"];
 
+/// A day, which is not the default of marketing templates.
+const TEMPLATE_TTL: i32 = 86_400;
+
 impl Session<'_> {
     pub(super) async fn create_template(&mut self) -> Tried {
         let body = NewChannelTemplate::fields()
@@ -36,7 +39,19 @@ impl Session<'_> {
             .examples(values());
         self.may_have_template = true;
         self.call(CreateChannelTemplate::call(body)).await?;
-        let found = self.sync().await?.map(|own| own.parameters.join(", "));
+        let text = "Our shop has a new selection of tea this week. We look forward to your visit.";
+        let second = NewChannelTemplate::fields()
+            .instance(&self.args.instance)
+            .name(self.report.second_template())
+            .language(LANGUAGE)
+            .category(TemplateCategory::Marketing)
+            .components(json!([{ "type": "BODY", "text": text }]));
+        self.call(CreateChannelTemplate::call(second)).await?;
+        let found = self
+            .sync()
+            .await?
+            .first()
+            .map(|own| own.parameters.join(", "));
         let found = found.unwrap_or_default();
         let listed = format!("Meta lists it with the parameters [{found}]");
         expect(found == "header, name, item, button.0", listed)
@@ -45,11 +60,17 @@ impl Session<'_> {
     pub(super) async fn await_review(&mut self) -> Tried {
         self.say("\nWaiting for Meta's review.\n");
         let mut own = self.sync().await?;
-        while own.is_some_and(|own| own.status == Pending) && self.poll().await? {
+        let is_pending = |own: &ListedChannelTemplate| own.status == Pending;
+        while own.iter().any(is_pending) && self.poll().await? {
             let stored = ListChannelTemplates::call().instance(&self.args.instance);
             own = self.own(self.call(stored).await?);
         }
         let own = self.sync().await?;
+        let own = own
+            .iter()
+            .find(|own| is_pending(own))
+            .or(own.first())
+            .cloned();
         match own.map(|own| (own.status, own.rejection_reason)) {
             Some((Approved, _)) => Ok(()),
             Some((Pending, _)) => {
@@ -122,21 +143,47 @@ impl Session<'_> {
         Ok(())
     }
 
+    pub(super) async fn edit_time_to_live(&mut self) -> Tried {
+        if self.report.waits_for_meta {
+            return not_tried("it waits for --continue");
+        }
+        let name = self.report.second_template();
+        let is_second = |own: &ListedChannelTemplate| *own.name == *name;
+        let Some(before) = self.sync().await?.into_iter().find(is_second) else {
+            return not_tried("this number has no second template");
+        };
+        let body = ChannelTemplateEdit::fields()
+            .instance(&self.args.instance)
+            .name(&name)
+            .message_send_ttl_seconds(TEMPLATE_TTL);
+        self.call(EditChannelTemplate::call(body)).await?;
+        let after = self.sync().await?.into_iter().find(is_second);
+        let after = after.map(|own| (own.message_send_ttl_seconds, own.components));
+        let is_right = after == Some((Some(TEMPLATE_TTL), before.components));
+        expect(is_right, "Meta lists another time or another text")
+    }
+
     pub(super) async fn delete_template(&mut self) -> Tried {
         if self.report.waits_for_meta {
             return not_tried("it stays for --continue");
         }
-        self.may_have_template = self.may_have_template && self.sync().await?.is_some();
-        if !self.may_have_template {
-            return not_tried("there is none");
+        let mut own = Vec::new();
+        if self.may_have_template {
+            own = self.sync().await?;
         }
-        let body = NamedChannelTemplate::fields()
-            .instance(&self.args.instance)
-            .name(self.report.template());
-        self.call(DeleteChannelTemplate::call(body)).await?;
-        // Meta may go on listing it as `PENDING_DELETION`.
-        self.may_have_template = self.sync().await?.is_some_and(|own| own.status != Disabled);
-        expect(!self.may_have_template, "Meta still lists it")
+        if own.is_empty() {
+            self.may_have_template = false;
+            return not_tried("there are none");
+        }
+        for template in own {
+            let body = NamedChannelTemplate::fields()
+                .instance(&self.args.instance)
+                .name(template.name);
+            self.call(DeleteChannelTemplate::call(body)).await?;
+        }
+        // Meta may go on listing them as `PENDING_DELETION`.
+        self.may_have_template = (self.sync().await?.iter()).any(|own| own.status != Disabled);
+        expect(!self.may_have_template, "Meta still lists them")
     }
 
     async fn components(&self, when: &str) -> Tried<TemplateComponents> {
@@ -163,16 +210,19 @@ impl Session<'_> {
         Ok(self.call(SendTemplate::call(body)).await?.message_id)
     }
 
-    /// A refusal is no difference: the temporary token may have expired during the review.
-    async fn sync(&self) -> Tried<Option<ListedChannelTemplate>> {
+    /// Returns the templates of the proof. A refusal is no difference: the temporary token may have
+    /// expired during the review.
+    async fn sync(&self) -> Tried<Vec<ListedChannelTemplate>> {
         let body = SyncTemplates::fields().instance(&self.args.instance);
         let all = self.call(SyncChannelTemplates::call(body)).await;
         Ok(self.own(all.map_err(|error| Unproven::NotTried(error.to_string()))?))
     }
 
-    fn own(&self, all: Vec<ListedChannelTemplate>) -> Option<ListedChannelTemplate> {
-        let name = self.report.template();
-        all.into_iter().find(|template| *template.name == *name)
+    /// The list is sorted by name, so the template that is sent comes first.
+    fn own(&self, mut all: Vec<ListedChannelTemplate>) -> Vec<ListedChannelTemplate> {
+        let names = [self.report.template(), self.report.second_template()];
+        all.retain(|template| names.iter().any(|name| **name == *template.name));
+        all
     }
 }
 

@@ -1,6 +1,7 @@
 """A bot for login codes, written with pywa. It prints what it does as lines of JSON.
 
-`/verify` sends a code and waits for the person to type it. `/cancel` ends that wait.
+`/verify` sends a code and waits for the person to type it. `/cancel` ends that wait. `/offer`
+sends a template through the Marketing Messages API.
 """
 
 import json
@@ -74,6 +75,17 @@ def on_verify(_: WhatsApp, request: types.Message) -> None:
         report("result", code=error.code)
 
 
+def on_offer(_: WhatsApp, request: types.Message) -> None:
+    wa.send_template(
+        request.from_user.wa_id,
+        "autumn_offer",
+        templates.TemplateLanguage.ENGLISH_US,
+        [templates.BodyText.params("Sara", "20 %")],
+        use_mm_lite_api=True,
+    )
+    report("offered")
+
+
 class Webhook(BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         query = dict(parse_qsl(urlsplit(self.path).query))
@@ -95,6 +107,7 @@ class Webhook(BaseHTTPRequestHandler):
 
 
 wa.add_handlers(handlers.MessageHandler(on_verify, filters.command("verify")))
+wa.add_handlers(handlers.MessageHandler(on_offer, filters.command("offer")))
 server = HTTPServer(("127.0.0.1", 0), Webhook)
 report("listening", url=f"http://127.0.0.1:{server.server_port}/")
 server.serve_forever()

@@ -141,23 +141,6 @@ async fn repeated_restriction_stays_ended() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn advised_option_sends_what_waited_for_it() -> Result<()> {
-    let scenario = start(json!({ "requires_marketing_api": true })).await?;
-    let offer = json!({ "name": "autumn_offer", "parameters": { "1": "Sara", "2": "20 %" } });
-    let id = ids(&scenario.send_template(&phone_number(1), &offer).await)[0];
-    eventually(seconds(20), 1, async || scenario.holds().await.len()).await;
-
-    let command = format!(
-        "instance options {} marketing_messages=true",
-        scenario.instance
-    );
-    scenario.run_command(&command, &[]).await?;
-
-    scenario.customer.await_read(id, seconds(20)).await;
-    Ok(())
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn check_blames_no_setting_for_the_limit_of_calls() -> Result<()> {
     let scenario = start(json!({ "is_call_limit_reached": true })).await?;
 

@@ -144,7 +144,7 @@ impl Proof {
 async fn proof_passes_and_leaves_nothing_personal() -> Result<()> {
     let proof = Proof::with_setup(json!({})).await?;
     let (code, plan) = proof.run("").await?;
-    assert!(plan.contains("create a marketing template"), "{plan}");
+    assert!(plan.contains("create two marketing templates"), "{plan}");
     assert_eq!((code, proof.0.cloud_api.request_count()), (Some(2), 0));
 
     let (code, output) = proof.run("--yes").await?;
@@ -206,12 +206,13 @@ async fn proof_continues_after_a_slow_review() -> Result<()> {
     let proof = Proof::with_setup(json!({ "approves_templates": false })).await?;
     let (code, output) = proof.run("--yes --review-wait 1ms").await?;
     assert_eq!((code, proof.shown().len()), (Some(1), 6), "{output}");
-    let approval = json!({ "name": proof.template_at_meta().await, "status": "APPROVED" });
-    proof
-        .0
-        .cloud_api
-        .command(Method::POST, "template", &approval)
-        .await;
+    let first = proof.template_at_meta().await;
+    for ending in ["", "_ttl"] {
+        let name = format!("{}{ending}", first.as_str().unwrap_or_default());
+        let approval = json!({ "name": name, "status": "APPROVED" });
+        let cloud_api = &proof.0.cloud_api;
+        cloud_api.command(Method::POST, "template", &approval).await;
+    }
 
     let (code, output) = proof.run("--yes --continue").await?;
 

@@ -33,7 +33,7 @@ pub(crate) fn text_with(fields: &Value) -> Value {
     body
 }
 
-fn offer() -> Value {
+pub(crate) fn offer() -> Value {
     let values = ["Sara", "10 %"].map(|text| json!({ "type": "text", "text": text }));
     json!({ "name": "autumn_offer", "language": { "code": "en_US" },
         "components": [{ "type": "body", "parameters": values }] })

@@ -26,6 +26,10 @@ use super::{BatchError, BatchPorts, BatchRecord, BatchUpdate, Batches, Progress}
 /// A read that finds an edit tells the batches at once. This interval covers a lost request.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(60);
 
+/// Interval at which a running batch asks the channel, which may not have announced an edit. That
+/// takes 6 of the 200 reads that Meta allows in an hour.
+const CHANNEL_INTERVAL: Duration = Duration::from_secs(600);
+
 /// The templates that the instances of a batch have now, and the version that a user accepts.
 #[derive(Clone, Debug)]
 pub(super) struct TemplateReview {
@@ -38,6 +42,8 @@ pub(super) struct TemplateReview {
 pub(super) struct ReviewTimes {
     pub(super) is_reading: bool,
     last: Option<Mono>,
+    /// When the channel was last asked, or else the time of the first review.
+    asked_at: Option<Mono>,
     /// The scheduled start for which the channel was asked.
     asked_for: Option<Timestamp>,
 }
@@ -53,12 +59,15 @@ impl ReviewTimes {
         record.text.channel_template.as_ref()?;
         let is_draft = record.life.state == BatchState::Draft;
         let start = record.start_at.filter(|at| is_draft && *at <= now);
-        let asks = start.is_some() && start != self.asked_for;
+        let is_old = mono.since(*self.asked_at.get_or_insert(mono)) >= CHANNEL_INTERVAL;
+        let asks = (start.is_some() && start != self.asked_for)
+            || (is_old && record.life.state == BatchState::Running);
         let is_due = self.last.is_none_or(|at| mono.since(at) >= REVIEW_INTERVAL);
         if self.is_reading || record.life.state.is_ended() || !(asks || is_due) {
             return None;
         }
         (self.is_reading, self.last, self.asked_for) = (true, Some(mono), start);
+        self.asked_at = self.asked_at.filter(|_| !asks).or(Some(mono));
         Some(asks)
     }
 }

@@ -64,3 +64,20 @@ scenario("new key sends, failure is explained, webhook is repaired", async (user
   await user.follow("css=tr:has-text('message.failed') button");
   await until("the resent event", () => received.includes("message.failed"));
 });
+
+scenario("edited template is compared, accepted and sent", async (user, site) => {
+  await site.addShop();
+  const template = { name: "autumn_offer", parameters: { 1: "{{name}}", 2: "20 %" } };
+  const id = await site.draft({ name: "Autumn", instance: "shop", channel_template: template }, 3);
+  const components = [{ type: "BODY", text: "Only {{2}} today, <b>dear</b> {{1}}." }];
+  await site.graph("POST", "/template", { name: "autumn_offer", components });
+  await assert.rejects(site.api("POST", `/batches/${id}/start`, {}));
+
+  await user.open(`/campaigns/${id}`);
+  await user.sees("everything in our shop", "#template-change");
+  await user.sees("<b>dear</b>", "#template-change");
+  await user.inspect("template-change");
+  await user.follow("Send with the new text");
+
+  await until("the rows are sent", () => site.ledger().length === 3);
+});

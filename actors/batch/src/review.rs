@@ -41,7 +41,8 @@ pub(super) struct TemplateReview {
 #[derive(Debug, Default)]
 pub(super) struct ReviewTimes {
     pub(super) is_reading: bool,
-    last: Option<Mono>,
+    /// The start of the last review, and the number of commands that the batch had then.
+    last: Option<(Mono, u64)>,
     /// When the channel was last asked, or else the time of the first review.
     asked_at: Option<Mono>,
     /// The scheduled start for which the channel was asked.
@@ -62,11 +63,14 @@ impl ReviewTimes {
         let is_old = mono.since(*self.asked_at.get_or_insert(mono)) >= CHANNEL_INTERVAL;
         let asks = (start.is_some() && start != self.asked_for)
             || (is_old && record.life.state == BatchState::Running);
-        let is_due = self.last.is_none_or(|at| mono.since(at) >= REVIEW_INTERVAL);
+        let commands = record.life.commands;
+        let is_due = self
+            .last
+            .is_none_or(|(at, then)| then != commands || mono.since(at) >= REVIEW_INTERVAL);
         if self.is_reading || record.life.state.is_ended() || !(asks || is_due) {
             return None;
         }
-        (self.is_reading, self.last, self.asked_for) = (true, Some(mono), start);
+        (self.is_reading, self.last, self.asked_for) = (true, Some((mono, commands)), start);
         self.asked_at = self.asked_at.filter(|_| !asks).or(Some(mono));
         Some(asks)
     }

@@ -20,6 +20,7 @@ mod auto_pause;
 mod carry_over;
 mod clock;
 mod daily_limit;
+mod edited_templates;
 mod faults;
 mod full_disk;
 mod identity;

@@ -54,7 +54,7 @@ async fn draft_without_review_takes_the_template_at_the_upgrade() {
 
     let record = world.batch(id).await.record;
     assert!(record.is_refused_by_edit());
-    let reviewed = record.text.channel_template.unwrap().template;
+    let reviewed = &record.text.channel_template.as_ref().unwrap().template;
     assert_eq!(reviewed.text(), "Welcome");
     assert_eq!(world.edited_text(id).await.unwrap(), "Goodbye");
 }

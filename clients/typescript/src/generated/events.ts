@@ -139,7 +139,7 @@ export interface InstanceEventData {
     /** The instance. */
     instance: InstanceName;
     /** Stable code of the warning. */
-    kind?: "ban_scheduled" | "policy_violation" | "number_quality" | "template_quality" | "account_alert" | "template_category" | "template_stopped" | "utility_restriction" | "offboarded" | "unknown_notice";
+    kind?: "ban_scheduled" | "policy_violation" | "number_quality" | "template_quality" | "account_alert" | "template_category" | "template_stopped" | "utility_restriction" | "offboarded" | "unknown_notice" | "token_ends" | "callbacks_missing";
     /** What has happened, as a sentence for people. */
     message?: string;
     /** Why the instance is disconnected or restricted. */
@@ -165,11 +165,24 @@ export interface InstanceEvent {
     type: "instance.connected" | "instance.disconnected" | "instance.restricted" | "instance.warned" | "template.changed";
 }
 
+export interface MessageCost {
+    /** A decimal number: the amount that Meta has reported, or else the price of the account. `null` if there is neither. Events have only reported amounts. */
+    amount?: string | null;
+    /** Category in which Meta has billed the message. */
+    category: "other" | "marketing" | "marketing_lite" | "utility" | "authentication" | "authentication-international" | "service" | "referral_conversion";
+    /** Country (ISO 3166) of the recipient, if it is known. */
+    country?: string | null;
+    /** Currency of `amount`. */
+    currency?: string | null;
+    /** Whether Meta has reported `amount`. */
+    is_reported: boolean;
+}
+
 export interface MessageFailure {
     /** Error code of the channel, if it gave one. */
     channel_code?: number | null;
     /** Stable code of the reason. */
-    code: "throttled" | "temporary" | "no_such_recipient" | "invalid_content" | "not_allowed" | "session" | "attempts_exhausted" | "poison" | "no_open_window" | "template_unavailable" | "restricted" | "invalid_token" | "missing_permission" | "payment_required" | "dropped" | "marketing_cap" | "already_sent" | "contact_deleted" | "left_group" | "excluded" | "outcome_changed";
+    code: "throttled" | "temporary" | "no_such_recipient" | "invalid_content" | "not_allowed" | "session" | "attempts_exhausted" | "poison" | "no_open_window" | "template_unavailable" | "restricted" | "invalid_token" | "missing_permission" | "payment_required" | "dropped" | "marketing_cap" | "already_sent" | "contact_deleted" | "left_group" | "excluded" | "outcome_changed" | "template_edited";
     /** The channel's own explanation. Only `GET /messages/{id}` has this and the following fields. */
     detail?: string | null;
     /** Reason as a sentence for people. */
@@ -194,6 +207,7 @@ export interface StatusEventData {
     batch_id?: number | null;
     /** Your reference for the message. */
     client_ref?: string | null;
+    cost?: MessageCost | null;
     /** Value of `after` for `GET /messages/changes`, to read the later events. */
     cursor?: string | null;
     /** Time at which the message reached the phone. */
@@ -279,7 +293,7 @@ export interface ReceivedEventData {
     media?: InboundFile | null;
     /** Key of the message, for `reply_to` and for reactions. */
     message_key?: MessageKey;
-    /** Type as the channel names it, such as `text`, `image` or `button`. A linked phone also has `call`, and `unavailable` and `undecryptable`, whose content may follow in another message with the same `message_key`. */
+    /** Type as the channel names it, such as `text`, `image` or `button`. A linked phone also has `call`, `unavailable` and `undecryptable`. The content of the last two, and of `unsupported`, may follow in another message with the same `message_key`. */
     message_type?: string;
     /** The choices of a `poll_vote`. Empty if the person has withdrawn their vote. */
     options?: Array<string> | null;
@@ -298,7 +312,7 @@ export interface ReceivedEventData {
     sender?: InboundSender;
     /** `true` if another app or Meta's agent answers in this conversation. Do not answer such a message: Meta would refuse that, or take the conversation from its owner. */
     standby?: boolean;
-    /** Id of the inbound message that an `edit` or a `delete` changes. */
+    /** Id of the inbound message that an `edit`, a `delete` or a `revoke` changes. */
     target?: number | null;
     /** `true` if the end of `content` was cut off. */
     truncated?: boolean | null;

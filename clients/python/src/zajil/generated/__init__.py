@@ -85,6 +85,7 @@ __all__ = [
     "ContactSelection",
     "Cost",
     "CostItem",
+    "CostSum",
     "CurrentKey",
     "CurrentQuota",
     "DeclaredStopButton",
@@ -156,6 +157,7 @@ __all__ = [
     "MembersChanged",
     "MembersChangedResponse",
     "Message",
+    "MessageCost",
     "MessageDetail",
     "MessageDetailResponse",
     "MessageEdit",
@@ -261,7 +263,9 @@ __all__ = [
     "SuppressionResponse",
     "SyncTemplates",
     "Template",
+    "TemplateAcceptance",
     "TemplateCategory",
+    "TemplateChange",
     "TemplatePage",
     "TemplatePageResponse",
     "TemplateResponse",
@@ -378,6 +382,7 @@ from zajil.generated.models.contact_response import ContactResponse as ContactRe
 from zajil.generated.models.contact_selection import ContactSelection as ContactSelection
 from zajil.generated.models.cost import Cost as Cost
 from zajil.generated.models.cost_item import CostItem as CostItem
+from zajil.generated.models.cost_sum import CostSum as CostSum
 from zajil.generated.models.current_key import CurrentKey as CurrentKey
 from zajil.generated.models.current_quota import CurrentQuota as CurrentQuota
 from zajil.generated.models.declared_stop_button import DeclaredStopButton as DeclaredStopButton
@@ -449,6 +454,7 @@ from zajil.generated.models.media_response import MediaResponse as MediaResponse
 from zajil.generated.models.members_changed import MembersChanged as MembersChanged
 from zajil.generated.models.members_changed_response import MembersChangedResponse as MembersChangedResponse
 from zajil.generated.models.message import Message as Message
+from zajil.generated.models.message_cost import MessageCost as MessageCost
 from zajil.generated.models.message_detail import MessageDetail as MessageDetail
 from zajil.generated.models.message_detail_response import MessageDetailResponse as MessageDetailResponse
 from zajil.generated.models.message_edit import MessageEdit as MessageEdit
@@ -554,7 +560,9 @@ from zajil.generated.models.suppression_page_response import SuppressionPageResp
 from zajil.generated.models.suppression_response import SuppressionResponse as SuppressionResponse
 from zajil.generated.models.sync_templates import SyncTemplates as SyncTemplates
 from zajil.generated.models.template import Template as Template
+from zajil.generated.models.template_acceptance import TemplateAcceptance as TemplateAcceptance
 from zajil.generated.models.template_category import TemplateCategory as TemplateCategory
+from zajil.generated.models.template_change import TemplateChange as TemplateChange
 from zajil.generated.models.template_page import TemplatePage as TemplatePage
 from zajil.generated.models.template_page_response import TemplatePageResponse as TemplatePageResponse
 from zajil.generated.models.template_response import TemplateResponse as TemplateResponse

@@ -143,7 +143,7 @@ InstanceEventData = TypedDict("InstanceEventData", {
     # The instance.
     "instance": InstanceName,
     # Stable code of the warning.
-    "kind": NotRequired[Literal["ban_scheduled", "policy_violation", "number_quality", "template_quality", "account_alert", "template_category", "template_stopped", "utility_restriction", "offboarded", "unknown_notice"]],
+    "kind": NotRequired[Literal["ban_scheduled", "policy_violation", "number_quality", "template_quality", "account_alert", "template_category", "template_stopped", "utility_restriction", "offboarded", "unknown_notice", "token_ends", "callbacks_missing"]],
     # What has happened, as a sentence for people.
     "message": NotRequired[str],
     # Why the instance is disconnected or restricted.
@@ -169,11 +169,24 @@ InstanceEvent = TypedDict("InstanceEvent", {
     "type": Literal["instance.connected", "instance.disconnected", "instance.restricted", "instance.warned", "template.changed"],
 })
 
+MessageCost = TypedDict("MessageCost", {
+    # A decimal number: the amount that Meta has reported, or else the price of the account. `null` if there is neither. Events have only reported amounts.
+    "amount": NotRequired[str | None],
+    # Category in which Meta has billed the message.
+    "category": Literal["other", "marketing", "marketing_lite", "utility", "authentication", "authentication-international", "service", "referral_conversion"],
+    # Country (ISO 3166) of the recipient, if it is known.
+    "country": NotRequired[str | None],
+    # Currency of `amount`.
+    "currency": NotRequired[str | None],
+    # Whether Meta has reported `amount`.
+    "is_reported": bool,
+})
+
 MessageFailure = TypedDict("MessageFailure", {
     # Error code of the channel, if it gave one.
     "channel_code": NotRequired[int | None],
     # Stable code of the reason.
-    "code": Literal["throttled", "temporary", "no_such_recipient", "invalid_content", "not_allowed", "session", "attempts_exhausted", "poison", "no_open_window", "template_unavailable", "restricted", "invalid_token", "missing_permission", "payment_required", "dropped", "marketing_cap", "already_sent", "contact_deleted", "left_group", "excluded", "outcome_changed"],
+    "code": Literal["throttled", "temporary", "no_such_recipient", "invalid_content", "not_allowed", "session", "attempts_exhausted", "poison", "no_open_window", "template_unavailable", "restricted", "invalid_token", "missing_permission", "payment_required", "dropped", "marketing_cap", "already_sent", "contact_deleted", "left_group", "excluded", "outcome_changed", "template_edited"],
     # The channel's own explanation. Only `GET /messages/{id}` has this and the following fields.
     "detail": NotRequired[str | None],
     # Reason as a sentence for people.
@@ -198,6 +211,7 @@ StatusEventData = TypedDict("StatusEventData", {
     "batch_id": NotRequired[int | None],
     # Your reference for the message.
     "client_ref": NotRequired[str | None],
+    "cost": NotRequired[MessageCost | None],
     # Value of `after` for `GET /messages/changes`, to read the later events.
     "cursor": NotRequired[str | None],
     # Time at which the message reached the phone.
@@ -283,7 +297,7 @@ ReceivedEventData = TypedDict("ReceivedEventData", {
     "media": NotRequired[InboundFile | None],
     # Key of the message, for `reply_to` and for reactions.
     "message_key": NotRequired[MessageKey],
-    # Type as the channel names it, such as `text`, `image` or `button`. A linked phone also has `call`, and `unavailable` and `undecryptable`, whose content may follow in another message with the same `message_key`.
+    # Type as the channel names it, such as `text`, `image` or `button`. A linked phone also has `call`, `unavailable` and `undecryptable`. The content of the last two, and of `unsupported`, may follow in another message with the same `message_key`.
     "message_type": NotRequired[str],
     # The choices of a `poll_vote`. Empty if the person has withdrawn their vote.
     "options": NotRequired[list[str] | None],
@@ -302,7 +316,7 @@ ReceivedEventData = TypedDict("ReceivedEventData", {
     "sender": NotRequired[InboundSender],
     # `true` if another app or Meta's agent answers in this conversation. Do not answer such a message: Meta would refuse that, or take the conversation from its owner.
     "standby": NotRequired[bool],
-    # Id of the inbound message that an `edit` or a `delete` changes.
+    # Id of the inbound message that an `edit`, a `delete` or a `revoke` changes.
     "target": NotRequired[int | None],
     # `true` if the end of `content` was cut off.
     "truncated": NotRequired[bool | None],

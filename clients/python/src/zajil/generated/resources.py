@@ -17,6 +17,39 @@ from zajil.threads import Threads
 
 class BatchesResource(BatchesApi):
     @overload
+    def accept_batch_template(
+        self,
+        id: int,
+        *,
+        version: str,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> BatchDetailResponse:
+        'Lets a batch send the edited text of its template.'
+
+    @overload
+    def accept_batch_template(
+        self,
+        id: int,
+        body: TemplateAcceptance,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> BatchDetailResponse:
+        'Lets a batch send the edited text of its template.'
+
+    def accept_batch_template(self, *args: Any, **kwargs: Any) -> BatchDetailResponse:
+        'Lets a batch send the edited text of its template.'
+        return call_with_fields(super().accept_batch_template, TemplateAcceptance, args, kwargs)
+
+    @overload
     def add_batch_audience(
         self,
         id: int,
@@ -371,6 +404,39 @@ class AsyncBatchesResource:
     def __init__(self, resource: BatchesResource, threads: Threads) -> None:
         self._resource = resource
         self._threads = threads
+
+    @overload
+    async def accept_batch_template(
+        self,
+        id: int,
+        *,
+        version: str,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> BatchDetailResponse:
+        'Lets a batch send the edited text of its template.'
+
+    @overload
+    async def accept_batch_template(
+        self,
+        id: int,
+        body: TemplateAcceptance,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> BatchDetailResponse:
+        'Lets a batch send the edited text of its template.'
+
+    async def accept_batch_template(self, *args: Any, **kwargs: Any) -> BatchDetailResponse:
+        'Lets a batch send the edited text of its template.'
+        return await self._threads.wrap(self._resource.accept_batch_template)(*args, **kwargs)
 
     @overload
     async def add_batch_audience(
@@ -1531,7 +1597,7 @@ class AsyncGeneralResource:
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
     ) -> StatsResponse:
-        'Counts messages by status, for one instance or all.'
+        'Counts messages by status and sums up their cost, for one instance or all.'
         return await self._threads.wrap(self._resource.get_stats)(instance=instance, from_=from_, to=to, real_only=real_only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
     async def ping(
@@ -3654,6 +3720,7 @@ class TemplatesResource(TemplatesApi):
         library_template_name: Optional[str] = ...,
         message_send_ttl_seconds: Optional[int] = ...,
         name: str,
+        optimization_spec: Optional[Dict[str, Any]] = ...,
         stop_buttons: Optional[Sequence[Union[StopButtonChoice, StopButtonChoiceDict]]] = ...,
         sub_category: Optional[str] = ...,
         idempotency_key: Optional[str] = None,
@@ -3785,12 +3852,13 @@ class TemplatesResource(TemplatesApi):
         self,
         *,
         category: Optional[Union[TemplateCategory, Literal['marketing', 'utility', 'authentication']]] = ...,
-        components: List[Dict[str, Any]],
+        components: Optional[List[Dict[str, Any]]] = ...,
         examples: Optional[Dict[str, str]] = ...,
         instance: str,
         language: Optional[str] = ...,
         message_send_ttl_seconds: Optional[int] = ...,
         name: str,
+        optimization_spec: Optional[Dict[str, Any]] = ...,
         stop_buttons: Optional[Sequence[Union[StopButtonChoice, StopButtonChoiceDict]]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
@@ -3948,6 +4016,7 @@ class AsyncTemplatesResource:
         library_template_name: Optional[str] = ...,
         message_send_ttl_seconds: Optional[int] = ...,
         name: str,
+        optimization_spec: Optional[Dict[str, Any]] = ...,
         stop_buttons: Optional[Sequence[Union[StopButtonChoice, StopButtonChoiceDict]]] = ...,
         sub_category: Optional[str] = ...,
         idempotency_key: Optional[str] = None,
@@ -4079,12 +4148,13 @@ class AsyncTemplatesResource:
         self,
         *,
         category: Optional[Union[TemplateCategory, Literal['marketing', 'utility', 'authentication']]] = ...,
-        components: List[Dict[str, Any]],
+        components: Optional[List[Dict[str, Any]]] = ...,
         examples: Optional[Dict[str, str]] = ...,
         instance: str,
         language: Optional[str] = ...,
         message_send_ttl_seconds: Optional[int] = ...,
         name: str,
+        optimization_spec: Optional[Dict[str, Any]] = ...,
         stop_buttons: Optional[Sequence[Union[StopButtonChoice, StopButtonChoiceDict]]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,

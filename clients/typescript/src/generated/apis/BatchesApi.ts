@@ -20,9 +20,25 @@ import type {
     PreviewResponse,
     RetryPreviewResponse,
     Status,
+    TemplateAcceptance,
     TestMessageListResponse,
     UploadResultResponse,
 } from '../models/index.js';
+
+export interface AcceptBatchTemplateRequest {
+    /**
+     * The id of the batch
+     */
+    id: number;
+    /**
+     * 
+     */
+    body: TemplateAcceptance;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
+}
 
 export interface AddBatchAudienceRequest {
     /**
@@ -324,6 +340,71 @@ export interface UploadRecipientsRequest {
  * 
  */
 export class BatchesApi extends runtime.BaseAPI {
+
+    /**
+     * Creates request options for acceptBatchTemplate without sending the request
+     */
+    async acceptBatchTemplateRequestOpts(requestParameters: AcceptBatchTemplateRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['id'] == null) {
+            throw new runtime.RequiredError(
+                'id',
+                'Required parameter "id" was null or undefined when calling acceptBatchTemplate().'
+            );
+        }
+
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling acceptBatchTemplate().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/batches/{id}/accept-template`;
+        urlPath = urlPath.replace('{id}', encodeURIComponent(String(requestParameters['id'])));
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * A batch that the edit has paused resumes, and a draft whose start it has refused starts. Any other batch keeps its state.
+     * Lets a batch send the edited text of its template.
+     */
+    async acceptBatchTemplateRaw(requestParameters: AcceptBatchTemplateRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<BatchDetailResponse>> {
+        const requestOptions = await this.acceptBatchTemplateRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * A batch that the edit has paused resumes, and a draft whose start it has refused starts. Any other batch keeps its state.
+     * Lets a batch send the edited text of its template.
+     */
+    async acceptBatchTemplate(requestParameters: AcceptBatchTemplateRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<BatchDetailResponse> {
+        const response = await this.acceptBatchTemplateRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
 
     /**
      * Creates request options for addBatchAudience without sending the request

@@ -115,7 +115,7 @@ export class GeneralApi extends runtime.BaseAPI {
     }
 
     /**
-     * Counts messages by status, for one instance or all.
+     * Counts messages by status and sums up their cost, for one instance or all.
      */
     async getStatsRaw(requestParameters: GetStatsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<StatsResponse>> {
         const requestOptions = await this.getStatsRequestOpts(requestParameters);
@@ -125,7 +125,7 @@ export class GeneralApi extends runtime.BaseAPI {
     }
 
     /**
-     * Counts messages by status, for one instance or all.
+     * Counts messages by status and sums up their cost, for one instance or all.
      */
     async getStats(requestParameters: GetStatsRequest = {}, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<StatsResponse> {
         const response = await this.getStatsRaw(requestParameters, initOverrides);

@@ -252,7 +252,8 @@ export interface Batch {
     start_at?: string | null;
     /**
      * Why its last start was refused, or why it cannot be started: `too_many_people`,
-     * `batch_replaced` or `replacement_unfinished`.
+     * `template_edited_since`, `template_variables_edited`, `batch_replaced` or
+     * `replacement_unfinished`.
      */
     start_refusal?: ErrorCause | null;
     /**
@@ -445,7 +446,8 @@ export interface BatchDetail {
     start_at?: string | null;
     /**
      * Why its last start was refused, or why it cannot be started: `too_many_people`,
-     * `batch_replaced` or `replacement_unfinished`.
+     * `template_edited_since`, `template_variables_edited`, `batch_replaced` or
+     * `replacement_unfinished`.
      */
     start_refusal?: ErrorCause | null;
     /**
@@ -574,6 +576,10 @@ export interface BatchDetail {
      * Rows that became messages.
      */
     taken: number;
+    /**
+     * Set while an edit of the template keeps the batch from sending.
+     */
+    template_change?: TemplateChange | null;
     /**
      * Unsettled rows by time zone, if the batch has sending hours.
      */
@@ -745,7 +751,8 @@ export interface BatchPause {
      */
     remedy?: string | null;
     /**
-     * The rule that has paused the batch: `same_failure`, or a field of `auto_pause`.
+     * The rule that has paused the batch: `same_failure`, `template_edited`, or a field of
+     * `auto_pause`.
      */
     rule?: PauseRule | null;
     /**
@@ -824,7 +831,7 @@ export interface BatchTemplate {
      */
     components?: Array<object> | null;
     /**
-     * Language of the template. May be left out if the template has only one.
+     * Language of the template. Without it, the language that was approved first is sent.
      */
     language?: string | null;
     /**
@@ -1187,6 +1194,7 @@ export const ChangeReason = {
     Replaced: 'replaced',
     Restricted: 'restricted',
     Session: 'session',
+    TemplateEdited: 'template_edited',
     TemplateUnavailable: 'template_unavailable',
     TemporarilyBanned: 'temporarily_banned',
     Temporary: 'temporary',
@@ -1366,6 +1374,15 @@ export interface ChannelTemplate {
      */
     language: string;
     /**
+     * The most that 1,000 deliveries may cost, in the smallest unit of the currency of the business
+     * account.
+     */
+    max_price?: number | null;
+    /**
+     * Seconds for which Meta tries to deliver a message, if the template sets that time.
+     */
+    message_send_ttl_seconds?: number | null;
+    /**
      * Name of the template.
      */
     name: string;
@@ -1463,7 +1480,7 @@ export interface ChannelTemplateResponse {
     warnings?: Array<string> | null;
 }
 /**
- * A warning that the channel may restrict or ban the sender.
+ * A warning that the channel may restrict or ban the sender, or that the setup needs a repair.
  * @export
  * @interface ChannelWarning
  */
@@ -1921,7 +1938,8 @@ export interface ContactSelection {
     phone_numbers?: Array<string> | null;
 }
 /**
- * Billable messages, with an estimate by the prices of the account. Meta's invoice decides.
+ * Billable messages and their cost. A message counts with the amount that Meta has reported for it,
+ * or else with the price of the account. Meta's invoice decides.
  * @export
  * @interface Cost
  */
@@ -1931,11 +1949,11 @@ export interface Cost {
      */
     billable: number;
     /**
-     * Currency of the prices.
+     * Currency of `estimate`. It is that of the prices, unless all amounts are in other currencies.
      */
     currency?: string | null;
     /**
-     * A decimal number. `null` if the account has no prices.
+     * A decimal number. `null` if the account has no prices and Meta has reported no amount.
      */
     estimate?: string | null;
     /**
@@ -1943,12 +1961,21 @@ export interface Cost {
      */
     items: Array<CostItem>;
     /**
-     * Those for which the account has no price. The estimate leaves them out.
+     * Sums in further currencies, which `estimate` does not include.
+     */
+    other_currencies?: Array<CostSum>;
+    /**
+     * Those for which Meta has reported an amount.
+     */
+    reported?: number;
+    /**
+     * Those that have neither a reported amount nor a price. The estimate leaves them out.
      */
     unpriced: number;
 }
 /**
- * The billable messages of one category and country.
+ * The billable messages of one category and country. Those with a reported amount have an item of
+ * their own.
  * @export
  * @interface CostItem
  */
@@ -1966,16 +1993,39 @@ export interface CostItem {
      */
     country?: string | null;
     /**
+     * Currency of `price` and `estimate`.
+     */
+    currency?: string | null;
+    /**
      * Price of all.
      */
     estimate?: string | null;
     /**
-     * Price of one, as a decimal number.
+     * Whether `estimate` is the sum of amounts that Meta has reported.
+     */
+    is_reported?: boolean;
+    /**
+     * Price of one, as a decimal number. `null` for reported amounts, which can differ.
      */
     price?: string | null;
 }
 
 
+/**
+ * The part of a cost that is in one currency.
+ * @export
+ * @interface CostSum
+ */
+export interface CostSum {
+    /**
+     * The three letters of ISO 4217.
+     */
+    currency: string;
+    /**
+     * A decimal number.
+     */
+    estimate: string;
+}
 /**
  * The API key of the request.
  * @export
@@ -2346,9 +2396,10 @@ export interface EditChannelTemplate {
      */
     category?: TemplateCategory | null;
     /**
-     * All parts, as for a new template. They replace the present ones.
+     * All parts, as for a new template. They replace the present ones. Required, unless the
+     * edit changes only `message_send_ttl_seconds` or `optimization_spec`.
      */
-    components: Array<object>;
+    components?: Array<object> | null;
     /**
      * An example of each variable, as for a new template.
      */
@@ -2370,6 +2421,11 @@ export interface EditChannelTemplate {
      * Name of the template.
      */
     name: string;
+    /**
+     * The maximum price of a marketing template, in Meta's format: `bid_amount` for 1,000
+     * deliveries, in the smallest unit of the currency, and `bid_strategy`. Up to 32 KiB.
+     */
+    optimization_spec?: object | null;
     /**
      * Up to 20 quick replies of `components` that opt out. Earlier declarations stay.
      */
@@ -2695,6 +2751,7 @@ export const FailureReason = {
     LeftGroup: 'left_group',
     Excluded: 'excluded',
     OutcomeChanged: 'outcome_changed',
+    TemplateEdited: 'template_edited',
 } as const;
 export type FailureReason = typeof FailureReason[keyof typeof FailureReason];
 
@@ -3083,8 +3140,8 @@ export interface Inbound {
     message_key: MessageKey;
     /**
      * Type as the channel names it, such as `text`, `image` or `button`. A linked phone also has
-     * `call`, and `unavailable` and `undecryptable`, whose content may follow in another message
-     * with the same `message_key`.
+     * `call`, `unavailable` and `undecryptable`. The content of the last two, and of `unsupported`,
+     * may follow in another message with the same `message_key`.
      */
     message_type: string;
     /**
@@ -3125,7 +3182,7 @@ export interface Inbound {
      */
     standby?: boolean;
     /**
-     * Id of the inbound message that an `edit` or a `delete` changes.
+     * Id of the inbound message that an `edit`, a `delete` or a `revoke` changes.
      */
     target?: number | null;
     /**
@@ -3380,7 +3437,8 @@ export interface InstanceDetail {
      */
     ban?: Ban | null;
     /**
-     * Warnings of the last 7 days, newest first. `null` if they cannot be read now.
+     * Warnings of the last 7 days and about the setup, newest first.
+     * `null` if they cannot be read now.
      */
     channel_warnings?: Array<ChannelWarning> | null;
     /**
@@ -3927,6 +3985,10 @@ export interface Message {
      */
     content: string;
     /**
+     * What Meta charges for the message. It is missing until the delivery, and for a free message.
+     */
+    cost?: MessageCost | null;
+    /**
      * Time at which the message was accepted.
      */
     created_at: string;
@@ -3962,6 +4024,36 @@ export interface Message {
 
 
 /**
+ * What Meta charges for one message.
+ * @export
+ * @interface MessageCost
+ */
+export interface MessageCost {
+    /**
+     * A decimal number: the amount that Meta has reported, or else the price of the account.
+     * `null` if there is neither. Events have only reported amounts.
+     */
+    amount?: string | null;
+    /**
+     * Category in which Meta has billed the message.
+     */
+    category: PriceCategory;
+    /**
+     * Country (ISO 3166) of the recipient, if it is known.
+     */
+    country?: string | null;
+    /**
+     * Currency of `amount`.
+     */
+    currency?: string | null;
+    /**
+     * Whether Meta has reported `amount`.
+     */
+    is_reported: boolean;
+}
+
+
+/**
  * A message with its content and history.
  * @export
  * @interface MessageDetail
@@ -3983,6 +4075,10 @@ export interface MessageDetail {
      * Your reference for the message.
      */
     client_ref?: string | null;
+    /**
+     * What Meta charges for the message. It is missing until the delivery, and for a free message.
+     */
+    cost?: MessageCost | null;
     /**
      * Time at which the message was accepted.
      */
@@ -4307,6 +4403,10 @@ export interface MessageStatus {
      * Your reference for the message.
      */
     client_ref?: string | null;
+    /**
+     * What Meta charges for the message. It is missing until the delivery, and for a free message.
+     */
+    cost?: MessageCost | null;
     /**
      * Time at which the message reached the phone.
      */
@@ -4667,6 +4767,11 @@ export interface NewChannelTemplate {
      * Name of the template: lower-case letters, digits and `_`.
      */
     name: string;
+    /**
+     * The maximum price of a marketing template, in Meta's format: `bid_amount` for 1,000
+     * deliveries, in the smallest unit of the currency, and `bid_strategy`. Up to 32 KiB.
+     */
+    optimization_spec?: object | null;
     /**
      * Up to 20 quick replies of `components` that opt out. Earlier declarations stay.
      */
@@ -5080,6 +5185,7 @@ export const PauseRule = {
     LimitedPercent: 'limited_percent',
     OptOutPercent: 'opt_out_percent',
     OnRestriction: 'on_restriction',
+    TemplateEdited: 'template_edited',
 } as const;
 export type PauseRule = typeof PauseRule[keyof typeof PauseRule];
 
@@ -7062,6 +7168,11 @@ export interface Stats {
      */
     by_status: { [key: string]: number; };
     /**
+     * What Meta charges for these messages, single ones and those of batches. It is missing if
+     * none of them is billable.
+     */
+    cost?: Cost | null;
+    /**
      * Messages of batches that have not started. They count as `pending`.
      */
     draft: number;
@@ -7385,6 +7496,17 @@ export interface Template {
      */
     variables: Array<string>;
 }
+/**
+ * The edit of a template that you have read.
+ * @export
+ * @interface TemplateAcceptance
+ */
+export interface TemplateAcceptance {
+    /**
+     * The `version` in the batch's `template_change`.
+     */
+    version: string;
+}
 
 /**
  * 
@@ -7397,6 +7519,37 @@ export const TemplateCategory = {
 } as const;
 export type TemplateCategory = typeof TemplateCategory[keyof typeof TemplateCategory];
 
+/**
+ * An edit of the template since the batch was created. The batch sends nothing until you accept it.
+ * @export
+ * @interface TemplateChange
+ */
+export interface TemplateChange {
+    /**
+     * The text that the template has now.
+     */
+    after: string;
+    /**
+     * The text that was reviewed, with a line for each part and each button.
+     */
+    before: string;
+    /**
+     * What to do.
+     */
+    cause: ErrorCause;
+    /**
+     * Whether the batch starts or resumes when the edit is accepted.
+     */
+    continues: boolean;
+    /**
+     * Whether the values in the rows still fit the variables. If not, the edit cannot be accepted.
+     */
+    fits: boolean;
+    /**
+     * Identifies the new text in `POST /batches/{id}/accept-template`.
+     */
+    version: string;
+}
 /**
  * A page of a list, in the format of Laravel's paginator.
  * @export
@@ -7625,9 +7778,14 @@ export interface TransportSettings {
      */
     limit_waba_id?: string | null;
     /**
-     * `true` if marketing templates go through Meta's Marketing Messages API.
+     * `true` if marketing templates go through Meta's Marketing Messages API even before Meta
+     * requires it.
      */
     marketing_messages?: string | null;
+    /**
+     * Meta's id of the Messaging account that every message is billed to.
+     */
+    messaging_account_id?: string | null;
     /**
      * Makes a simulator a linked phone, and says how its pairings end, such as `paired`.
      */
@@ -7951,6 +8109,8 @@ export const WarningKind = {
     UtilityRestriction: 'utility_restriction',
     Offboarded: 'offboarded',
     UnknownNotice: 'unknown_notice',
+    TokenEnds: 'token_ends',
+    CallbacksMissing: 'callbacks_missing',
 } as const;
 export type WarningKind = typeof WarningKind[keyof typeof WarningKind];
 

@@ -319,7 +319,7 @@ class GeneralApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
     ) -> StatsResponse:
-        """Counts messages by status, for one instance or all.
+        """Counts messages by status and sums up their cost, for one instance or all.
 
 
         :param instance: Id or name of an instance. Default: all instances
@@ -405,7 +405,7 @@ class GeneralApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
     ) -> ApiResponse[StatsResponse]:
-        """Counts messages by status, for one instance or all.
+        """Counts messages by status and sums up their cost, for one instance or all.
 
 
         :param instance: Id or name of an instance. Default: all instances
@@ -491,7 +491,7 @@ class GeneralApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
     ) -> RESTResponseType:
-        """Counts messages by status, for one instance or all.
+        """Counts messages by status and sums up their cost, for one instance or all.
 
 
         :param instance: Id or name of an instance. Default: all instances

@@ -61,6 +61,7 @@ from zajil.generated.models.contact_response import ContactResponse
 from zajil.generated.models.contact_selection import ContactSelection
 from zajil.generated.models.cost import Cost
 from zajil.generated.models.cost_item import CostItem
+from zajil.generated.models.cost_sum import CostSum
 from zajil.generated.models.current_key import CurrentKey
 from zajil.generated.models.current_quota import CurrentQuota
 from zajil.generated.models.declared_stop_button import DeclaredStopButton
@@ -132,6 +133,7 @@ from zajil.generated.models.media_response import MediaResponse
 from zajil.generated.models.members_changed import MembersChanged
 from zajil.generated.models.members_changed_response import MembersChangedResponse
 from zajil.generated.models.message import Message
+from zajil.generated.models.message_cost import MessageCost
 from zajil.generated.models.message_detail import MessageDetail
 from zajil.generated.models.message_detail_response import MessageDetailResponse
 from zajil.generated.models.message_edit import MessageEdit
@@ -237,7 +239,9 @@ from zajil.generated.models.suppression_page_response import SuppressionPageResp
 from zajil.generated.models.suppression_response import SuppressionResponse
 from zajil.generated.models.sync_templates import SyncTemplates
 from zajil.generated.models.template import Template
+from zajil.generated.models.template_acceptance import TemplateAcceptance
 from zajil.generated.models.template_category import TemplateCategory
+from zajil.generated.models.template_change import TemplateChange
 from zajil.generated.models.template_page import TemplatePage
 from zajil.generated.models.template_page_response import TemplatePageResponse
 from zajil.generated.models.template_response import TemplateResponse

@@ -30,6 +30,7 @@ from zajil.generated.models.on_ambiguous import OnAmbiguous
 from zajil.generated.models.rate import Rate
 from zajil.generated.models.retry_option import RetryOption
 from zajil.generated.models.sending_hours import SendingHours
+from zajil.generated.models.template_change import TemplateChange
 from zajil.generated.models.time_zone_rows import TimeZoneRows
 from typing import Optional, Set
 from typing_extensions import Self
@@ -67,7 +68,7 @@ class BatchDetail(BaseModel):
     sealed: StrictBool = Field(description="Whether the batch accepts no more rows.")
     sending_hours: Optional[SendingHours] = Field(default=None, description="Local times at which rows are sent.")
     start_at: Optional[datetime] = Field(default=None, description="Time at which the batch starts automatically.")
-    start_refusal: Optional[ErrorCause] = Field(default=None, description="Why its last start was refused, or why it cannot be started: `too_many_people`, `batch_replaced` or `replacement_unfinished`.")
+    start_refusal: Optional[ErrorCause] = Field(default=None, description="Why its last start was refused, or why it cannot be started: `too_many_people`, `template_edited_since`, `template_variables_edited`, `batch_replaced` or `replacement_unfinished`.")
     started_at: Optional[datetime] = Field(default=None, description="Time at which the batch was started.")
     state: BatchState = Field(description="`draft`, `running`, `paused`, `finished` or `cancelled`.")
     ttl: Annotated[int, Field(strict=True, ge=0)] = Field(description="Time to live of each message in seconds.")
@@ -99,10 +100,11 @@ class BatchDetail(BaseModel):
     rows_received: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows processed so far. Use this value as `from_row` to resume an upload.")
     suppressed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose recipient opted out.")
     taken: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that became messages.")
+    template_change: Optional[TemplateChange] = Field(default=None, description="Set while an edit of the template keeps the batch from sending.")
     time_zones: Optional[List[TimeZoneRows]] = Field(default=None, description="Unsettled rows by time zone, if the batch has sending hours.")
     waiting: Optional[List[BatchWait]] = Field(default=None, description="What the unsettled rows of each instance wait for.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["audience", "audience_checked_at", "audience_mode", "auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "max_people", "name", "not_before", "on_ambiguous", "only", "rate", "recipient_column", "replaced_by", "retry_of", "sealed", "sending_hours", "start_at", "start_refusal", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause", "attempts", "audience_check", "button_taps", "by_status", "cost", "deleted_instances", "duplicate_rows", "eta", "excluded", "expires_at", "failures", "first_batch", "held_back", "last_button_taps", "missing", "opt_outs", "pause", "per_instance", "rate_now", "refused", "replies", "retries", "retry_options", "rows_received", "suppressed", "taken", "time_zones", "waiting"]
+    __properties: ClassVar[List[str]] = ["audience", "audience_checked_at", "audience_mode", "auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "max_people", "name", "not_before", "on_ambiguous", "only", "rate", "recipient_column", "replaced_by", "retry_of", "sealed", "sending_hours", "start_at", "start_refusal", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause", "attempts", "audience_check", "button_taps", "by_status", "cost", "deleted_instances", "duplicate_rows", "eta", "excluded", "expires_at", "failures", "first_batch", "held_back", "last_button_taps", "missing", "opt_outs", "pause", "per_instance", "rate_now", "refused", "replies", "retries", "retry_options", "rows_received", "suppressed", "taken", "template_change", "time_zones", "waiting"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -215,6 +217,9 @@ class BatchDetail(BaseModel):
             for _item_retry_options in self.retry_options:
                 _items.append(_item_retry_options.to_dict() if _item_retry_options is not None else None)
             _dict['retry_options'] = _items
+        # override the default output from pydantic by calling `to_dict()` of template_change
+        if self.template_change:
+            _dict['template_change'] = self.template_change.to_dict()
         # override the default output from pydantic by calling `to_dict()` of each item in time_zones (list)
         _items = []
         if self.time_zones:
@@ -377,6 +382,11 @@ class BatchDetail(BaseModel):
         if self.pause is None and "pause" in self.model_fields_set:
             _dict['pause'] = None
 
+        # set to None if template_change (nullable) is None
+        # and model_fields_set contains the field
+        if self.template_change is None and "template_change" in self.model_fields_set:
+            _dict['template_change'] = None
+
         return _dict
 
     @classmethod
@@ -449,6 +459,7 @@ class BatchDetail(BaseModel):
             "rows_received": obj.get("rows_received"),
             "suppressed": obj.get("suppressed"),
             "taken": obj.get("taken"),
+            "template_change": TemplateChange.from_dict(obj["template_change"]) if obj.get("template_change") is not None else None,
             "time_zones": [TimeZoneRows.from_dict(_item) for _item in obj["time_zones"]] if obj.get("time_zones") is not None else None,
             "waiting": [BatchWait.from_dict(_item) for _item in obj["waiting"]] if obj.get("waiting") is not None else None
         })

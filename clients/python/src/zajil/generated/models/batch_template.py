@@ -19,7 +19,7 @@ class BatchTemplate(BaseModel):
     A template that WhatsApp approved, for all messages of the request.
     """ # noqa: E501
     components: Optional[List[Dict[str, Any]]] = Field(default=None, description="Parameters in Meta's own format, in place of `parameters`: for carousels, limited-time offers and products. `{{column}}` in a string inserts the value of a column.")
-    language: Optional[StrictStr] = Field(default=None, description="Language of the template. May be left out if the template has only one.", json_schema_extra={"examples": ["en_US"]})
+    language: Optional[StrictStr] = Field(default=None, description="Language of the template. Without it, the language that was approved first is sent.", json_schema_extra={"examples": ["en_US"]})
     name: StrictStr = Field(description="Name of the template.", json_schema_extra={"examples": ["order_update"]})
     parameters: Optional[Dict[str, StrictStr]] = Field(default=None, description="Values by the names of the template variables. `{{column}}` inserts the value of a column. A variable without a value here takes the column of its own name.")
     replace_line_breaks: Optional[StrictBool] = Field(default=None, description="Whether line breaks, tabs and runs of spaces in a row's value become one space. WhatsApp allows none in templates, so by default such a row is refused.")

@@ -36,6 +36,7 @@ class ChangeReason(str, Enum):
     REPLACED = 'replaced'
     RESTRICTED = 'restricted'
     SESSION = 'session'
+    TEMPLATE_EDITED = 'template_edited'
     TEMPLATE_UNAVAILABLE = 'template_unavailable'
     TEMPORARILY_BANNED = 'temporarily_banned'
     TEMPORARY = 'temporary'

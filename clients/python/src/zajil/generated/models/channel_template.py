@@ -8,8 +8,9 @@ import pprint
 import re  # noqa: F401
 import json
 
-from pydantic import BaseModel, ConfigDict, Field, StrictStr
+from pydantic import BaseModel, ConfigDict, Field, StrictInt, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
+from typing_extensions import Annotated
 from zajil.generated.models.error_cause import ErrorCause
 from zajil.generated.models.instance_name import InstanceName
 from zajil.generated.models.stop_button import StopButton
@@ -27,6 +28,8 @@ class ChannelTemplate(BaseModel):
     components: List[Dict[str, Any]] = Field(description="Parts of the template, in the channel's own format.")
     instance: InstanceName = Field(description="Instance that can send the template.")
     language: StrictStr = Field(description="Language of the template, such as `en_US`.")
+    max_price: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="The most that 1,000 deliveries may cost, in the smallest unit of the currency of the business account.")
+    message_send_ttl_seconds: Optional[StrictInt] = Field(default=None, description="Seconds for which Meta tries to deliver a message, if the template sets that time.")
     name: StrictStr = Field(description="Name of the template.")
     next_category: Optional[TemplateCategory] = Field(default=None, description="The category to which the channel is going to move the template.")
     parameters: List[StrictStr] = Field(description="Names that `parameters` of a message must have.")
@@ -38,7 +41,7 @@ class ChannelTemplate(BaseModel):
     status: TemplateStatus = Field(description="`approved`, `pending`, `rejected`, `paused`, `disabled` or `archived`.")
     stop_buttons: Optional[List[StopButton]] = Field(default=None, description="The quick replies that opt a person out.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["category", "components", "instance", "language", "name", "next_category", "parameters", "quality", "rejection_explanation", "rejection_reason", "remedy", "remedy_cause", "status", "stop_buttons"]
+    __properties: ClassVar[List[str]] = ["category", "components", "instance", "language", "max_price", "message_send_ttl_seconds", "name", "next_category", "parameters", "quality", "rejection_explanation", "rejection_reason", "remedy", "remedy_cause", "status", "stop_buttons"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -99,6 +102,16 @@ class ChannelTemplate(BaseModel):
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
 
+        # set to None if max_price (nullable) is None
+        # and model_fields_set contains the field
+        if self.max_price is None and "max_price" in self.model_fields_set:
+            _dict['max_price'] = None
+
+        # set to None if message_send_ttl_seconds (nullable) is None
+        # and model_fields_set contains the field
+        if self.message_send_ttl_seconds is None and "message_send_ttl_seconds" in self.model_fields_set:
+            _dict['message_send_ttl_seconds'] = None
+
         # set to None if next_category (nullable) is None
         # and model_fields_set contains the field
         if self.next_category is None and "next_category" in self.model_fields_set:
@@ -150,6 +163,8 @@ class ChannelTemplate(BaseModel):
             "components": obj.get("components"),
             "instance": InstanceName.from_dict(obj["instance"]) if obj.get("instance") is not None else None,
             "language": obj.get("language"),
+            "max_price": obj.get("max_price"),
+            "message_send_ttl_seconds": obj.get("message_send_ttl_seconds"),
             "name": obj.get("name"),
             "next_category": obj.get("next_category"),
             "parameters": obj.get("parameters"),

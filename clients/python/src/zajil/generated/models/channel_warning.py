@@ -19,7 +19,7 @@ from pydantic_core import to_jsonable_python
 
 class ChannelWarning(BaseModel):
     """
-    A warning that the channel may restrict or ban the sender.
+    A warning that the channel may restrict or ban the sender, or that the setup needs a repair.
     """ # noqa: E501
     at: datetime = Field(description="Time at which the channel gave the warning.")
     cause: Optional[ErrorCause] = Field(default=None, description="`message` with its code.")

@@ -12,21 +12,24 @@ from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.cost_item import CostItem
+from zajil.generated.models.cost_sum import CostSum
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
 
 class Cost(BaseModel):
     """
-    Billable messages, with an estimate by the prices of the account. Meta's invoice decides.
+    Billable messages and their cost. A message counts with the amount that Meta has reported for it, or else with the price of the account. Meta's invoice decides.
     """ # noqa: E501
     billable: Annotated[int, Field(strict=True, ge=0)] = Field(description="Number of messages that cost something.")
-    currency: Optional[StrictStr] = Field(default=None, description="Currency of the prices.")
-    estimate: Optional[StrictStr] = Field(default=None, description="A decimal number. `null` if the account has no prices.")
+    currency: Optional[StrictStr] = Field(default=None, description="Currency of `estimate`. It is that of the prices, unless all amounts are in other currencies.")
+    estimate: Optional[StrictStr] = Field(default=None, description="A decimal number. `null` if the account has no prices and Meta has reported no amount.")
     items: List[CostItem] = Field(description="By category and country, the most frequent first.")
-    unpriced: Annotated[int, Field(strict=True, ge=0)] = Field(description="Those for which the account has no price. The estimate leaves them out.")
+    other_currencies: Optional[List[CostSum]] = Field(default=None, description="Sums in further currencies, which `estimate` does not include.")
+    reported: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Those for which Meta has reported an amount.")
+    unpriced: Annotated[int, Field(strict=True, ge=0)] = Field(description="Those that have neither a reported amount nor a price. The estimate leaves them out.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["billable", "currency", "estimate", "items", "unpriced"]
+    __properties: ClassVar[List[str]] = ["billable", "currency", "estimate", "items", "other_currencies", "reported", "unpriced"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -76,6 +79,12 @@ class Cost(BaseModel):
             for _item_items in self.items:
                 _items.append(_item_items.to_dict() if _item_items is not None else None)
             _dict['items'] = _items
+        # override the default output from pydantic by calling `to_dict()` of each item in other_currencies (list)
+        _items = []
+        if self.other_currencies:
+            for _item_other_currencies in self.other_currencies:
+                _items.append(_item_other_currencies.to_dict() if _item_other_currencies is not None else None)
+            _dict['other_currencies'] = _items
         # puts key-value pairs in additional_properties in the top level
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
@@ -107,6 +116,8 @@ class Cost(BaseModel):
             "currency": obj.get("currency"),
             "estimate": obj.get("estimate"),
             "items": [CostItem.from_dict(_item) for _item in obj["items"]] if obj.get("items") is not None else None,
+            "other_currencies": [CostSum.from_dict(_item) for _item in obj["other_currencies"]] if obj.get("other_currencies") is not None else None,
+            "reported": obj.get("reported"),
             "unpriced": obj.get("unpriced")
         })
         # store additional fields in additional_properties

@@ -8,7 +8,7 @@ import pprint
 import re  # noqa: F401
 import json
 
-from pydantic import BaseModel, ConfigDict, Field, StrictStr
+from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.price_category import PriceCategory
@@ -18,15 +18,17 @@ from pydantic_core import to_jsonable_python
 
 class CostItem(BaseModel):
     """
-    The billable messages of one category and country.
+    The billable messages of one category and country. Those with a reported amount have an item of their own.
     """ # noqa: E501
     category: PriceCategory = Field(description="Category as Meta reports it.")
     count: Annotated[int, Field(strict=True, ge=0)] = Field(description="Number of messages.")
     country: Optional[StrictStr] = Field(default=None, description="Country (ISO 3166) of the recipients, if it is known.")
+    currency: Optional[StrictStr] = Field(default=None, description="Currency of `price` and `estimate`.")
     estimate: Optional[StrictStr] = Field(default=None, description="Price of all.")
-    price: Optional[StrictStr] = Field(default=None, description="Price of one, as a decimal number.")
+    is_reported: Optional[StrictBool] = Field(default=None, description="Whether `estimate` is the sum of amounts that Meta has reported.")
+    price: Optional[StrictStr] = Field(default=None, description="Price of one, as a decimal number. `null` for reported amounts, which can differ.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["category", "count", "country", "estimate", "price"]
+    __properties: ClassVar[List[str]] = ["category", "count", "country", "currency", "estimate", "is_reported", "price"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -80,6 +82,11 @@ class CostItem(BaseModel):
         if self.country is None and "country" in self.model_fields_set:
             _dict['country'] = None
 
+        # set to None if currency (nullable) is None
+        # and model_fields_set contains the field
+        if self.currency is None and "currency" in self.model_fields_set:
+            _dict['currency'] = None
+
         # set to None if estimate (nullable) is None
         # and model_fields_set contains the field
         if self.estimate is None and "estimate" in self.model_fields_set:
@@ -105,7 +112,9 @@ class CostItem(BaseModel):
             "category": obj.get("category"),
             "count": obj.get("count"),
             "country": obj.get("country"),
+            "currency": obj.get("currency"),
             "estimate": obj.get("estimate"),
+            "is_reported": obj.get("is_reported"),
             "price": obj.get("price")
         })
         # store additional fields in additional_properties

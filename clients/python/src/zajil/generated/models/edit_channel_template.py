@@ -21,15 +21,16 @@ class EditChannelTemplate(BaseModel):
     The new content of a template.
     """ # noqa: E501
     category: Optional[TemplateCategory] = Field(default=None, description="Another category, for a template that is rejected or paused.")
-    components: List[Dict[str, Any]] = Field(description="All parts, as for a new template. They replace the present ones.")
+    components: Optional[List[Dict[str, Any]]] = Field(default=None, description="All parts, as for a new template. They replace the present ones. Required, unless the edit changes only `message_send_ttl_seconds` or `optimization_spec`.")
     examples: Optional[Dict[str, StrictStr]] = Field(default=None, description="An example of each variable, as for a new template.")
     instance: StrictStr = Field(description="Id or name of an instance of the business account.", json_schema_extra={"examples": ["my-instance"]})
     language: Optional[StrictStr] = Field(default=None, description="Language of the template. May be left out if the template has only one.")
     message_send_ttl_seconds: Optional[StrictInt] = Field(default=None, description="Seconds for which Meta tries to deliver a message: 30 to 900 for authentication, 30 to 43,200 for utility (for both, -1 means 30 days), 43,200 to 2,592,000 for marketing.")
     name: StrictStr = Field(description="Name of the template.")
+    optimization_spec: Optional[Dict[str, Any]] = Field(default=None, description="The maximum price of a marketing template, in Meta's format: `bid_amount` for 1,000 deliveries, in the smallest unit of the currency, and `bid_strategy`. Up to 32 KiB.")
     stop_buttons: Optional[List[StopButtonChoice]] = Field(default=None, description="Up to 20 quick replies of `components` that opt out. Earlier declarations stay.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["category", "components", "examples", "instance", "language", "message_send_ttl_seconds", "name", "stop_buttons"]
+    __properties: ClassVar[List[str]] = ["category", "components", "examples", "instance", "language", "message_send_ttl_seconds", "name", "optimization_spec", "stop_buttons"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -89,6 +90,11 @@ class EditChannelTemplate(BaseModel):
         if self.category is None and "category" in self.model_fields_set:
             _dict['category'] = None
 
+        # set to None if components (nullable) is None
+        # and model_fields_set contains the field
+        if self.components is None and "components" in self.model_fields_set:
+            _dict['components'] = None
+
         # set to None if examples (nullable) is None
         # and model_fields_set contains the field
         if self.examples is None and "examples" in self.model_fields_set:
@@ -103,6 +109,11 @@ class EditChannelTemplate(BaseModel):
         # and model_fields_set contains the field
         if self.message_send_ttl_seconds is None and "message_send_ttl_seconds" in self.model_fields_set:
             _dict['message_send_ttl_seconds'] = None
+
+        # set to None if optimization_spec (nullable) is None
+        # and model_fields_set contains the field
+        if self.optimization_spec is None and "optimization_spec" in self.model_fields_set:
+            _dict['optimization_spec'] = None
 
         # set to None if stop_buttons (nullable) is None
         # and model_fields_set contains the field
@@ -128,6 +139,7 @@ class EditChannelTemplate(BaseModel):
             "language": obj.get("language"),
             "message_send_ttl_seconds": obj.get("message_send_ttl_seconds"),
             "name": obj.get("name"),
+            "optimization_spec": obj.get("optimization_spec"),
             "stop_buttons": [StopButtonChoice.from_dict(_item) for _item in obj["stop_buttons"]] if obj.get("stop_buttons") is not None else None
         })
         # store additional fields in additional_properties

@@ -31,6 +31,7 @@ class FailureReason(str, Enum):
     LEFT_GROUP = 'left_group'
     EXCLUDED = 'excluded'
     OUTCOME_CHANGED = 'outcome_changed'
+    TEMPLATE_EDITED = 'template_edited'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

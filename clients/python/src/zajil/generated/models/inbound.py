@@ -34,7 +34,7 @@ class Inbound(BaseModel):
     instance: InstanceName = Field(description="Instance that received the message.")
     media: Optional[InboundFile] = Field(default=None, description="File that came with the message.")
     message_key: MessageKey = Field(description="Key of the message, for `reply_to` and for reactions.")
-    message_type: StrictStr = Field(description="Type as the channel names it, such as `text`, `image` or `button`. A linked phone also has `call`, and `unavailable` and `undecryptable`, whose content may follow in another message with the same `message_key`.")
+    message_type: StrictStr = Field(description="Type as the channel names it, such as `text`, `image` or `button`. A linked phone also has `call`, `unavailable` and `undecryptable`. The content of the last two, and of `unsupported`, may follow in another message with the same `message_key`.")
     options: Optional[List[StrictStr]] = Field(default=None, description="The choices of a `poll_vote`. Empty if the person has withdrawn their vote.")
     order: Optional[Dict[str, Any]] = Field(default=None, description="The catalogue and the items of an order, as in `channel_object`.")
     received_at: datetime = Field(description="Time at which the message was received.")
@@ -44,7 +44,7 @@ class Inbound(BaseModel):
     selected: Optional[InboundChoice] = Field(default=None, description="Button or list row that the person chose.")
     sender: InboundSender = Field(description="The person who wrote the message.")
     standby: Optional[StrictBool] = Field(default=None, description="`true` if another app or Meta's agent answers in this conversation. Do not answer such a message: Meta would refuse that, or take the conversation from its owner.")
-    target: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the inbound message that an `edit` or a `delete` changes.")
+    target: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the inbound message that an `edit`, a `delete` or a `revoke` changes.")
     written_at: Optional[datetime] = Field(default=None, description="Time at which the person sent the message, in whole seconds. After an outage, messages arrive late and in another order.")
     additional_properties: Dict[str, Any] = {}
     __properties: ClassVar[List[str]] = ["batch_id", "channel_object", "content", "echo", "group_id", "id", "instance", "media", "message_key", "message_type", "options", "order", "received_at", "referral", "referred_product", "reply_to", "selected", "sender", "standby", "target", "written_at"]

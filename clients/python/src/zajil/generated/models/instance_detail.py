@@ -34,7 +34,7 @@ class InstanceDetail(BaseModel):
     An instance with its settings and current state.
     """ # noqa: E501
     ban: Optional[Ban] = Field(default=None, description="The ban of a linked phone.")
-    channel_warnings: Optional[List[ChannelWarning]] = Field(default=None, description="Warnings of the last 7 days, newest first. `null` if they cannot be read now.")
+    channel_warnings: Optional[List[ChannelWarning]] = Field(default=None, description="Warnings of the last 7 days and about the setup, newest first. `null` if they cannot be read now.")
     connection_status: ConnectionStatus = Field(description="`open`, `connecting` or `close`.")
     created_at: datetime = Field(description="Time at which the instance was created.")
     depth: QueueDepth = Field(description="Number of messages without a final status, by priority.")

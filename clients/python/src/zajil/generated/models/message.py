@@ -13,6 +13,7 @@ from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.instance_name import InstanceName
+from zajil.generated.models.message_cost import MessageCost
 from zajil.generated.models.message_failure import MessageFailure
 from zajil.generated.models.message_type import MessageType
 from zajil.generated.models.status import Status
@@ -27,6 +28,7 @@ class Message(BaseModel):
     batch_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Batch or bulk request to which the message belongs.")
     client_ref: Optional[StrictStr] = Field(default=None, description="Your reference for the message.")
     content: StrictStr = Field(description="Text of the message. For other types, the question, title or emoji.")
+    cost: Optional[MessageCost] = Field(default=None, description="What Meta charges for the message. It is missing until the delivery, and for a free message.")
     created_at: datetime = Field(description="Time at which the message was accepted.")
     error: Optional[MessageFailure] = Field(default=None, description="Why the message has failed.")
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the message.")
@@ -36,7 +38,7 @@ class Message(BaseModel):
     recipient_number: StrictStr = Field(description="Phone number in E.164 format, or user id.")
     status: Status = Field(description="Status of the message.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["batch_id", "client_ref", "content", "created_at", "error", "id", "instance", "left_at", "message_type", "recipient_number", "status"]
+    __properties: ClassVar[List[str]] = ["batch_id", "client_ref", "content", "cost", "created_at", "error", "id", "instance", "left_at", "message_type", "recipient_number", "status"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -80,6 +82,9 @@ class Message(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of cost
+        if self.cost:
+            _dict['cost'] = self.cost.to_dict()
         # override the default output from pydantic by calling `to_dict()` of error
         if self.error:
             _dict['error'] = self.error.to_dict()
@@ -100,6 +105,11 @@ class Message(BaseModel):
         # and model_fields_set contains the field
         if self.client_ref is None and "client_ref" in self.model_fields_set:
             _dict['client_ref'] = None
+
+        # set to None if cost (nullable) is None
+        # and model_fields_set contains the field
+        if self.cost is None and "cost" in self.model_fields_set:
+            _dict['cost'] = None
 
         # set to None if error (nullable) is None
         # and model_fields_set contains the field
@@ -126,6 +136,7 @@ class Message(BaseModel):
             "batch_id": obj.get("batch_id"),
             "client_ref": obj.get("client_ref"),
             "content": obj.get("content"),
+            "cost": MessageCost.from_dict(obj["cost"]) if obj.get("cost") is not None else None,
             "created_at": obj.get("created_at"),
             "error": MessageFailure.from_dict(obj["error"]) if obj.get("error") is not None else None,
             "id": obj.get("id"),

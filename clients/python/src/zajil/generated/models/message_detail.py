@@ -13,6 +13,7 @@ from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.instance_name import InstanceName
+from zajil.generated.models.message_cost import MessageCost
 from zajil.generated.models.message_failure import MessageFailure
 from zajil.generated.models.message_key import MessageKey
 from zajil.generated.models.message_priority import MessagePriority
@@ -34,6 +35,7 @@ class MessageDetail(BaseModel):
     batch_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Batch or bulk request to which the message belongs.")
     channel_message_id: Optional[StrictStr] = Field(default=None, description="The channel's own id of the message, such as Meta's `wamid.…`. It is kept for eight days.")
     client_ref: Optional[StrictStr] = Field(default=None, description="Your reference for the message.")
+    cost: Optional[MessageCost] = Field(default=None, description="What Meta charges for the message. It is missing until the delivery, and for a free message.")
     created_at: datetime = Field(description="Time at which the message was accepted.")
     error: Optional[MessageFailure] = Field(default=None, description="Reason for a failure.")
     held_back: Optional[StrictBool] = Field(default=None, description="`true` while WhatsApp holds a `sent` message back, to see how earlier recipients react. It then delivers the message or drops it.")
@@ -56,7 +58,7 @@ class MessageDetail(BaseModel):
     waiting_for: Optional[WaitReason] = Field(default=None, description="What the message waits for: `pace`, `order`, `offline`, `cap`, `schedule`, `paused` or `restricted`. `null` if the message is being sent, if its status is final, or if its node does not respond.")
     waiting_remedy: Optional[StrictStr] = Field(default=None, description="What you can do, if the wait does not end by itself.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["attempts", "batch_id", "channel_message_id", "client_ref", "created_at", "error", "held_back", "history", "id", "instance", "media_id", "message_key", "message_type", "next_attempt_at", "on_ambiguous", "payload", "priority", "recipient_number", "send_at", "status", "ttl", "waiting", "waiting_detail", "waiting_for", "waiting_remedy"]
+    __properties: ClassVar[List[str]] = ["attempts", "batch_id", "channel_message_id", "client_ref", "cost", "created_at", "error", "held_back", "history", "id", "instance", "media_id", "message_key", "message_type", "next_attempt_at", "on_ambiguous", "payload", "priority", "recipient_number", "send_at", "status", "ttl", "waiting", "waiting_detail", "waiting_for", "waiting_remedy"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -100,6 +102,9 @@ class MessageDetail(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of cost
+        if self.cost:
+            _dict['cost'] = self.cost.to_dict()
         # override the default output from pydantic by calling `to_dict()` of error
         if self.error:
             _dict['error'] = self.error.to_dict()
@@ -137,6 +142,11 @@ class MessageDetail(BaseModel):
         # and model_fields_set contains the field
         if self.client_ref is None and "client_ref" in self.model_fields_set:
             _dict['client_ref'] = None
+
+        # set to None if cost (nullable) is None
+        # and model_fields_set contains the field
+        if self.cost is None and "cost" in self.model_fields_set:
+            _dict['cost'] = None
 
         # set to None if error (nullable) is None
         # and model_fields_set contains the field
@@ -199,6 +209,7 @@ class MessageDetail(BaseModel):
             "batch_id": obj.get("batch_id"),
             "channel_message_id": obj.get("channel_message_id"),
             "client_ref": obj.get("client_ref"),
+            "cost": MessageCost.from_dict(obj["cost"]) if obj.get("cost") is not None else None,
             "created_at": obj.get("created_at"),
             "error": MessageFailure.from_dict(obj["error"]) if obj.get("error") is not None else None,
             "held_back": obj.get("held_back"),

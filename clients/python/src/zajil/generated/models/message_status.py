@@ -12,6 +12,7 @@ from datetime import datetime
 from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
+from zajil.generated.models.message_cost import MessageCost
 from zajil.generated.models.message_failure import MessageFailure
 from zajil.generated.models.message_key import MessageKey
 from zajil.generated.models.status import Status
@@ -24,6 +25,7 @@ class MessageStatus(BaseModel):
     The status of a message.
     """ # noqa: E501
     client_ref: Optional[StrictStr] = Field(default=None, description="Your reference for the message.")
+    cost: Optional[MessageCost] = Field(default=None, description="What Meta charges for the message. It is missing until the delivery, and for a free message.")
     delivered_at: Optional[datetime] = Field(default=None, description="Time at which the message reached the phone.")
     error: Optional[MessageFailure] = Field(default=None, description="Reason for a failure.")
     failed_at: Optional[datetime] = Field(default=None, description="Time at which the message failed.")
@@ -35,7 +37,7 @@ class MessageStatus(BaseModel):
     sent_at: Optional[datetime] = Field(default=None, description="Time at which WhatsApp confirmed the message.")
     status: Status = Field(description="Status of the message.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["client_ref", "delivered_at", "error", "failed_at", "held_back", "message_id", "message_key", "read_at", "recipient", "sent_at", "status"]
+    __properties: ClassVar[List[str]] = ["client_ref", "cost", "delivered_at", "error", "failed_at", "held_back", "message_id", "message_key", "read_at", "recipient", "sent_at", "status"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -79,6 +81,9 @@ class MessageStatus(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of cost
+        if self.cost:
+            _dict['cost'] = self.cost.to_dict()
         # override the default output from pydantic by calling `to_dict()` of error
         if self.error:
             _dict['error'] = self.error.to_dict()
@@ -94,6 +99,11 @@ class MessageStatus(BaseModel):
         # and model_fields_set contains the field
         if self.client_ref is None and "client_ref" in self.model_fields_set:
             _dict['client_ref'] = None
+
+        # set to None if cost (nullable) is None
+        # and model_fields_set contains the field
+        if self.cost is None and "cost" in self.model_fields_set:
+            _dict['cost'] = None
 
         # set to None if delivered_at (nullable) is None
         # and model_fields_set contains the field
@@ -133,6 +143,7 @@ class MessageStatus(BaseModel):
 
         _obj = cls.model_validate({
             "client_ref": obj.get("client_ref"),
+            "cost": MessageCost.from_dict(obj["cost"]) if obj.get("cost") is not None else None,
             "delivered_at": obj.get("delivered_at"),
             "error": MessageFailure.from_dict(obj["error"]) if obj.get("error") is not None else None,
             "failed_at": obj.get("failed_at"),

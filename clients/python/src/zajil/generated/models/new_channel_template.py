@@ -32,10 +32,11 @@ class NewChannelTemplate(BaseModel):
     library_template_name: Optional[StrictStr] = Field(default=None, description="The template of Meta's library that has the content. Up to 512 characters.")
     message_send_ttl_seconds: Optional[StrictInt] = Field(default=None, description="Seconds for which Meta tries to deliver a message: 30 to 900 for authentication, 30 to 43,200 for utility (for both, -1 means 30 days), 43,200 to 2,592,000 for marketing.")
     name: StrictStr = Field(description="Name of the template: lower-case letters, digits and `_`.")
+    optimization_spec: Optional[Dict[str, Any]] = Field(default=None, description="The maximum price of a marketing template, in Meta's format: `bid_amount` for 1,000 deliveries, in the smallest unit of the currency, and `bid_strategy`. Up to 32 KiB.")
     stop_buttons: Optional[List[StopButtonChoice]] = Field(default=None, description="Up to 20 quick replies of `components` that opt out. Earlier declarations stay.")
     sub_category: Optional[StrictStr] = Field(default=None, description="Meta's word for a special kind, such as `ORDER_STATUS`. Up to 512 characters.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["category", "components", "degrees_of_freedom_spec", "display_format", "examples", "instance", "language", "library_template_body_inputs", "library_template_button_inputs", "library_template_name", "message_send_ttl_seconds", "name", "stop_buttons", "sub_category"]
+    __properties: ClassVar[List[str]] = ["category", "components", "degrees_of_freedom_spec", "display_format", "examples", "instance", "language", "library_template_body_inputs", "library_template_button_inputs", "library_template_name", "message_send_ttl_seconds", "name", "optimization_spec", "stop_buttons", "sub_category"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -130,6 +131,11 @@ class NewChannelTemplate(BaseModel):
         if self.message_send_ttl_seconds is None and "message_send_ttl_seconds" in self.model_fields_set:
             _dict['message_send_ttl_seconds'] = None
 
+        # set to None if optimization_spec (nullable) is None
+        # and model_fields_set contains the field
+        if self.optimization_spec is None and "optimization_spec" in self.model_fields_set:
+            _dict['optimization_spec'] = None
+
         # set to None if stop_buttons (nullable) is None
         # and model_fields_set contains the field
         if self.stop_buttons is None and "stop_buttons" in self.model_fields_set:
@@ -164,6 +170,7 @@ class NewChannelTemplate(BaseModel):
             "library_template_name": obj.get("library_template_name"),
             "message_send_ttl_seconds": obj.get("message_send_ttl_seconds"),
             "name": obj.get("name"),
+            "optimization_spec": obj.get("optimization_spec"),
             "stop_buttons": [StopButtonChoice.from_dict(_item) for _item in obj["stop_buttons"]] if obj.get("stop_buttons") is not None else None,
             "sub_category": obj.get("sub_category")
         })

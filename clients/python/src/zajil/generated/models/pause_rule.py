@@ -15,6 +15,7 @@ class PauseRule(str, Enum):
     LIMITED_PERCENT = 'limited_percent'
     OPT_OUT_PERCENT = 'opt_out_percent'
     ON_RESTRICTION = 'on_restriction'
+    TEMPLATE_EDITED = 'template_edited'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

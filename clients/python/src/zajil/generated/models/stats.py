@@ -9,8 +9,9 @@ import re  # noqa: F401
 import json
 
 from pydantic import BaseModel, ConfigDict, Field
-from typing import Any, ClassVar, Dict, List
+from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
+from zajil.generated.models.cost import Cost
 from zajil.generated.models.instance_stats import InstanceStats
 from typing import Optional, Set
 from typing_extensions import Self
@@ -21,11 +22,12 @@ class Stats(BaseModel):
     Numbers of messages by status.
     """ # noqa: E501
     by_status: Dict[str, Annotated[int, Field(strict=True, ge=0)]] = Field(description="Number of messages with each status.")
+    cost: Optional[Cost] = Field(default=None, description="What Meta charges for these messages, single ones and those of batches. It is missing if none of them is billable.")
     draft: Annotated[int, Field(strict=True, ge=0)] = Field(description="Messages of batches that have not started. They count as `pending`.")
     instances: List[InstanceStats] = Field(description="The same numbers for each instance that has messages.")
     total: Annotated[int, Field(strict=True, ge=0)] = Field(description="Number of all messages.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["by_status", "draft", "instances", "total"]
+    __properties: ClassVar[List[str]] = ["by_status", "cost", "draft", "instances", "total"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -69,6 +71,9 @@ class Stats(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of cost
+        if self.cost:
+            _dict['cost'] = self.cost.to_dict()
         # override the default output from pydantic by calling `to_dict()` of each item in instances (list)
         _items = []
         if self.instances:
@@ -79,6 +84,11 @@ class Stats(BaseModel):
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
+
+        # set to None if cost (nullable) is None
+        # and model_fields_set contains the field
+        if self.cost is None and "cost" in self.model_fields_set:
+            _dict['cost'] = None
 
         return _dict
 
@@ -93,6 +103,7 @@ class Stats(BaseModel):
 
         _obj = cls.model_validate({
             "by_status": obj.get("by_status"),
+            "cost": Cost.from_dict(obj["cost"]) if obj.get("cost") is not None else None,
             "draft": obj.get("draft"),
             "instances": [InstanceStats.from_dict(_item) for _item in obj["instances"]] if obj.get("instances") is not None else None,
             "total": obj.get("total")

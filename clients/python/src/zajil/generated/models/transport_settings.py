@@ -24,14 +24,15 @@ class TransportSettings(BaseModel):
     first_contacts_per_day: Optional[StrictStr] = Field(default=None, description="The same in 24 hours. Default: 50.")
     first_contacts_per_minute: Optional[StrictStr] = Field(default=None, description="People without a chat to whom a linked phone writes in a minute. Default: 5.")
     limit_waba_id: Optional[StrictStr] = Field(default=None, description="The `waba_id` of other numbers of the portfolio, whose daily limit this number shares.")
-    marketing_messages: Optional[StrictStr] = Field(default=None, description="`true` if marketing templates go through Meta's Marketing Messages API.")
+    marketing_messages: Optional[StrictStr] = Field(default=None, description="`true` if marketing templates go through Meta's Marketing Messages API even before Meta requires it.")
+    messaging_account_id: Optional[StrictStr] = Field(default=None, description="Meta's id of the Messaging account that every message is billed to.")
     pairing: Optional[StrictStr] = Field(default=None, description="Makes a simulator a linked phone, and says how its pairings end, such as `paired`.")
     phone_number_id: Optional[StrictStr] = Field(default=None, description="Meta's id of the phone number.")
     receive_groups: Optional[StrictStr] = Field(default=None, description="`true` if a linked phone stores the messages of its groups.")
     script: Optional[StrictStr] = Field(default=None, description="Script for the simulator in the node, as JSON text.")
     waba_id: Optional[StrictStr] = Field(default=None, description="Meta's id of the WhatsApp Business account.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["address", "app_id", "appsecret_proof", "first_contacts_per_day", "first_contacts_per_minute", "limit_waba_id", "marketing_messages", "pairing", "phone_number_id", "receive_groups", "script", "waba_id"]
+    __properties: ClassVar[List[str]] = ["address", "app_id", "appsecret_proof", "first_contacts_per_day", "first_contacts_per_minute", "limit_waba_id", "marketing_messages", "messaging_account_id", "pairing", "phone_number_id", "receive_groups", "script", "waba_id"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -115,6 +116,11 @@ class TransportSettings(BaseModel):
         if self.marketing_messages is None and "marketing_messages" in self.model_fields_set:
             _dict['marketing_messages'] = None
 
+        # set to None if messaging_account_id (nullable) is None
+        # and model_fields_set contains the field
+        if self.messaging_account_id is None and "messaging_account_id" in self.model_fields_set:
+            _dict['messaging_account_id'] = None
+
         # set to None if pairing (nullable) is None
         # and model_fields_set contains the field
         if self.pairing is None and "pairing" in self.model_fields_set:
@@ -159,6 +165,7 @@ class TransportSettings(BaseModel):
             "first_contacts_per_minute": obj.get("first_contacts_per_minute"),
             "limit_waba_id": obj.get("limit_waba_id"),
             "marketing_messages": obj.get("marketing_messages"),
+            "messaging_account_id": obj.get("messaging_account_id"),
             "pairing": obj.get("pairing"),
             "phone_number_id": obj.get("phone_number_id"),
             "receive_groups": obj.get("receive_groups"),

@@ -20,6 +20,8 @@ class WarningKind(str, Enum):
     UTILITY_RESTRICTION = 'utility_restriction'
     OFFBOARDED = 'offboarded'
     UNKNOWN_NOTICE = 'unknown_notice'
+    TOKEN_ENDS = 'token_ends'
+    CALLBACKS_MISSING = 'callbacks_missing'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

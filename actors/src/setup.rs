@@ -15,7 +15,7 @@ use zajil_model::id::AccountId;
 use zajil_model::instance::Instance;
 use zajil_model::problem::{self, Problem};
 use zajil_tasks::boxed;
-use zajil_transport::{Check, Secrets};
+use zajil_transport::{ChangeSubject, Check, Secrets};
 
 use crate::callbacks::Callbacks;
 use crate::channel_management::{ChannelError, ChannelManagement};
@@ -34,6 +34,9 @@ mod turns;
 
 /// How long a request waits for the setup, which then goes on without it.
 const PATIENCE: Duration = Duration::from_secs(10);
+
+/// Meta responds within two seconds. Without its response, the change is made all the same.
+const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Minutes before each repeat of a setup that could not subscribe. Together they outlast the hour of
 /// Meta's limit for calls. After that, or after a restart, the warning of the number remains.
@@ -98,6 +101,7 @@ impl Setups {
     ) -> Result<SetUp<ChangedInstance>, Problem> {
         let setups = self.clone();
         let task = self.node.tasks.spawn(async move {
+            setups.confirm_id_to_leave(&before, &*change).await;
             let (instances, account, id) = (&setups.instances, before.account, before.id);
             let stored = instances.change_instance_and_secrets(account, id, change, secrets);
             let (stored, mut warnings) = (stored.await?, Vec::new());
@@ -120,6 +124,20 @@ impl Setups {
         let checks = self.management.check_instance(instance).await?;
         self.record(instance, Findings::of(&checks)).await;
         Ok(checks)
+    }
+
+    /// A confirmed id stays with its instance for a week, even if somebody else enters it by mistake.
+    async fn confirm_id_to_leave(
+        &self,
+        before: &Instance,
+        change: &(dyn Fn(&mut Instance) + Send + Sync),
+    ) {
+        let (channels, mut after) = (self.directory.channels(), before.clone());
+        change(&mut after);
+        if channels.number_of(&after) != channels.number_of(before) {
+            let confirmed = self.callbacks.has_access(before, ChangeSubject::Number);
+            timeout(CONFIRMATION_TIMEOUT, confirmed).await.ok();
+        }
     }
 
     async fn set_up(&self, before: Option<Arc<Instance>>, instance: Arc<Instance>) -> Vec<Problem> {

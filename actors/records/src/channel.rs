@@ -118,7 +118,7 @@ impl Channels {
     }
 
     /// Returns the id that the channel uses for the phone number of the instance.
-    pub(crate) fn number_of(&self, instance: &Instance) -> Option<Box<str>> {
+    pub fn number_of(&self, instance: &Instance) -> Option<Box<str>> {
         if let Some(phone) = instance.phone.filter(|_| self.is_device(instance)) {
             return Some(phone.to_string().into());
         }

@@ -54,7 +54,7 @@ impl Callbacks {
     ///
     /// # Errors
     /// The channel or the store does not respond.
-    pub(super) async fn has_access(
+    pub(crate) async fn has_access(
         &self,
         instance: &Instance,
         subject: ChangeSubject,
@@ -90,16 +90,30 @@ impl Callbacks {
     /// If none of the instances has access, none loses, so that the rightful one hears a STOP while
     /// its token is expired.
     pub(super) async fn check_rivals(&self, rivals: &[InstanceKey]) -> CheckedRivals {
-        let mut checked = CheckedRivals::default();
+        let (mut checked, mut entitled) = (CheckedRivals::default(), Vec::new());
         for key @ (account, id) in rivals {
-            let access = match self.directory.instance_of(*account, *id).await {
-                Ok(Some(instance)) => self.has_access(&instance, ChangeSubject::Number).await.ok(),
-                Ok(None) | Err(_) => None,
+            let instance = self.directory.instance_of(*account, *id).await;
+            let Ok(Some(instance)) = instance else {
+                checked.is_unsure = true;
+                checked.losers.push(*key);
+                continue;
             };
-            checked.is_unsure |= access.is_none();
-            checked
-                .losers
-                .extend((access != Some(true)).then_some(*key));
+            let access = self.has_access(&instance, ChangeSubject::Number).await;
+            checked.is_unsure |= access.is_err();
+            match access {
+                Ok(true) => entitled.push(instance),
+                _ => checked.losers.push(*key),
+            }
+        }
+        // An instance that has left the number gives way to one that has it now.
+        let channels = self.directory.channels();
+        let numbers = Vec::from_iter(entitled.iter().filter_map(|one| channels.number_of(one)));
+        for instance in &entitled {
+            let own = channels.number_of(instance);
+            let mut left = instance.former_routes.iter().map(|route| &route.number);
+            if left.any(|number| numbers.contains(number) && own.as_ref() != Some(number)) {
+                checked.losers.push((instance.account, instance.id));
+            }
         }
         if checked.losers.len() == rivals.len() {
             checked.losers.clear();

@@ -129,7 +129,7 @@ impl Callbacks {
 
     pub(super) async fn ask_owner(&self, request: ReportEvents) -> Result<(), EngineError> {
         let (router, shard) = (&self.node.shard_router, request.instance.id.shard());
-        if !super::times::are_own_findings(&request.events) {
+        if super::times::are_about_messages(&request.events) {
             self.note_arrival(request.instance.id);
         }
         router.execute(shard, request, self).await?

@@ -13,18 +13,21 @@ use crate::rows::read_all;
 /// Minimum time between two writes of the arrival for an instance. Nothing needs the exact time.
 const ARRIVAL_INTERVAL: Duration = Duration::from_secs(300);
 
-/// Whether Zajil has found these events itself, so that they are no sign of working callbacks.
-pub(super) fn are_own_findings(events: &[TransportEvent]) -> bool {
-    let is_own = |event: &TransportEvent| match event {
-        TransportEvent::Warned(warning) => warning.kind.is_about_setup(),
-        TransportEvent::Template { name } => name.is_none(),
-        _ => false,
+/// Whether the events show that messages and statuses arrive. News of the account or its templates
+/// can arrive although a STOP would not.
+pub(super) fn are_about_messages(events: &[TransportEvent]) -> bool {
+    use TransportEvent::{Change, Quality, Session, Template, Warned};
+    let is_other = |event| {
+        matches!(
+            event,
+            &(Change(_) | Quality(_) | Session(_) | Template { .. } | Warned(_))
+        )
     };
-    !events.is_empty() && events.iter().all(is_own)
+    events.is_empty() || !events.iter().all(is_other)
 }
 
 impl Callbacks {
-    /// Stores in the background that a callback has arrived for an instance.
+    /// Stores in the background that a message or a status has arrived for an instance.
     pub(super) fn note_arrival(&self, instance: InstanceId) {
         if !self
             .arrivals

@@ -1,7 +1,7 @@
 //! The list of all tables of rows. The retention sweep, the carry-over after a restore and the
 //! tests of personal data follow it. The group of a table says how it is [carried over](Carry).
 //!
-//! A test of the repository fails if a table is declared anywhere in this crate, but is missing
+//! A test of the repository fails if a table is declared anywhere in the engine, but is missing
 //! here. Messages and the change feed are no rows: the store keeps them in its logs, and deletes
 //! them in [`apply_retention`](zajil_storage::Store::apply_retention).
 

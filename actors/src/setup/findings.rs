@@ -14,6 +14,7 @@ use crate::runtime::EngineError;
 /// Names of the checks that must pass for callbacks to arrive.
 const WAY_OF_CALLBACKS: &str = "webhook";
 const SECRET_OF_CALLBACKS: &str = "app_secret";
+const ACCOUNT_OF_CALLBACKS: &str = "waba_id";
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Findings {
@@ -33,9 +34,10 @@ impl Findings {
     pub(super) fn of(checks: &[Check]) -> Self {
         let named = |name: &str| checks.iter().find(|check| *check.name == *name);
         let found = |code: &str| checks.iter().find(|check| check.finding.code() == code);
-        let (way, secret) = (named(WAY_OF_CALLBACKS), named(SECRET_OF_CALLBACKS));
+        let way = named(WAY_OF_CALLBACKS);
+        let needed = [way, named(SECRET_OF_CALLBACKS), named(ACCOUNT_OF_CALLBACKS)];
         Self {
-            callbacks: match way.into_iter().chain(secret).find(|check| !check.ok) {
+            callbacks: match needed.into_iter().flatten().find(|check| !check.ok) {
                 Some(failed) => Verdict::Faulty(warning(failed)),
                 None if way.is_some() => Verdict::Fine,
                 None => Verdict::Unknown,

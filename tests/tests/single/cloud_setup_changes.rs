@@ -11,7 +11,7 @@ use zajil_model::problem::{self, code};
 use zajil_tests::cloud_api::{
     CloudScenario, appointment_template, instance_request, post_signed_webhook,
 };
-use zajil_tests::customer::ids;
+use zajil_tests::customer::{Customer, ids};
 use zajil_tests::eventually;
 use zajil_tests::load::phone_number;
 use zajil_tests::wait::seconds;
@@ -102,7 +102,7 @@ async fn number_without_an_app_says_so_everywhere() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn first_callback_ends_the_warning_of_a_check() -> Result<()> {
+async fn only_a_message_ends_the_warning_of_a_check() -> Result<()> {
     let scenario = CloudScenario::start_default().await?;
     let kinds = async || warning_kinds(&scenario, "cloud-0").await;
     set_up_meta(&scenario, json!({ "webhook_fields": ["account_update"] })).await;
@@ -113,13 +113,63 @@ async fn first_callback_ends_the_warning_of_a_check() -> Result<()> {
         json!({}),
     )
     .await;
-    assert_eq!(kinds().await, json!(["callbacks_missing"]));
+    let cloud_api = &scenario.cloud_api;
+    let news = json!({ "field": "account_update", "value": { "event": "ACCOUNT_VIOLATION" } });
+    cloud_api.command(Method::POST, "event", &news).await;
+    let both = json!(["callbacks_missing", "policy_violation"]);
+    eventually(seconds(20), both, kinds).await;
 
     set_up_meta(&scenario, json!({})).await;
-    let cloud_api = &scenario.cloud_api;
     cloud_api.receive_text(&phone_number(1), "Hello").await;
 
-    eventually(seconds(20), json!([]), kinds).await;
+    eventually(seconds(20), json!(["policy_violation"]), kinds).await;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn old_id_goes_to_another_account_only_with_access() -> Result<()> {
+    for (token, is_kept) in [("wrong", true), (ACCESS_TOKEN, false)] {
+        let scenario = CloudScenario::start_default().await?;
+        manage(&scenario, Method::PATCH, FIRST, new_ids(1, WABA_ID, APP_ID)).await;
+        let other = scenario.operator.create_account("other").await;
+        let mut request = instance_request("heir", &phone_number_id(0));
+        request["secrets"]["access_token"] = json!(token);
+        let created = scenario.operator.create_instance(other.id, &request).await;
+        created.expect_status(201);
+        // The routes of callbacks are cached for five seconds.
+        tokio::time::sleep(seconds(5)).await;
+
+        post_late_stop(&scenario).await;
+
+        let has_stop = async |customer: &Customer| {
+            customer
+                .must_get("/suppressions")
+                .await
+                .to_string()
+                .contains(&phone_number(1))
+        };
+        assert_eq!(has_stop(&scenario.customer).await, is_kept);
+        assert_eq!(
+            has_stop(&scenario.operator.customer(&other.key)).await,
+            !is_kept
+        );
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn scheduled_marketing_warns_of_missing_callbacks() -> Result<()> {
+    let scenario = CloudScenario::start_default().await?;
+    let mut request = instance_request("deaf", &phone_number_id(1));
+    request["transport_settings"]["app_id"] = Value::Null;
+    manage(&scenario, Method::POST, "/instances", request).await;
+    let start_at = jiff::Timestamp::now() + jiff::SignedDuration::from_hours(1);
+    let batch = json!({ "name": "b", "instance": "deaf", "channel_template": offer(),
+        "start_at": start_at.to_string() });
+
+    let created = scenario.customer.post("/batches", &batch).await.text();
+
+    assert!(has_cause(&created, code::STOPS_UNHEARD), "{created}");
     Ok(())
 }
 

@@ -77,9 +77,11 @@ impl Route {
         })
     }
 
+    /// Between a confirmed former id and the present id of another instance, the channel decides
+    /// when an event arrives, as it does between two present ids.
     fn outranks(&self, other: &Self) -> bool {
-        let rank = |route: &Self| route.former.map_or(2, |claim| u8::from(claim.is_confirmed));
-        self.signer == other.signer && rank(self) > rank(other)
+        let has_right = |route: &Self| route.former.is_none_or(|claim| claim.is_confirmed);
+        self.signer == other.signer && has_right(self) && !has_right(other)
     }
 }
 
@@ -309,7 +311,7 @@ mod tests {
             former: is_confirmed.map(|is_confirmed| FormerClaim::new(is_confirmed, now)),
         };
         let routes = vec![
-            route(1, "7", Some(true)),
+            route(1, "7", Some(false)),
             route(2, "7", None),
             route(3, "8", Some(false)),
             route(4, "8", Some(true)),

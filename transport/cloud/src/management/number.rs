@@ -9,8 +9,10 @@ use super::diagnosis::{bad, good};
 use super::health::Health;
 use crate::json::{Items, Lenient, Scalar};
 
-pub(super) const FIELDS: &str =
-    "status,platform_type,quality_rating,health_status,webhook_configuration,is_on_biz_app";
+/// The last two are read only so that the check notices if Meta retires them.
+pub(super) const FIELDS: &str = "status,platform_type,quality_rating,health_status,\
+                                 webhook_configuration,is_on_biz_app,\
+                                 throughput,whatsapp_business_manager_messaging_limit";
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, bound = "'de: 'a")]

@@ -14,7 +14,9 @@ use crate::route::{Grant, about, routes};
 use crate::words::Status;
 
 routes! {
-    /// Counts messages by status and sums up their cost, for one instance or all.
+    /// Counts messages by status, and sums up their cost.
+    ///
+    /// The figures are those of one instance, or of all.
     GetStats {
         get_stats: GET "/stats",
         access: KeyOrUser(Grant::READ, Viewer),

@@ -6,10 +6,10 @@ use serde_json::{Value, json};
 use zajil_graph_simulator::credentials::{APP_SECRET, WABA_ID, phone_number_id};
 use zajil_model::lifecycle::Status;
 use zajil_tests::cloud_api::{CloudScenario, appointment_template, post_signed_webhook};
-use zajil_tests::eventually;
 use zajil_tests::load::phone_number;
 use zajil_tests::metrics_page::MetricsPage;
 use zajil_tests::wait::seconds;
+use zajil_tests::{eventually, until};
 
 use crate::cloud_templates::{await_stored, change, send};
 
@@ -262,8 +262,7 @@ async fn only_the_marketing_api_may_still_be_syncing() -> Result<()> {
         .await
         .expect_status(201);
 
-    eventually(seconds(20), 1, async || scenario.holds().await.len()).await;
-    let hold = scenario.holds().await.remove(0);
+    let hold = until("a hold", seconds(20), async || scenario.holds().await.pop()).await;
     assert_eq!(hold["scope"], "template", "{hold}");
     Ok(())
 }

@@ -94,6 +94,10 @@ const WORDS_AFTER_0_4: &[&str] = &[
     "tapped",
 ];
 
+/// Version 0.5 sends an edited template or gives a wrong reason, and is silent about a number that
+/// cannot hear STOP or whose token ends.
+const WORDS_AFTER_0_5: &[&str] = &["template_edited", "callbacks_missing", "token_ends"];
+
 /// Prefix of the files, and path, of each OpenAPI document.
 const DOCUMENTS: [(&str, &str); 3] = [
     ("", "/openapi.json"),
@@ -246,16 +250,18 @@ fn breaking_changes(version: &str, file: &str, today: &Interface) -> Result<Vec<
     } else {
         released.requests_broken_by(today)
     };
+    let mut new_words = WORDS_AFTER_0_5.to_vec();
     if BEFORE_0_4.contains(&version) {
         changes.retain(|change| !INTENDED_CHANGES.contains(&change.as_str()));
-        changes.retain(|change| !adds_only(&[NEW_WORDS, WORDS_AFTER_0_4].concat(), change));
+        new_words.extend(NEW_WORDS);
     }
     if BEFORE_0_5.contains(&version) {
-        changes.retain(|change| !adds_only(WORDS_AFTER_0_4, change));
+        new_words.extend(WORDS_AFTER_0_4);
         // The body is optional, and one without `max_people` is ignored as before.
         let new_body = "/start body: absent → application/json BatchStart";
         changes.retain(|change| !change.ends_with(new_body));
     }
+    changes.retain(|change| !adds_only(&new_words, change));
     // The quick build has no linked phones, so only the full build checks their metrics.
     changes.retain(|change| cfg!(feature = "full") || !change.starts_with("zajil_web_"));
     let named = |change: &String| format!("{version}/{file}: {change}");

@@ -21,7 +21,7 @@ use crate::view::trouble::Trouble;
 use crate::visit::Visit;
 
 /// Names and examples that Arabic writes in Latin letters, too.
-const LATIN: &str = "Meta Cloud API QR CSV UTF Excel JSON JPEG PNG MP PDF IP USD START http https \
+const LATIN: &str = "AAC CMYK H RGB Meta Cloud API QR CSV UTF Excel JSON JPEG PNG MP PDF IP USD START http https \
     Asia Riyadh city Webhook URL";
 
 #[derive(Template)]

@@ -45,6 +45,10 @@ pub(super) const LEFT_OUT: &[(&str, &str)] = &[
         "lift_doubtful_opt_out",
     ),
     (
+        "It needs a campaign with a template of the channel, and the campaigns here send texts.",
+        "accept_batch_template",
+    ),
+    (
         "They need a linked phone.",
         "start_pairing cancel_pairing logout_instance check_numbers send_typing edit_message delete_message",
     ),
@@ -91,7 +95,6 @@ pub(super) const OPERATIONS: &[Operation] = &[
     call("start_batch", 3).of("$draft").view("/batches/$batch started_at").audit("batch.started"),
     call("pause_batch", 3).of("$running").view("/batches/$batch state=paused").audit("batch.paused"),
     call("resume_batch", 1).of("$paused").view("/batches/$batch state=paused").audit("batch.resumed"),
-    call("accept_batch_template", 0).of("$unfinished").body(r#"{"version":"0"}"#),
     call("cancel_batch", 4).of("$unfinished").view("/batches/$batch state=cancelled").audit("batch.cancelled"),
     call("update_batch", 2).of("$unfinished").body("$change").view("/batches/$batch start_at end_at rate").audit("batch.updated"),
     call("retry_batch", 6).of("$ended").body("$retry").view("/batches/$batch retries").audit("batch.retried"),

@@ -81,8 +81,8 @@ impl ChannelTemplates {
         }
     }
 
-    /// Returns the templates with this name, and this language if one is given. If none of them can
-    /// be sent, reads the templates again, unless that was just done.
+    /// Returns the templates with this name, and this language if one is given. If the one that a
+    /// message would get cannot be sent, reads the templates again, unless that was just done.
     ///
     /// # Errors
     /// No such template is stored and the read failed, or the store cannot be read.
@@ -94,10 +94,9 @@ impl ChannelTemplates {
         language: Option<&str>,
     ) -> Result<Vec<ChannelTemplate>, ChannelError> {
         let stored = self.stored(instance, Some(name), language).await?;
-        if stored
-            .iter()
-            .any(|template| template.status.takes_messages())
-        {
+        let is_sendable = |one: &ChannelTemplate| one.status.takes_messages();
+        let usual = stored.iter().find(|one| one.details.is_usual_language);
+        if usual.map_or_else(|| stored.iter().any(is_sendable), is_sendable) {
             self.read_in_background(instance, ReadCause::Age);
             return Ok(stored);
         }

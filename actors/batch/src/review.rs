@@ -43,7 +43,7 @@ pub(super) struct ReviewTimes {
     pub(super) is_reading: bool,
     /// The start of the last review, and the number of commands that the batch had then.
     last: Option<(Mono, u64)>,
-    /// When the channel was last asked, or else the time of the first review.
+    /// When the channel was last asked. The template may have changed while no actor was running.
     asked_at: Option<Mono>,
     /// The scheduled start for which the channel was asked.
     asked_for: Option<Timestamp>,
@@ -60,7 +60,9 @@ impl ReviewTimes {
         record.text.channel_template.as_ref()?;
         let is_draft = record.life.state == BatchState::Draft;
         let start = record.start_at.filter(|at| is_draft && *at <= now);
-        let is_old = mono.since(*self.asked_at.get_or_insert(mono)) >= CHANNEL_INTERVAL;
+        let is_old = self
+            .asked_at
+            .is_none_or(|at| mono.since(at) >= CHANNEL_INTERVAL);
         let asks = (start.is_some() && start != self.asked_for)
             || (is_old && record.life.state == BatchState::Running);
         let commands = record.life.commands;
@@ -71,7 +73,7 @@ impl ReviewTimes {
             return None;
         }
         (self.is_reading, self.last, self.asked_for) = (true, Some((mono, commands)), start);
-        self.asked_at = self.asked_at.filter(|_| !asks).or(Some(mono));
+        self.asked_at = asks.then_some(mono).or(self.asked_at);
         Some(asks)
     }
 }
@@ -324,8 +326,26 @@ impl Batches {
             account,
             id,
             accepted,
+            expected: None,
         };
         self.ask_owner(id, request).await
+    }
+
+    /// Pauses a running batch before its template is edited to `expected`. The channel may approve
+    /// the edit at once.
+    #[boxed]
+    pub async fn pause_for_edit(
+        &self,
+        record: &BatchRecord,
+        expected: &ChannelTemplate,
+    ) -> Result<BatchUpdate, BatchError> {
+        let request = ReviewTemplate {
+            account: record.account,
+            id: record.id,
+            accepted: None,
+            expected: Some(Box::new(expected.clone())),
+        };
+        self.ask_owner(record.id, request).await
     }
 
     /// Runs on the owner, before a batch starts or resumes.
@@ -336,6 +356,11 @@ impl Batches {
     ) -> Result<(), BatchError> {
         let shared = Arc::clone(&self.find(account, id).await?.shared);
         let (record, progress) = (shared.record(), *shared.progress.lock());
+        // People pause a batch in order to edit its template, so an earlier read does not count.
+        let is_paused = record.life.state == BatchState::Paused;
+        if let Some(chosen) = record.text.channel_template.as_ref().filter(|_| is_paused) {
+            self.0.ports.templates.forget_reads(&chosen.template.name);
+        }
         let review = TemplateReview::read(&self.0.ports, &record, true).await?;
         let now = self.0.ports.clock.now();
         if review.apply(&mut BatchRecord::clone(&record), progress, now)? == CommandEffect::Changed
@@ -353,6 +378,7 @@ owner_request!(
         account: AccountId,
         id: BatchId,
         accepted: Option<TemplateVersion>,
+        expected: Option<Box<ChannelTemplate>>,
     }
 
     // A repetition finds its version accepted, and changes nothing.
@@ -362,10 +388,11 @@ owner_request!(
     #[redirect(Err(BatchError::Moved))]
     async fn execute(self, batches: &Batches) -> Result<BatchUpdate, BatchError> {
         let record = batches.find(self.account, self.id).await?.shared.record();
-        let review = TemplateReview {
-            accepted: self.accepted,
-            ..TemplateReview::read(&batches.0.ports, &record, false).await?
-        };
+        let mut review = TemplateReview::read(&batches.0.ports, &record, false).await?;
+        review.accepted = self.accepted;
+        // A batch without a review would take the expected text as the one that it has always had.
+        let expected = self.expected.filter(|_| !record.lacks_review());
+        review.current.extend(expected.map(|template| *template));
         let job = |reply| BatchJob::Template(review.clone(), Some(reply));
         batches.run_job((self.account, self.id), 0, job).await
     }

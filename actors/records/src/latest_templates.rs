@@ -78,6 +78,12 @@ impl LatestTemplates {
         })
     }
 
+    /// Lets the next [`Self::read_again`] of a batch ask the channel, however recent the last one is.
+    pub fn forget_reads(&self, name: &str) {
+        self.reads
+            .forget_where(|(_, read, code)| code.is_none() && **read == *name);
+    }
+
     /// See [`Templates::read_again`]. A batch that starts has no `code`.
     #[boxed]
     pub async fn read_again(&self, instance: InstanceId, name: &str, code: Option<u32>) {

@@ -39,6 +39,7 @@ pub(super) async fn create_batch(call: &Call<CreateBatch>) -> Answer<Reply<Batch
         note_author(call, view.record.id).await;
         call.warn(warnings);
         call.warn(warnings_of_audience(&view));
+        call.warn(Box::pin(super::warnings::of_draft(call, &view.record)).await);
         Ok(show_batch_detail(call, &view, Vec::new()).await)
     })
     .await

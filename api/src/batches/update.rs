@@ -44,6 +44,7 @@ pub(super) async fn update_batch(call: &Call<UpdateBatch>) -> Answer<BatchDetail
     call.warn(warnings::used_daily_limit(call, &view.record, None).await);
     call.warn(clocks::of_batch(call, &view).await);
     call.warn(warnings_of_audience(&view));
+    call.warn(Box::pin(warnings::of_draft(call, &view.record)).await);
     call.confirmed_by(&barrier);
     Ok(show_batch_detail(call, &view, barrier.missing).await)
 }

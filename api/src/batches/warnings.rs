@@ -5,7 +5,7 @@ use std::time::Duration;
 use zajil_actors::batch::{BatchRecord, BatchView, SAMPLED_PEOPLE};
 use zajil_contract::time::ApiTime;
 use zajil_model::address::Address;
-use zajil_model::batch::Forecast;
+use zajil_model::batch::{BatchState, Forecast};
 use zajil_model::id::InstanceId;
 use zajil_model::instance::TransportSettings;
 use zajil_model::lifecycle::Status;
@@ -115,6 +115,19 @@ pub(super) fn united_states(charges: &[(Charge, u64)]) -> Option<Problem> {
     };
     let (_, rows) = charges.iter().find(|(charge, _)| is_lost(charge))?;
     Some(problem::united_states(rows))
+}
+
+/// Warns of the template before the sender decides to start. A scheduled start has no response, so a
+/// scheduled batch also learns now of a number that cannot hear STOP.
+pub(super) async fn of_draft(api: &ApiState, record: &BatchRecord) -> Vec<Problem> {
+    if record.life.state != BatchState::Draft {
+        return Vec::new();
+    }
+    let mut warnings = super::template::warnings(api, record).await;
+    if record.start_at.is_some() {
+        warnings.extend(crate::instances::unheard::stops(api, record).await);
+    }
+    warnings
 }
 
 /// All warnings of a start.

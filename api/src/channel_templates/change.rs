@@ -10,18 +10,14 @@ use zajil_contract::route::Nothing;
 use zajil_model::channel_template::{ChannelTemplate, TemplateCommand};
 use zajil_model::instance::Instance;
 use zajil_model::problem;
-use zajil_model::problem::Problem;
 
+use super::affected::AffectedBatches;
 use super::lookup::unknown_language;
 use super::{show_channel_template, stop_buttons};
-use crate::auth::Caller;
 use crate::call::{Call, Context, Reply};
 use crate::error::{Answer, ApiError};
-use crate::instances::lookup::{find_in_field, instances_of};
+use crate::instances::lookup::find_in_field;
 use crate::state::ApiState;
-
-/// More than a reader takes in. The others are counted.
-const MAX_NAMED_BATCHES: usize = 20;
 
 pub(super) async fn unpause_channel_template(
     call: &Call<UnpauseChannelTemplate>,
@@ -73,59 +69,18 @@ pub(super) async fn apply(
         return Err(obstacle.into());
     }
     let [name, language] = <[&str; 2]>::from(command.name_and_language()).map(str::to_owned);
-    let affected = affected_batches(caller, instance, &command).await?;
+    let affected = AffectedBatches::find(caller, instance, &command).await?;
     caller.intends(None, name.clone()).await?;
-    let changed = caller
-        .channel_templates()
-        .change(instance, command, files)
-        .await
-        .map_err(|error| caller.doubting(error))?;
+    let warning = affected.warning(&command);
+    let changed = Box::pin(affected.change(caller, instance, command, files)).await;
+    let changed = changed.map_err(|error| caller.doubting(error))?;
     caller.changed(name, Some(language));
-    caller.warn(affected);
+    caller.warn(warning);
     for button in buttons {
         stop_buttons::declare(caller, button).await?;
     }
     let rules = caller.directory().button_rules(caller.account).await?;
     Ok(changed.map(|template| show_channel_template(instance, &template, &rules)))
-}
-
-/// Names the unfinished batches that a change stops, also those of the other instances of the
-/// business account.
-async fn affected_batches(
-    caller: &Caller,
-    instance: &Instance,
-    command: &TemplateCommand,
-) -> Answer<Option<Problem>> {
-    let (TemplateCommand::Edit(template, _) | TemplateCommand::Delete(template)) = command else {
-        return Ok(None);
-    };
-    if !command.affects_batches() {
-        return Ok(None);
-    }
-    let business = |one: &Instance| Some(caller.channels().route_of(one)?.account);
-    let (own, mut sharing) = (business(instance), vec![instance.id]);
-    if own.is_some() {
-        let all = instances_of(caller).await?;
-        sharing.extend(
-            all.iter()
-                .filter(|other| business(other) == own)
-                .map(|other| other.id),
-        );
-    }
-    let batches = caller.batches();
-    let found = batches
-        .using_templates(caller.account, &sharing, &[template])
-        .await?;
-    let named = found
-        .iter()
-        .map(|record| format!("{} ({})", record.name, record.id));
-    let mut names = Vec::from_iter(named.take(MAX_NAMED_BATCHES));
-    names.extend((found.len() > names.len()).then(|| format!("+{}", found.len() - names.len())));
-    Ok(match command {
-        _ if names.is_empty() => None,
-        TemplateCommand::Delete(_) => Some(problem::deletion_affects_batches(names.join(", "))),
-        _ => Some(problem::edit_affects_batches(names.join(", "))),
-    })
 }
 
 async fn change(

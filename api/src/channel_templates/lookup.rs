@@ -24,8 +24,7 @@ pub(crate) async fn find(
         .find(instance, name, language)
         .await?;
     if let Some(chosen) = default_language(&templates).cloned() {
-        // A translation that was never sent gives no reason to doubt the choice.
-        templates.retain(|other| other.status.takes_messages() || other.details.is_usual_language);
+        templates.retain(|other| other.status.takes_messages());
         if templates.len() > 1 {
             report.add_warning(problem::language_assumed(
                 &chosen.language,
@@ -35,10 +34,14 @@ pub(crate) async fn find(
         let slots = TemplateSlots::of(&chosen);
         return Ok(Some((chosen, slots)));
     }
+    if let Some(usual) = templates.iter().find(|one| one.details.is_usual_language) {
+        let error = problem::usual_language_not_approved(usual.status.label(), &usual.language);
+        report.add_error(format_args!("{path_prefix}name"), error);
+        return Ok(None);
+    }
     if templates.iter().any(|one| one.status.takes_messages()) {
         templates.retain(|one| one.status.takes_messages());
     } else {
-        templates.sort_by_key(|one| !one.details.is_usual_language);
         templates.truncate(1);
     }
     match templates.len() {

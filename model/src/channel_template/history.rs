@@ -41,10 +41,10 @@ pub fn carry_history(
 }
 
 /// Returns the translation for a request that names no language: the one that such requests have
-/// always got, or else the only one that can be sent.
+/// always got, or else the only one that can be sent. While the usual one cannot be sent, there is
+/// none, because its recipients may not understand another language.
 pub fn default_language(languages: &[ChannelTemplate]) -> Option<&ChannelTemplate> {
-    let sendable = |template: &&ChannelTemplate| template.status.takes_messages();
-    usual_language(languages.iter().filter(sendable))
+    usual_language(languages.iter()).filter(|template| template.status.takes_messages())
 }
 
 fn usual_language<'t>(
@@ -101,13 +101,13 @@ mod tests {
     }
 
     #[test]
-    fn first_language_returns_after_its_review() {
+    fn no_other_language_stands_in_during_a_review() {
         let found = defaults(&[
             &[("en", Approved)],
             &[("ar", Approved), ("en", Pending)],
             &[("ar", Approved), ("en", Approved)],
         ]);
-        assert_eq!(found, ["en", "ar", "en"]);
+        assert_eq!(found, ["en", "none", "en"]);
     }
 
     #[test]

@@ -1,6 +1,8 @@
 //! Output of commands: tables, records and JSON. Printing fails if standard output is closed.
 
+use std::collections::BTreeSet;
 use std::io::{self, IsTerminal, Write};
+use std::sync::Mutex;
 
 use console::{Alignment, measure_text_width, pad_str};
 use serde_json::{Value, json};
@@ -126,7 +128,18 @@ pub fn print_line(line: &str) {
 
 /// Prints the warnings of a response to standard error.
 pub fn warnings<T>(reply: &Reply<T>) {
-    reply.warnings.iter().for_each(|text| warning(text));
+    reply.warnings.iter().for_each(|text| warn_once(text));
+}
+
+/// Several requests of one command can get the same warning.
+fn warn_once(text: &str) {
+    static SHOWN: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    if SHOWN
+        .lock()
+        .is_ok_and(|mut all| all.insert(text.to_owned()))
+    {
+        warning(text);
+    }
 }
 
 pub fn warning(text: &str) {

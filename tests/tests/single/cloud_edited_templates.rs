@@ -123,11 +123,68 @@ async fn start_finds_an_edit_that_was_not_announced() -> Result<()> {
     Ok(())
 }
 
+/// Starts a slow campaign on an account that does not announce its edits.
+async fn unannounced_campaign(scenario: &CloudScenario) -> String {
+    set_up(scenario, json!({ "webhook_fields": ["messages"] })).await;
+    let rate = json!({ "rate": { "count": 60, "per": "minute" } });
+    let batch = draft(scenario, 200, rate).await;
+    scenario.customer.must_post(&format!("{batch}/start")).await;
+    batch
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn resume_finds_an_edit_right_after_the_start() -> Result<()> {
+    let scenario = CloudScenario::start_default().await?;
+    let (batch, customer) = (unannounced_campaign(&scenario).await, &scenario.customer);
+    customer.must_post(&format!("{batch}/pause")).await;
+    edit(&scenario, REWORDED, "APPROVED").await;
+
+    let refused = customer.post(&format!("{batch}/resume"), &json!({})).await;
+
+    let cause = &refused.expect_status(409).json()["causes"][0];
+    assert_eq!(cause["code"], code::TEMPLATE_EDITED_SINCE);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn own_edit_pauses_a_campaign_unless_meta_refuses_it() -> Result<()> {
+    let scenario = CloudScenario::start_default().await?;
+    let (batch, customer) = (unannounced_campaign(&scenario).await, &scenario.customer);
+    let state_after_edit = async |text: &str| {
+        let edit = json!({
+            "instance": scenario.instance, "name": "appointment",
+            "components": [{ "type": "BODY", "text": text }],
+            "examples": { "1": "Monday", "2": "Sara" },
+        });
+        let edited = customer.post("/channel-templates/edit", &edit).await;
+        (
+            edited.status == 200,
+            customer.must_get(&batch).await["state"].take(),
+        )
+    };
+
+    assert_eq!(state_after_edit(REWORDED).await, (true, json!("paused")));
+    accept(
+        &scenario,
+        &await_field(&scenario, &batch, "template_change").await,
+    )
+    .await?;
+
+    // Meta allows one edit a day.
+    let second = state_after_edit("See you on {{1}}, dear {{2}}.").await;
+    assert_eq!(second, (false, json!("running")));
+    Ok(())
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn scheduled_campaign_with_other_variables_stays_a_draft() -> Result<()> {
     let scenario = CloudScenario::start_default().await?;
     let (batch, customer) = (draft(&scenario, 3, json!({})).await, &scenario.customer);
-    let before = customer.must_get(&format!("{batch}/content")).await["components"].take();
+    let before = customer.must_get("/channel-templates").await;
+    let mut listed = before.as_array().into_iter().flatten();
+    let before = listed
+        .find(|it| it["name"] == "appointment")
+        .map(|it| &it["components"]);
     edit(&scenario, WITH_THIRD_VARIABLE, "APPROVED").await;
     let schedule = format!("campaign update visits --start-at {}", in_seconds(2));
     scenario.run_command(&schedule, &[]).await?;
@@ -229,5 +286,13 @@ async fn request_without_language_keeps_its_language() -> Result<()> {
 
     let warning = problem::language_assumed("en_US", "ar, en_US").to_string();
     assert_eq!(found, [Value::Null, Value::Null, json!([warning])]);
+
+    let review = json!({ "name": "login_code", "language": "en_US", "status": "PENDING" });
+    change(&scenario, review).await;
+    let sync = "template channel list --number cloud-0 --sync";
+    scenario.run_command(sync, &[]).await?;
+    let refused = scenario.send_template(&phone_number(1), &login).await;
+    let text = refused.expect_status(422).text();
+    assert!(text.contains("in en_US"), "{text}");
     Ok(())
 }

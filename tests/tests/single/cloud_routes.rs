@@ -157,12 +157,11 @@ async fn maximum_price_reaches_meta_and_chooses_the_route() -> Result<()> {
 
     let (template, customer) = (json!({ "name": "capped" }), &scenario.customer);
     let batch = json!({ "name": "b", "instance": scenario.instance, "channel_template": template });
-    let batch = customer.create_batch(&batch).await;
-    let content = customer.get(&format!("{batch}/content")).await.json();
+    let created = customer.post("/batches", &batch).await.json();
     send(&scenario, &template, Status::Read).await;
 
     let warning = zajil_model::problem::max_price(3_000).to_string();
-    assert_eq!(content["warnings"], json!([warning]));
+    assert_eq!(created["warnings"], json!([warning]));
     assert_eq!(answers(&scenario), ["marketing_lite"]);
     Ok(())
 }
@@ -226,5 +225,24 @@ async fn marketing_path_keeps_its_route_and_checks_opt_outs() -> Result<()> {
         scenario.cloud_api.ledger()[0].body["product_policy"],
         "STRICT"
     );
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn strict_message_fails_without_holding_its_template() -> Result<()> {
+    let scenario = start(json!({ "has_joined_marketing_api": false })).await?;
+    let customer = &scenario.customer;
+    let path = format!("{}/marketing_messages", scenario.instance);
+    let body = json!({ "messaging_product": "whatsapp", "to": phone_number(2), "type": "template",
+        "template": crate::graph_relay::offer(), "product_policy": "STRICT" });
+
+    customer.call_graph(Method::POST, &path, &body).await;
+
+    eventually(seconds(20), 1, async || {
+        customer.count(Status::Failed).await
+    })
+    .await;
+    send(&scenario, &offer(), Status::Read).await;
+    assert_eq!(answers(&scenario), ["134102", "marketing"]);
     Ok(())
 }

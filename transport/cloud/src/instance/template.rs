@@ -16,7 +16,7 @@ use zajil_transport::templates::TemplateFacts;
 use super::Instance;
 use super::media::refused;
 use super::routes::{Route, Wish};
-use crate::errors::{self, PARAMETERS_UNFIT};
+use crate::errors::{self, NOT_JOINED, PARAMETERS_UNFIT};
 use crate::outcome::{Outcome, Particulars};
 
 /// A slow store must not use up the time in which the actor expects an answer.
@@ -66,6 +66,10 @@ impl Instance {
         if self.routes.on_refused(template, (choice, code), wish, now) {
             return reconsider(0, false, code);
         }
+        if code == NOT_JOINED && is_strict(frame) {
+            // A hold would also stop the messages that may take the other route.
+            return refused(Refusal::Permanent(Reason::NotAllowed), code);
+        }
         let accepted_at = frame.message.get().chunk().created_at;
         let edited_at = facts.and_then(|facts| facts.edited_at);
         if PARAMETERS_UNFIT.contains(&code) && edited_at > Some(accepted_at) {
@@ -105,11 +109,10 @@ impl Instance {
             category == TemplateCategory::Marketing
         });
         let extra = frame.message.get().message().extra_fields.as_deref();
-        let asked = extra.filter(|extra| extra.asks_marketing_api);
         let recorder = &self.shared.graph.recorder;
         let of_proof = recorder.uses_marketing_api(self.id, &template.name);
         let prefers = of_proof.unwrap_or(self.prefers_marketing_api)
-            || asked.is_some()
+            || extra.is_some_and(|extra| extra.asks_marketing_api)
             || facts.is_some_and(|facts| facts.needs_marketing_api);
         Wish {
             category,
@@ -118,15 +121,20 @@ impl Instance {
             } else {
                 Route::Messages
             },
-            may_fall_back: of_proof != Some(true) && !asked.is_some_and(|it| is_strict(&it.json)),
+            may_fall_back: of_proof != Some(true) && !is_strict(frame),
         }
     }
 }
 
 /// Whether the fields of a request forbid Meta to pass the message on to the other route.
-fn is_strict(fields: &str) -> bool {
-    let fields: serde_json::Value = serde_json::from_str(fields).unwrap_or_default();
-    fields["product_policy"] == "STRICT"
+fn is_strict(frame: &Outbound) -> bool {
+    let extra = frame.message.get().message().extra_fields.as_deref();
+    extra
+        .filter(|extra| extra.asks_marketing_api)
+        .is_some_and(|extra| {
+            let fields: serde_json::Value = serde_json::from_str(&extra.json).unwrap_or_default();
+            fields["product_policy"] == "STRICT"
+        })
 }
 
 const fn reconsider(seconds: u32, is_marketing: bool, code: u32) -> Outcome {

@@ -142,7 +142,9 @@ fn template_change(id: u64, change: &TemplateChange) -> String {
     let step = if change.fits {
         let version = shown(&change.version);
         format!(
-            "Each variable keeps its value. To {purpose} the new text: \
+            "Each variable keeps its value. If the new text needs other values, cancel the \
+             campaign,\nand send to its other rows with --from-campaign {id}:cancelled.\n\
+             To {purpose} the new text: \
              zajil campaign accept-template {id} {version}"
         )
     } else {

@@ -347,8 +347,8 @@ async fn create(client: &NodeClient, args: &SendArgs, body: Fields<NewBatch>) ->
     let created = created.map_err(|error| explain_instances(error, "instances", "--number"))?;
     let id = created.data.batch.id;
     args.audience.ensure_applied(&created.data.batch)?;
+    output::warnings(&created);
     if args.audience.excludes() {
-        output::warnings(&created);
         // A command does not check the version of its node, and one before 0.4 ignores the field.
         ensure!(
             created.data.batch.exclude.is_some(),

@@ -222,20 +222,18 @@ async fn edit(
     let old = find(client, &draft.named).await?.0.components;
     let mut kept = old.clone();
     removals.apply(&mut kept);
-    let needs_review = kept != old
-        || draft.category.is_some()
-        || draft.delivery_ttl.is_some()
-        || !draft.content.leave_unchanged(&old);
-    if let Some(spec) = draft.max_price.as_ref().filter(|_| !needs_review) {
+    let needs_review =
+        kept != old || draft.category.is_some() || !draft.content.leave_unchanged(&old);
+    if !needs_review && (draft.max_price.is_some() || draft.delivery_ttl.is_some()) {
         let body = ChannelTemplateEdit::fields()
             .instance(draft.named.instance)
             .name(draft.named.name)
-            .language(draft.named.language);
-        return post(
-            client,
-            EditChannelTemplate::call(body.optimization_spec(spec)),
-        )
-        .await;
+            .language(draft.named.language)
+            .given(draft.delivery_ttl, |body, ttl| {
+                body.message_send_ttl_seconds(ttl)
+            })
+            .given(draft.max_price, |body, spec| body.optimization_spec(spec));
+        return post(client, EditChannelTemplate::call(body)).await;
     }
     ensure!(
         needs_review,

@@ -1597,7 +1597,7 @@ class AsyncGeneralResource:
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
     ) -> StatsResponse:
-        'Counts messages by status and sums up their cost, for one instance or all.'
+        'Counts messages by status, and sums up their cost.'
         return await self._threads.wrap(self._resource.get_stats)(instance=instance, from_=from_, to=to, real_only=real_only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
     async def ping(

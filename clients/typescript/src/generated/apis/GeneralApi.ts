@@ -115,7 +115,8 @@ export class GeneralApi extends runtime.BaseAPI {
     }
 
     /**
-     * Counts messages by status and sums up their cost, for one instance or all.
+     * The figures are those of one instance, or of all.
+     * Counts messages by status, and sums up their cost.
      */
     async getStatsRaw(requestParameters: GetStatsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<StatsResponse>> {
         const requestOptions = await this.getStatsRequestOpts(requestParameters);
@@ -125,7 +126,8 @@ export class GeneralApi extends runtime.BaseAPI {
     }
 
     /**
-     * Counts messages by status and sums up their cost, for one instance or all.
+     * The figures are those of one instance, or of all.
+     * Counts messages by status, and sums up their cost.
      */
     async getStats(requestParameters: GetStatsRequest = {}, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<StatsResponse> {
         const response = await this.getStatsRaw(requestParameters, initOverrides);

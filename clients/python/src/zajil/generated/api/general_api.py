@@ -319,8 +319,9 @@ class GeneralApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
     ) -> StatsResponse:
-        """Counts messages by status and sums up their cost, for one instance or all.
+        """Counts messages by status, and sums up their cost.
 
+        The figures are those of one instance, or of all.
 
         :param instance: Id or name of an instance. Default: all instances
         :type instance: str
@@ -405,8 +406,9 @@ class GeneralApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
     ) -> ApiResponse[StatsResponse]:
-        """Counts messages by status and sums up their cost, for one instance or all.
+        """Counts messages by status, and sums up their cost.
 
+        The figures are those of one instance, or of all.
 
         :param instance: Id or name of an instance. Default: all instances
         :type instance: str
@@ -491,8 +493,9 @@ class GeneralApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
     ) -> RESTResponseType:
-        """Counts messages by status and sums up their cost, for one instance or all.
+        """Counts messages by status, and sums up their cost.
 
+        The figures are those of one instance, or of all.
 
         :param instance: Id or name of an instance. Default: all instances
         :type instance: str

@@ -40,8 +40,9 @@ routes! {
         reference: "General" [200 = "The overview."],
     }
 
-    /// Sums up the batches that have started since a time, and the cost of single messages.
+    /// Sums up the batches that have started since a time.
     ///
+    /// The cost of single messages is summed up, too.
     /// Simulated instances are left out. The sums may be 2 seconds old, or a second for each 20
     /// batches or 1,000 instances if that is more.
     GetPeriod {

@@ -174,13 +174,13 @@ impl Directory {
     /// `put_routes`.
     pub(super) fn move_routes(&self, before: &Instance, after: &mut Instance) -> Vec<RowWrite> {
         let mut writes = Vec::new();
-        if before.connects_like(after) {
-            return writes;
-        }
         let (old, new) = (self.number_row(before), self.number_row(after));
         if old.as_ref().map(|row| &row.key) != new.as_ref().map(|row| &row.key) {
             writes.extend(old.map(|row| row.delete()));
             writes.extend(new.map(|row| row.insert(&after.id)));
+        }
+        if before.connects_like(after) {
+            return writes;
         }
         let current = self.channels().route_of(after);
         let is_current = |route: &FormerRoute| {

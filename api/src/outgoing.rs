@@ -221,6 +221,7 @@ pub(crate) fn message(
         origin_at: None,
         copy_of: None,
         extra_fields: delivery.extra_fields,
+        is_login_code: false,
     }
 }
 

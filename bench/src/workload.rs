@@ -103,6 +103,7 @@ impl MessageGenerator {
             origin_at: None,
             copy_of: None,
             extra_fields: None,
+            is_login_code: false,
         }
     }
 

@@ -298,6 +298,7 @@ mod tests {
             origin_at: None,
             copy_of: None,
             extra_fields: None,
+            is_login_code: false,
         }
     }
 

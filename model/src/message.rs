@@ -195,6 +195,9 @@ pub struct Message {
     pub copy_of: Option<MessageId>,
     #[serde(rename = "x", default, skip_serializing_if = "Option::is_none")]
     pub extra_fields: Option<Box<ExtraFields>>,
+    /// Never set in the rows of a batch. Version 0.5 ignores it.
+    #[serde(rename = "otp", default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_login_code: bool,
 }
 
 /// Where a message is in the list of its batch: the number of its row from 0, and its line from 1.

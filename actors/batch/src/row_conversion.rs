@@ -270,6 +270,7 @@ impl RowConverter<'_> {
                     .or_else(|| self.suppressed.after_erasure(&row.recipient)),
                 copy_of: source.copy_of,
                 extra_fields: None,
+                is_login_code: false,
             }),
             _ => Err(errors),
         }

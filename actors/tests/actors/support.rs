@@ -96,6 +96,7 @@ pub(crate) fn text(recipient: &str, content: &str) -> Message {
         origin_at: None,
         copy_of: None,
         extra_fields: None,
+        is_login_code: false,
     }
 }
 

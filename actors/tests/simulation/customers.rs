@@ -341,6 +341,7 @@ impl Customers {
             origin_at: None,
             copy_of: None,
             extra_fields: None,
+            is_login_code: false,
         };
         Post {
             instance: Arc::clone(&self.managed[number].instance),

@@ -262,6 +262,7 @@ fn message() -> Message {
         origin_at: None,
         copy_of: None,
         extra_fields: None,
+        is_login_code: false,
     }
 }
 

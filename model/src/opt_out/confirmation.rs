@@ -35,5 +35,6 @@ pub fn message(recipient: Address, text: &str) -> Message {
         origin_at: None,
         copy_of: None,
         extra_fields: None,
+        is_login_code: false,
     }
 }

@@ -30,6 +30,7 @@ fn text() -> Message {
         origin_at: None,
         copy_of: None,
         extra_fields: None,
+        is_login_code: false,
     }
 }
 

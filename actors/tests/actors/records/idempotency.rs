@@ -82,6 +82,7 @@ async fn accept(node: &Node, instance: InstanceId, ids: ReservedIds) {
         origin_at: None,
         copy_of: None,
         extra_fields: None,
+        is_login_code: false,
     };
     let chunk = Chunk {
         account: account(),

@@ -32,6 +32,7 @@ fn chunk(texts: &[&str]) -> Arc<Chunk> {
         origin_at: None,
         copy_of: None,
         extra_fields: None,
+        is_login_code: false,
     };
     Arc::new(Chunk {
         account: AccountId::new(1).unwrap(),

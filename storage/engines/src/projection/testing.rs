@@ -94,6 +94,7 @@ pub(crate) fn chunk(at: Timestamp, number: u64) -> Arc<Chunk> {
         origin_at: None,
         copy_of: None,
         extra_fields: None,
+        is_login_code: false,
     };
     let instance = InstanceId::new(3).expect("small");
     Arc::new(Chunk {

@@ -27,6 +27,7 @@ fn message(to: &str, payload: Payload) -> Message {
         origin_at: None,
         copy_of: None,
         extra_fields: None,
+        is_login_code: false,
     }
 }
 

@@ -334,6 +334,7 @@ pub(crate) fn frame_with(id: u32, payload: Payload) -> Outbound {
         origin_at: None,
         copy_of: None,
         extra_fields: None,
+        is_login_code: false,
     };
     let chunk = Chunk {
         account: AccountId::new(1).unwrap(),

@@ -65,6 +65,7 @@ fn frames(instance: InstanceId, first: u64, count: u64) -> Vec<Outbound> {
         origin_at: None,
         copy_of: None,
         extra_fields: None,
+        is_login_code: false,
     };
     let chunk = Arc::new(Chunk {
         account: AccountId::new(1).unwrap(),

@@ -115,6 +115,7 @@ pub(crate) fn message(number: u64) -> Message {
         origin_at: None,
         copy_of: None,
         extra_fields: None,
+        is_login_code: false,
     }
 }
 

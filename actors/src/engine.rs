@@ -146,6 +146,12 @@ impl Engine {
         &self.0.node.ownership
     }
 
+    /// Whether all nodes read the newest stored format.
+    #[zajil_tasks::boxed]
+    pub async fn is_upgraded(&self) -> bool {
+        self.0.node.is_upgraded().await
+    }
+
     pub fn clock(&self) -> &Arc<dyn Clock> {
         &self.0.node.clock
     }

@@ -1,11 +1,11 @@
 //! Links the [attempts](zajil_model::batch::attempts) of a campaign to its first batch.
 //!
-//! Retries and follow-ups use the same two steps, so that each row reaches its person once:
+//! Two steps see to it that each row reaches its person once:
 //!
 //! 1. When rows are copied, the [`Campaign`] tells which of them another attempt has. Those are left
 //!    out, so that previews and advice are right.
 //! 2. When a copy is about to be sent, [`Holders`](zajil_actors_limits::holders::Holders) decides.
-//!    Only this step has to be exact.
+//!    Every attempt passes this step, and only this step has to be exact.
 
 use std::collections::BTreeSet;
 
@@ -23,6 +23,7 @@ use super::{BatchError, BatchRecord, Batches, store};
 
 mod campaign;
 pub mod earlier;
+pub(super) mod originals;
 mod results;
 pub(super) mod retried;
 
@@ -73,10 +74,8 @@ impl Batches {
     /// Links a new batch that excludes those whom an earlier one has reached. That is another way to
     /// send the rest of a campaign, so the same rule applies as for a copy of all its rows.
     pub(super) async fn link_by_exclusion(&self, record: &BatchRecord) -> Result<(), BatchError> {
-        let is_reached =
-            |rows: &&EarlierRows| matches!(rows.outcome, RowOutcome::Delivered | RowOutcome::Read);
-        let reached = record.exclude.batches.iter().filter(is_reached);
-        let all_rows = reached.map(|rows| EarlierRows::of(rows.batch, RowOutcome::All));
+        let reached = record.excluded_as_reached();
+        let all_rows = reached.map(|batch| EarlierRows::of(batch, RowOutcome::All));
         let audience = Audience {
             groups: Vec::new(),
             batches: all_rows.collect(),
@@ -151,6 +150,19 @@ impl Batches {
             updated.map_err(DirectoryError::from)?;
         }
         Ok(())
+    }
+}
+
+impl BatchRecord {
+    /// Returns the batches whose rest this one may be, because it excludes those whom they have
+    /// reached. To exclude only the readers is to write to the others again on purpose.
+    pub(super) fn excluded_as_reached(&self) -> impl Iterator<Item = BatchId> {
+        let is_reached = |rows: &&EarlierRows| rows.outcome == RowOutcome::Delivered && !rows.again;
+        self.exclude
+            .batches
+            .iter()
+            .filter(is_reached)
+            .map(|rows| rows.batch)
     }
 }
 

@@ -1,19 +1,40 @@
-//! Reads stored batches for the instances that send their rows.
+//! What instances ask of the batches whose rows they send.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock, Weak};
 
-use zajil_actors_records::batch_parts::{PartState, StoredBatches};
+use zajil_actors_records::batch_parts::{Originals, PartState, StoredBatches};
 use zajil_actors_runtime::context::NodeContext;
 use zajil_model::id::{BatchId, InstanceId, MessageId};
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
-use super::attempts::earlier;
-use super::store;
+use super::attempts::originals::OriginalSearch;
+use super::{Batches, BatchesInner, store};
 
-/// Needs no actor, so it exists before the instances and the batches do.
+/// Exists before the instances do, and gets the batches once those have started.
 #[derive(Debug)]
-pub struct BatchReader(pub Arc<NodeContext>);
+pub struct BatchReader {
+    node: Arc<NodeContext>,
+    batches: OnceLock<Weak<BatchesInner>>,
+}
+
+impl BatchReader {
+    pub const fn new(node: Arc<NodeContext>) -> Self {
+        Self {
+            node,
+            batches: OnceLock::new(),
+        }
+    }
+
+    pub fn connect(&self, batches: &Batches) {
+        self.batches.get_or_init(|| Arc::downgrade(&batches.0));
+    }
+
+    fn batches(&self) -> Result<Batches, StoreError> {
+        let batches = self.batches.get().and_then(Weak::upgrade);
+        batches.map(Batches).ok_or(StoreError::Closed)
+    }
+}
 
 #[boxed]
 impl StoredBatches for BatchReader {
@@ -22,10 +43,11 @@ impl StoredBatches for BatchReader {
         batch: BatchId,
         instance: InstanceId,
     ) -> Result<Option<PartState>, StoreError> {
-        store::part_state(&*self.0.store, batch, instance).await
+        store::part_state(&*self.node.store, batch, instance).await
     }
 
-    async fn find_original(&self, copy: MessageId) -> Result<Option<MessageId>, StoreError> {
-        earlier::find_original(&self.0, copy).await
+    async fn originals(&self, rows: &[MessageId]) -> Result<Vec<Originals>, StoreError> {
+        let batches = self.batches()?;
+        OriginalSearch::new(&batches, &self.node).run(rows).await
     }
 }

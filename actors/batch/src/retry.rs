@@ -19,7 +19,7 @@ use zajil_tasks::boxed;
 
 use super::attempts::RELATIVES;
 use super::copy::{CopiedRow, CopyRows};
-use super::create::{check_end, check_not_past};
+use super::create::check_not_past;
 use super::record::{BatchRecord, Duplicates};
 use super::{BLOCK_ROWS, BatchError, BatchView, Batches, notify, store};
 
@@ -33,6 +33,8 @@ pub use plan::RetryPlan;
 pub struct RetryRequest {
     pub endings: Vec<Ending>,
     pub start_at: Option<Timestamp>,
+    /// If set, takes the place of the end of the batch.
+    pub end_at: Option<Option<Timestamp>>,
     /// If empty: those of the batch that still exist.
     pub instances: Vec<Arc<Instance>>,
 }
@@ -51,9 +53,8 @@ impl Batches {
         let now = ports.clock.now();
         let retry_of = check(plan, now)?;
         let mut rules = source.rules.clone();
-        rules.end_at = rules.end_at.filter(|end| *end > now);
+        rules.end_at = plan.end_at;
         check_not_past(start_at, now)?;
-        check_end(rules.end_at, start_at, now)?;
         let mut record = BatchRecord {
             rules,
             id: ports.ids.allocate().await?,
@@ -161,11 +162,13 @@ fn check(plan: &RetryPlan, now: Timestamp) -> Result<RetryOf, BatchError> {
             .in_field("start_at")
             .into());
     }
+    plan.check_end(not_before)?;
     Ok(RetryOf {
         batch: plan.source.id,
         generation: plan.selection.generation,
         not_before,
         not_after,
+        unknown_until: plan.takes_unknown().then_some(plan.selection.ended_by),
     })
 }
 

@@ -20,7 +20,7 @@ use zajil_actors_runtime::rows::{
     Age, ExpiringTable, FromBytes, KnownPeriods, Personal, RowGroup, ToBytes, read_all,
 };
 use zajil_actors_runtime::shard_router::owner_request;
-use zajil_model::batch::attempts::{Standing, hold_row};
+use zajil_model::batch::attempts::{Tolerance, hold_row};
 use zajil_model::id::{MessageId, Shard};
 use zajil_model::time::Day;
 use zajil_storage::{Entry, StoreError, Table};
@@ -58,6 +58,9 @@ owner_request!(
         shard: Shard,
         /// Each copy with its original.
         copies: Vec<(MessageId, MessageId)>,
+        /// One for each copy. A node of 0.5 sends none.
+        #[serde(default)]
+        tolerances: Vec<Tolerance>,
     }
 
     /// Returns the copies that must not be sent.
@@ -84,32 +87,34 @@ impl Holders {
         }
     }
 
-    /// Returns for each copy whether it may be sent. A copy comes with the original that it names.
+    /// Returns for each copy whether it may be sent.
     #[boxed]
-    pub async fn take(
-        &self,
-        copies: &[(MessageId, Option<MessageId>)],
-    ) -> Result<Vec<bool>, EngineError> {
-        let node = &self.node;
-        let originals = read_all(copies.iter().map(|&(copy, named)| async move {
-            match named {
-                Some(_) => Ok(named),
-                None => self.batches.find_original(copy).await,
+    pub async fn take(&self, copies: &[MessageId]) -> Result<Vec<bool>, EngineError> {
+        let (mut originals, mut denied) = (self.batches.originals(copies).await?, BTreeSet::new());
+        loop {
+            let mut by_shard = BTreeMap::<_, Vec<_>>::new();
+            for (&copy, left) in copies.iter().zip(&mut originals) {
+                if !denied.contains(&copy)
+                    && let Some((original, tolerance)) = left.pop_first()
+                {
+                    let of_shard = by_shard.entry(original.issuing_shard()).or_default();
+                    of_shard.push(((copy, original), tolerance));
+                }
             }
-        }));
-        let mut by_shard = BTreeMap::<_, Vec<_>>::new();
-        for (&(copy, _), original) in copies.iter().zip(originals.await?) {
-            if let Some(original) = original {
-                let of_shard = by_shard.entry(original.issuing_shard()).or_default();
-                of_shard.push((copy, original));
+            if by_shard.is_empty() {
+                return Ok(copies.iter().map(|id| !denied.contains(id)).collect());
             }
+            let asked = read_all(by_shard.into_iter().map(|(shard, rows)| async move {
+                let (copies, tolerances) = rows.into_iter().unzip();
+                let request = HoldRows {
+                    shard,
+                    copies,
+                    tolerances,
+                };
+                self.node.shard_router.execute(shard, request, self).await?
+            }));
+            denied.extend(asked.await?.into_iter().flatten());
         }
-        let asked = read_all(by_shard.into_iter().map(|(shard, copies)| async move {
-            let request = HoldRows { shard, copies };
-            node.shard_router.execute(shard, request, self).await?
-        }));
-        let denied: BTreeSet<MessageId> = asked.await?.into_iter().flatten().collect();
-        Ok(copies.iter().map(|(id, _)| !denied.contains(id)).collect())
     }
 
     async fn store_group(
@@ -126,19 +131,20 @@ impl Holders {
         let mut holders = self.read(&ids).await?;
         ids.extend(holders.values().flat_map(|copies| &copies.0));
         let records = self.node.queries.messages(&ids).await?;
-        let standings: FxHashMap<_, _> = records
+        let states: FxHashMap<_, _> = records
             .into_iter()
             .flatten()
-            .map(|record| (record.id(), Standing::of(&record.state)))
+            .map(|record| (record.id(), record.state))
             .collect();
         let (mut changed, mut results) = (RowGroup::default(), Vec::new());
         for request in group {
-            let mut denied = Vec::new();
+            let (mut denied, mut tolerances) = (Vec::new(), request.tolerances.into_iter());
             for (copy, original) in request.copies {
                 let held = holders.entry(original).or_default();
                 let is_new = !held.0.contains(&copy);
-                if !hold_row(copy, original, &mut held.0, |id| {
-                    standings.get(&id).copied()
+                let tolerance = tolerances.next().unwrap_or_default();
+                if !hold_row(copy, original, tolerance, &mut held.0, |id| {
+                    states.get(&id).copied()
                 }) {
                     denied.push(copy);
                 } else if is_new {

@@ -1,11 +1,13 @@
 //! The types and traits through which batches and instances call each other, so that neither of
 //! their crates imports the other.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use zajil_model::batch::attempts::Tolerance;
 use zajil_model::batch::hours::{LocalHours, SendingHours};
 use zajil_model::batch::rate::PartRate;
 use zajil_model::channel_template::TemplateVersion;
@@ -66,9 +68,9 @@ pub struct PartRules {
     /// The true phase of a batch that is unconfirmed after a restore. Its parts are all `Held`.
     #[serde(default)]
     pub unconfirmed: Option<PartPhase>,
-    /// Whether all rows are copies, also those that do not name their original.
-    #[serde(default)]
-    pub is_retry: bool,
+    /// Whether a row may have an original although it names none.
+    #[serde(default, rename = "is_retry")]
+    pub seeks_originals: bool,
     /// The versions of its template with which rows may be sent.
     #[serde(default)]
     pub reviewed: Option<Arc<[TemplateVersion]>>,
@@ -210,6 +212,10 @@ pub trait StoredBatches: Send + Sync + fmt::Debug {
         instance: InstanceId,
     ) -> Result<Option<PartState>, StoreError>;
 
-    /// Searches the original of a row that version 0.4 or earlier has copied into a retry.
-    async fn find_original(&self, copy: MessageId) -> Result<Option<MessageId>, StoreError>;
+    /// Returns for each row the originals that it must hold before it is sent.
+    async fn originals(&self, rows: &[MessageId]) -> Result<Vec<Originals>, StoreError>;
 }
+
+/// A row holds its originals one after the other, in this order. So two rows cannot each win one
+/// and lose another.
+pub type Originals = BTreeMap<MessageId, Tolerance>;

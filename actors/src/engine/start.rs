@@ -72,6 +72,7 @@ impl Features {
         );
         let (templates, template_reads) =
             LatestTemplates::new(directory.clone(), &node.clock, &node.tasks);
+        let batch_reader = Arc::new(BatchReader::new(node.clone()));
         let used_by_instances = InstancePorts {
             templates: templates.clone(),
             directory: directory.clone(),
@@ -80,7 +81,7 @@ impl Features {
             reports,
             devices,
             marketing_caps: marketing_caps.clone(),
-            batches: Arc::new(BatchReader(node.clone())),
+            batches: batch_reader.clone(),
         };
         let context = InstanceContext::new(node.clone(), used_by_instances);
         let daily_limits = context.daily_limits.clone();
@@ -90,6 +91,7 @@ impl Features {
         let audit_log = AuditLog::new(node.clone());
         let records = (&directory, templates);
         let batches = start_batches(&node, records, (&feed, &audit_log), &list, &instances).await;
+        batch_reader.connect(&batches);
         let queries = WithoutErased::new(&node.queries, &list);
         let opt_outs = OptOuts::new(
             node.clone(),

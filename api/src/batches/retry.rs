@@ -6,6 +6,7 @@ use zajil_contract::batches::{
 };
 use zajil_contract::time::{ApiTime, optional_time};
 use zajil_contract::validate::ValidationReport;
+use zajil_model::batch::retry::Ending;
 use zajil_model::id::BatchId;
 use zajil_model::problem::{self, Problem};
 
@@ -45,16 +46,18 @@ pub(super) async fn preview_batch_retry(call: &Call<PreviewBatchRetry>) -> Answe
     Ok(preview)
 }
 
-/// Empty if every retry would be refused, and after a failed read: the request that shows the batch
+/// Returns the safe retries, and the number of `unknown` rows that a retry would take. There are
+/// none if every retry would be refused, or after a failed read: the request that shows the batch
 /// may have had its effect.
-pub(super) async fn options(api: &ApiState, view: &BatchView) -> Vec<RetryOption> {
-    let options = api.batches().retry_options(view).await;
-    let shown = options.into_iter().flatten().map(|option| RetryOption {
+pub(super) async fn options(api: &ApiState, view: &BatchView) -> (Vec<RetryOption>, u64) {
+    let mut options = api.batches().retry_options(view).await.unwrap_or_default();
+    let unknown = options.pop_if(|option| !option.is_safe());
+    let shown = options.into_iter().map(|option| RetryOption {
         reason: option.ending.map(|ending| ending.to_string()),
         rows: option.rows,
         estimated: option.is_estimate,
     });
-    shown.collect()
+    (shown.collect(), unknown.map_or(0, |option| option.rows))
 }
 
 /// Finds the rows of the batch `source` that a retry would send.
@@ -68,8 +71,12 @@ async fn plan(
         instances: find_senders(caller, &named, &mut report).await?,
         endings: body.reasons.unwrap_or_default().0,
         start_at: body.start_at,
+        end_at: body.end_at,
     };
     report.into_warnings()?;
+    if wanted.endings.contains(&Ending::Unknown) && !caller.is_upgraded().await {
+        return Err(problem::retry_awaits_upgrade().into());
+    }
     let batch = (caller.account, find_record(caller, source).await?.id);
     let plan = caller.batches().plan_retry(batch, wanted).await?;
     match &plan.interrupted {
@@ -88,7 +95,8 @@ fn warnings(api: &ApiState, plan: &RetryPlan, source: BatchId) -> Vec<Problem> {
     let left = plan
         .waiting
         .map(|(rows, until)| problem::retry_leaves_out(ApiTime(until), rows, source));
-    [continued, start, left, plan.why_left_to_follow_up()]
+    let risk = plan.takes_unknown().then(problem::retry_may_repeat);
+    [continued, risk, start, left, plan.why_left_to_follow_up()]
         .into_iter()
         .flatten()
         .collect()

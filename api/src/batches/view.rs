@@ -73,7 +73,7 @@ pub(crate) async fn show_batch_detail(
 ) -> BatchDetail {
     let cost = cost_of(api, view.record.account, &view.results).await;
     let deleted_instances = deleted_instances(api, &view.record).await;
-    let retry_options = super::retry::options(api, view).await;
+    let (retry_options, retryable_unknown) = super::retry::options(api, view).await;
     let name_of = |id| {
         let sender = view
             .record
@@ -128,6 +128,7 @@ pub(crate) async fn show_batch_detail(
         attempts: view.attempts.iter().map(|id| id.get()).collect(),
         first_batch: view.first_batch.map(BatchId::get),
         retry_options,
+        retryable_unknown,
         deleted_instances,
         missing,
     }

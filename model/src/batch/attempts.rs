@@ -2,7 +2,8 @@
 //!
 //! A message settles once, so an unsent row is sent again as a copy in another batch: a retry, or a
 //! follow-up whose audience takes the row. Such a batch is an *attempt*, and the row of the first
-//! batch is the *original* of all its copies.
+//! batch is the *original* of all its copies. A batch that sends the same message to everybody whom
+//! the first has not reached is an attempt too. Its rows find their originals by their people.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,6 +12,7 @@ use crate::id::{BatchId, MessageId};
 use crate::lifecycle::{MessageState, Status};
 use crate::marketing_cap::frees_place;
 use crate::refusal::Failure;
+use crate::time::Timestamp;
 
 /// Maximum length of each list of [`Relatives`]: five times the retries that a batch can have.
 /// Further follow-ups are not listed, but their rows are still sent only once.
@@ -50,6 +52,15 @@ pub enum Standing {
     Sent,
     Delivered,
     Read,
+}
+
+/// What does not keep a copy from being sent, although it would keep other copies.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tolerance {
+    /// Messages that became `unknown` by this time, because the sender has accepted that risk.
+    pub unknown_until: Option<Timestamp>,
+    /// An original that still waits, because it has to become a holder itself before it leaves.
+    pub waiting_original: bool,
 }
 
 impl Relatives {
@@ -103,19 +114,25 @@ impl Standing {
 /// Decides whether a copy may be sent, and if so, adds it to the `holders` of its original: the
 /// copies that were allowed before. A copy that asks again is judged again.
 ///
-/// `standing` returns `None` for a message that is not stored. An original is deleted only by
+/// `state` returns `None` for a message that is not stored. An original is deleted only by
 /// retention, long after any report about it. A holder may be missing after a restore, and then
 /// counts as sent.
 pub fn hold_row(
     copy: MessageId,
     original: MessageId,
+    tolerance: Tolerance,
     holders: &mut Vec<MessageId>,
-    standing: impl Fn(MessageId) -> Option<Standing>,
+    state: impl Fn(MessageId) -> Option<MessageState>,
 ) -> bool {
-    let has_let_go =
-        |holder: &MessageId| *holder == copy || standing(*holder).is_some_and(Standing::is_free);
-    let is_free =
-        standing(original).is_none_or(Standing::is_free) && holders.iter().all(has_let_go);
+    let has_let_go = |state: MessageState| {
+        Standing::of(&state).is_free()
+            || (state.status == Status::Unknown && state.ended_at <= tolerance.unknown_until)
+    };
+    let is_original_free = state(original).is_none_or(|state| {
+        has_let_go(state) || (tolerance.waiting_original && !state.status.is_settled())
+    });
+    let mut others = holders.iter().filter(|holder| **holder != copy);
+    let is_free = is_original_free && others.all(|holder| state(*holder).is_some_and(has_let_go));
     if is_free && !holders.contains(&copy) {
         holders.push(copy);
         holders.drain(..holders.len().saturating_sub(MAX_HOLDERS));
@@ -123,42 +140,93 @@ pub fn hold_row(
     is_free
 }
 
+/// Pairs the rows that one person has in two batches, such as a reminder for each of two children.
+/// Returns the position in `other` of the row that stands for `own[row]`. Rows are paired by their
+/// content, or by their order if the batches have no content in common.
+pub fn counterpart<T: PartialEq>(own: &[T], row: usize, other: &[T]) -> Option<usize> {
+    if !own.iter().any(|content| other.contains(content)) {
+        return (row < other.len()).then_some(row);
+    }
+    let earlier = own[..row].iter().filter(|content| **content == own[row]);
+    (0..other.len())
+        .filter(|at| other[*at] == own[row])
+        .nth(earlier.count())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::lifecycle::MessageEvent;
     use crate::refusal::Reason;
-    use crate::time::Timestamp;
 
     const fn message(number: u64) -> MessageId {
         MessageId::new(number).unwrap()
     }
 
+    fn state(status: Status) -> MessageState {
+        MessageState {
+            status,
+            ended_at: Some(Timestamp::from_seconds(10)),
+            ..MessageState::default()
+        }
+    }
+
     #[test]
     fn copy_needs_the_original_and_all_holders_to_be_unsent() {
-        use Standing::{Delivered, PerhapsSent, Sent, Unsent, Waiting};
+        use Status::{Delivered, Expired, Pending, Sent, Unknown};
         let (original, holder, copy) = (message(1), message(2), message(3));
-        for (of_original, of_holder, is_allowed) in [
-            (Some(Unsent), Some(Unsent), true),
-            (None, Some(Unsent), true),
-            (Some(Delivered), Some(Unsent), false),
-            (Some(Unsent), Some(Waiting), false),
-            (Some(Unsent), Some(PerhapsSent), false),
-            (Some(Unsent), Some(Sent), false),
-            (Some(Unsent), None, false),
+        let strict = Tolerance::default();
+        let unknown_until = |seconds| Tolerance {
+            unknown_until: Some(Timestamp::from_seconds(seconds)),
+            ..strict
+        };
+        let waiting = Tolerance {
+            waiting_original: true,
+            ..strict
+        };
+        for (of_original, of_holder, tolerance, is_allowed) in [
+            (Some(Expired), Some(Expired), strict, true),
+            (None, Some(Expired), strict, true),
+            (Some(Delivered), Some(Expired), strict, false),
+            (Some(Pending), Some(Expired), strict, false),
+            (Some(Expired), Some(Pending), strict, false),
+            (Some(Expired), Some(Unknown), strict, false),
+            (Some(Expired), Some(Sent), strict, false),
+            (Some(Expired), None, strict, false),
+            (Some(Unknown), Some(Unknown), unknown_until(10), true),
+            (Some(Expired), Some(Unknown), unknown_until(9), false),
+            (Some(Delivered), Some(Expired), unknown_until(10), false),
+            (Some(Pending), Some(Expired), waiting, true),
+            (Some(Pending), Some(Pending), waiting, false),
         ] {
             let mut holders = vec![holder];
-            let standing = |id| match id {
-                _ if id == original => of_original,
-                _ if id == holder => of_holder,
-                _ => Some(Waiting),
+            let state = |id| match id {
+                _ if id == original => of_original.map(state),
+                _ if id == holder => of_holder.map(state),
+                _ => Some(state(Pending)),
             };
 
             for _ in 0..2 {
-                assert_eq!(hold_row(copy, original, &mut holders, standing), is_allowed);
+                assert_eq!(
+                    hold_row(copy, original, tolerance, &mut holders, state),
+                    is_allowed
+                );
             }
 
             assert_eq!(holders.len(), 1 + usize::from(is_allowed));
+        }
+    }
+
+    #[test]
+    fn rows_of_a_person_are_paired_by_content_or_order() {
+        for (own, other, pairs) in [
+            ("ab", "ba", [Some(1), Some(0)]),
+            ("ab", "b", [None, Some(0)]),
+            ("aa", "baa", [Some(1), Some(2)]),
+            ("ab", "x", [Some(0), None]),
+        ] {
+            let found = [0, 1].map(|row| counterpart(own.as_bytes(), row, other.as_bytes()));
+            assert_eq!(found, pairs, "{own} and {other}");
         }
     }
 
@@ -167,9 +235,13 @@ mod tests {
         let mut holders = Vec::new();
 
         for copy in 2..100 {
-            hold_row(message(copy), message(1), &mut holders, |_| {
-                Some(Standing::Unsent)
-            });
+            hold_row(
+                message(copy),
+                message(1),
+                Tolerance::default(),
+                &mut holders,
+                |_| Some(state(Status::Expired)),
+            );
         }
 
         assert_eq!(holders, Vec::from_iter((80..100).map(message)));

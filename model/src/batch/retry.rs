@@ -36,10 +36,12 @@ pub enum Ending {
     Reason(Reason),
     /// An error code of the channel.
     Code(u32),
+    /// The person may have the message. Stored from format 6 on.
+    Unknown,
 }
 
 impl Ending {
-    /// Reads `expired`, `cancelled`, a reason or an error code.
+    /// Reads `expired`, `cancelled`, `unknown`, a reason or an error code.
     pub fn parse(word: &str) -> Option<Self> {
         let reason = Reason::ALL
             .into_iter()
@@ -47,6 +49,7 @@ impl Ending {
         match Status::parse(word) {
             Some(Status::Expired) => Some(Self::Expired),
             Some(Status::Cancelled) => Some(Self::Cancelled),
+            Some(Status::Unknown) => Some(Self::Unknown),
             _ => reason
                 .map(Self::Reason)
                 .or(word.parse().ok().map(Self::Code)),
@@ -60,6 +63,7 @@ impl fmt::Display for Ending {
         match self {
             Self::Expired => f.write_str(Status::Expired.label()),
             Self::Cancelled => f.write_str(Status::Cancelled.label()),
+            Self::Unknown => f.write_str(Status::Unknown.label()),
             Self::Reason(reason) => f.write_str(reason.label()),
             Self::Code(code) => write!(f, "{code}"),
         }
@@ -85,10 +89,14 @@ impl Selection {
         [Status::Failed, Status::Expired]
             .into_iter()
             .chain(cancelled)
+            .chain(self.takes_unknown().then_some(Status::Unknown))
     }
 
-    /// Returns from when on a row may be sent again. `None` if it is not selected, or if the person
-    /// may have the message.
+    pub fn takes_unknown(&self) -> bool {
+        self.endings.contains(&Ending::Unknown)
+    }
+
+    /// Returns from when on a row may be sent again. `None` if it is not selected.
     pub fn due_at(
         &self,
         state: &MessageState,
@@ -98,6 +106,7 @@ impl Selection {
         let names = |ending| self.endings.contains(&ending);
         let is_default = self.endings.is_empty();
         Some(match (state.status, state.failure) {
+            (Status::Unknown, _) if self.takes_unknown() => AT_ONCE,
             _ if state.doubtful => return None,
             (Status::Expired, _) if is_default || names(Ending::Expired) => AT_ONCE,
             (Status::Cancelled, _) if names(Ending::Cancelled) => AT_ONCE,
@@ -128,4 +137,7 @@ pub struct RetryOf {
     pub not_before: Timestamp,
     /// The retry may start until this time. See [`RETRY_WITHIN`].
     pub not_after: Timestamp,
+    /// Set if the retry takes the rows that had become `unknown` by this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unknown_until: Option<Timestamp>,
 }

@@ -72,7 +72,7 @@ impl Batches {
     }
 
     /// Returns a campaign whose rows are not read yet.
-    pub(crate) async fn members(&self, record: &BatchRecord) -> Result<Campaign, BatchError> {
+    pub(crate) async fn members(&self, record: &BatchRecord) -> Result<Campaign, StoreError> {
         let row = RELATIVES.row(record.id, ());
         let (relatives, version) = row.get_with_version(self.store()).await?;
         let relatives = relatives.unwrap_or_default();
@@ -86,6 +86,9 @@ impl Batches {
         ids.retain(|id| seen.insert(*id));
         // A member that a restore has lost, or that is damaged, must not block the others.
         let reads = ids.into_iter().map(|id| async move {
+            if id == record.id {
+                return Ok(Some(record.clone()));
+            }
             let row = store::BATCHES.row(record.account, id);
             row.get_if_intact(self.store()).await
         });
@@ -99,7 +102,7 @@ impl Batches {
             .filter(|member| member.life.state.is_ended() && member.life.started_at.is_none());
         Ok(Campaign {
             given_back: unstarted.map(|member| member.id).collect(),
-            own: own.ok_or(BatchError::NotFound)?,
+            own: own.unwrap_or_default(),
             members,
             relatives,
             version,
@@ -182,10 +185,17 @@ impl Campaign {
 
     /// Returns the other member that has sent a row, is going to, or has tried it last.
     pub(crate) fn holding(&self, row: &MessageRecord) -> Option<&BatchRecord> {
-        Some(&self.members[self.holder(row)?.member as usize])
+        let holder = match row.state.status {
+            // A copy that still waits has taken an unknown row, although it ranks below it.
+            Status::Unknown => self
+                .best_other(row)
+                .filter(|other| other.standing == Standing::Waiting),
+            _ => None,
+        };
+        Some(&self.members[holder.or_else(|| self.holder(row))?.member as usize])
     }
 
-    fn is_ancestor(&self, member: &BatchRecord) -> bool {
+    pub(super) fn is_ancestor(&self, member: &BatchRecord) -> bool {
         self.relatives.ancestors.contains(&member.id)
     }
 
@@ -203,19 +213,24 @@ impl Campaign {
     }
 
     fn holder(&self, row: &MessageRecord) -> Option<Holder> {
-        if self.best.is_empty() {
-            return None;
-        }
         let own = Holder {
             standing: Standing::of(&row.state),
             member: self.own as u32,
             message: row.id(),
         };
+        self.best_other(row).filter(|best| *best > own)
+    }
+
+    fn best_other(&self, row: &MessageRecord) -> Option<Holder> {
+        if self.best.is_empty() {
+            return None;
+        }
         let keys = [numbered(row), RowKey::Original(row.original())];
-        let of_person = own.standing.is_free().then(|| RowKey::Person(person(row)));
+        let of_person = Standing::of(&row.state)
+            .is_free()
+            .then(|| RowKey::Person(person(row)));
         let keys = keys.into_iter().chain(of_person);
-        let best = keys.filter_map(|key| self.best.get(&key)).max();
-        best.copied().filter(|best| *best > own)
+        keys.filter_map(|key| self.best.get(&key)).max().copied()
     }
 
     fn add(&mut self, member: usize, rows: &[MessageRecord]) {

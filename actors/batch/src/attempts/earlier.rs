@@ -10,12 +10,13 @@ use zajil_actors_runtime::rows::{Kept, Personal, SCAN_ROWS, TypedTable, read_all
 use zajil_model::batch::BatchState;
 use zajil_model::batch::attempts::Attempt;
 use zajil_model::id::{AccountId, BatchId, MessageId};
-use zajil_storage::{ListFilter, ListRequest, RowStore, RowWrite, StoreError, Table};
+use zajil_storage::{MessageRecord, RowStore, RowWrite, StoreError, Table};
 use zajil_tasks::boxed;
 
+use super::originals::rows_of_person;
 use crate::list_order::row_of;
 use crate::store::BATCHES;
-use crate::{BLOCK_ROWS, BatchError, BatchRecord, Batches};
+use crate::{BatchError, BatchRecord, Batches};
 
 const UNTIL_CONVERTED: Kept = Kept::Until("they are converted");
 
@@ -120,23 +121,17 @@ impl Batches {
 /// recipient and row number in the batch that was retried first.
 pub(crate) async fn find_original(
     node: &NodeContext,
-    copy: MessageId,
+    copy: &MessageRecord,
 ) -> Result<Option<MessageId>, StoreError> {
-    let Some(copy) = node.queries.message(copy).await? else {
-        return Ok(None);
-    };
     let (account, mut next) = (copy.chunk.account, copy.chunk.queue.batch());
     while let Some(id) = next
         && let Some(record) = BATCHES.row(account, id).get(&*node.store).await?
     {
         next = record.retry_of.map(|retry| retry.batch);
         if next.is_none() {
-            let (instances, to) = (record.totals_filter().instances, &copy.message().recipient);
-            let mut filter = ListFilter::of_person(account, instances, to.clone());
-            filter.batch = Some(id);
-            let request = ListRequest::new(filter, None, BLOCK_ROWS);
-            let rows = node.queries.list(request).await?.messages;
-            let same = rows.iter().find(|row| row_of(row) == row_of(&copy));
+            let person = std::slice::from_ref(&copy.message().recipient);
+            let rows = rows_of_person(node, &record, person).await?;
+            let same = rows.iter().find(|row| row_of(row) == row_of(copy));
             return Ok(same.map(|row| row.original()));
         }
     }

@@ -23,6 +23,13 @@ pub struct RetryOption {
     pub is_estimate: bool,
 }
 
+impl RetryOption {
+    /// Whether its rows have certainly not reached their people.
+    pub fn is_safe(&self) -> bool {
+        self.ending != Some(Ending::Unknown)
+    }
+}
+
 impl Batches {
     /// Returns the retries that would take at least one row. If all instances are deleted, assumes
     /// that the request names others.
@@ -32,7 +39,12 @@ impl Batches {
     #[boxed]
     pub async fn retry_options(&self, view: &BatchView) -> Result<Vec<RetryOption>, BatchError> {
         let (record, now) = (&view.record, self.0.ports.clock.now());
-        let unsent = [Status::Failed, Status::Expired, Status::Cancelled];
+        let unsent = [
+            Status::Failed,
+            Status::Expired,
+            Status::Cancelled,
+            Status::Unknown,
+        ];
         if unsent
             .iter()
             .all(|status| view.counts[*status as usize] == 0)
@@ -74,8 +86,12 @@ impl Batches {
         }
         if is_estimate {
             // The totals do not tell which of the rows the other attempts have.
-            let all: u64 = options.iter().map(|option| option.rows).sum();
-            for option in &mut options {
+            let all: u64 = options
+                .iter()
+                .filter(|option| option.is_safe())
+                .map(|option| option.rows)
+                .sum();
+            for option in options.iter_mut().filter(|option| option.is_safe()) {
                 option.rows = option.rows.min(all.saturating_sub(held));
             }
         }
@@ -83,7 +99,7 @@ impl Batches {
         Ok(options)
     }
 
-    /// Returns the default, the failures that a retry takes only on request, and cancelled rows.
+    /// Returns the default, and all that a retry takes only on request.
     fn endings(&self, view: &BatchView) -> Vec<Option<Ending>> {
         let mut endings = vec![None];
         for failure in view.failures.iter().map(|rows| rows.failure) {
@@ -97,7 +113,7 @@ impl Batches {
                 }));
             }
         }
-        endings.push(Some(Ending::Cancelled));
+        endings.extend([Ending::Cancelled, Ending::Unknown].map(Some));
         endings
     }
 
@@ -138,7 +154,7 @@ impl Batches {
     fn count_in_totals(&self, plan: &RetryPlan, view: &BatchView, now: Timestamp) -> u64 {
         let failed = view.failures.iter();
         let failed = failed.map(|rows| (Status::Failed, Some(rows.failure), rows.count));
-        let others = [Status::Expired, Status::Cancelled]
+        let others = [Status::Expired, Status::Cancelled, Status::Unknown]
             .map(|status| (status, None, view.counts[status as usize]));
         let mut selected = 0;
         for (status, failure, rows) in failed.chain(others) {

@@ -31,6 +31,7 @@ pub struct RetryPlan {
     pub(super) source: Box<BatchRecord>,
     pub(super) senders: Vec<Sender>,
     pub(super) start_at: Option<Timestamp>,
+    pub(super) end_at: Option<Timestamp>,
     pub(super) selection: Selection,
     /// Those of the source, without the attempts that have given their rows back.
     pub(super) relatives: Relatives,
@@ -101,6 +102,7 @@ impl Batches {
                     .retry_of
                     .map_or(1, |retry| retry.generation.saturating_add(1)),
             },
+            end_at: request.end_at.unwrap_or(source.rules.end_at),
             source,
             senders,
             start_at: request.start_at,
@@ -111,6 +113,9 @@ impl Batches {
         };
         for attempt in campaign.other_attempts() {
             plan.note_attempt(attempt, now)?;
+        }
+        if plan.interrupted.is_none() {
+            plan.check_end(now)?;
         }
         self.check_template(&plan).await?;
         Ok(plan)
@@ -226,6 +231,18 @@ impl Batches {
 }
 
 impl RetryPlan {
+    pub fn takes_unknown(&self) -> bool {
+        self.selection.takes_unknown()
+    }
+
+    /// Refuses a retry that cannot start before its end.
+    pub(super) fn check_end(&self, earliest: Timestamp) -> Result<(), Problem> {
+        let passed = self
+            .end_at
+            .filter(|end| Some(*end) <= self.start_at.max(Some(earliest)));
+        passed.map_or(Ok(()), |end| Err(problem::retry_after_end(end)))
+    }
+
     pub fn why_left_to_follow_up(&self) -> Option<Problem> {
         let (rows, id) = (self.followed_up.0, self.followed_up.1?);
         Some(problem::retry_followed_up(rows, id))

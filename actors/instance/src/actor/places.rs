@@ -80,7 +80,6 @@ pub(super) struct PlacesInCount {
 #[derive(Debug)]
 struct KnownPlace {
     recipient: Address,
-    copy_of: Option<MessageId>,
     state: PlaceState,
     use_by: Timestamp,
     /// An earlier attempt may have arrived, so the place is never given back.
@@ -299,7 +298,7 @@ impl InstanceState {
     fn is_copy(&self, message: &MessageRef) -> bool {
         let part = |batch| self.inbox.part_state(batch);
         let part = message.chunk().queue.batch().and_then(part);
-        message.message().copy_of.is_some() || part.is_some_and(|part| part.rules.is_retry)
+        message.message().copy_of.is_some() || part.is_some_and(|part| part.rules.seeks_originals)
     }
 }
 

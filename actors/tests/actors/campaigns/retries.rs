@@ -40,7 +40,7 @@ impl World {
         let request = RetryRequest {
             endings: endings.to_vec(),
             start_at,
-            instances: Vec::new(),
+            ..RetryRequest::default()
         };
         self.engine
             .batches()

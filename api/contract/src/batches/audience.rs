@@ -47,7 +47,8 @@ request_body! {
         /// Whether each row has the best outcome among all attempts of the batch. Default: false.
         with_attempts: Option<bool>,
         /// Whether unsent rows are taken even if another attempt has sent them, or is going to.
-        /// Their people then get both messages. Default: false.
+        /// In an exclusion: whether everybody who is not excluded gets the same message again.
+        /// Some people then get both messages. Default: false.
         again: Option<bool>,
     }
 }

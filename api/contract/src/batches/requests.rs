@@ -31,10 +31,13 @@ request_body! {
     #[schema(example = json!({}))]
     pub struct NewRetry {
         /// Take only rows that ended in one of these ways: a `reason` or `channel_code` of
-        /// `failures`, `expired` or `cancelled`. Default: expired rows and retryable failures.
+        /// `failures`, `expired`, `cancelled` or `unknown`. With `unknown`, people may get the
+        /// message twice. Default: expired rows and retryable failures.
         reasons: Option<Endings>,
         /// Time at which the retry starts automatically (RFC 3339).
         start_at: Option<Timestamp>,
+        /// Time at which unsent rows expire, or null for no such time. Default: that of the batch.
+        end_at: Option<Option<Timestamp>>,
         /// Ids or names of 1 to 100 instances of the same channel. Default: those of the batch that
         /// still exist.
         instances: Option<InstanceList>,

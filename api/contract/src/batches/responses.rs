@@ -190,6 +190,10 @@ pub struct BatchDetail {
     /// The retries that are possible now, and that would take at least one row.
     #[serde(default)]
     pub retry_options: Vec<RetryOption>,
+    /// The most rows that a retry with the reason `unknown` would take. They are not among
+    /// `retry_options`, because their people may get the message twice.
+    #[serde(default)]
+    pub retryable_unknown: u64,
     /// Names of its instances that were deleted. Their unsent rows are `cancelled`.
     #[serde(default)]
     pub deleted_instances: Vec<String>,

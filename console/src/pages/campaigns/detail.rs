@@ -84,7 +84,7 @@ pub(crate) async fn show(visit: &Visit) -> Outcome {
         }
         about = Some(read);
     }
-    let offers_retry = !found.batch.retry_options.is_empty()
+    let offers_retry = super::retry::is_possible(&found.batch)
         || !Box::pin(retries_to_repeat(visit, &found)).await?.is_empty();
     visit.render(&CampaignPage {
         visit,

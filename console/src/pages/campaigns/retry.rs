@@ -54,7 +54,7 @@ pub(crate) async fn form(visit: &Visit) -> Outcome {
     numbers.keep_channels_of(&campaign.batch.batch.instances);
     let name = campaign.batch.batch.name.clone();
     let mut details = retries_to_repeat(visit, &campaign).await?;
-    if details.is_empty() || !campaign.batch.retry_options.is_empty() {
+    if details.is_empty() || is_possible(&campaign.batch) {
         details.insert(0, campaign.batch);
     }
     let mut attempts = Vec::new();
@@ -81,13 +81,22 @@ pub(super) async fn retries_to_repeat(
             retry.batch.state,
             BatchState::Finished | BatchState::Cancelled
         );
-        let unsent = [Status::Failed, Status::Expired, Status::Cancelled];
+        let unsent = [
+            Status::Failed,
+            Status::Expired,
+            Status::Cancelled,
+            Status::Unknown,
+        ];
         if has_ended && unsent.iter().any(|status| retry.by_status.of(status) > 0) {
             found.push(visit.api().get(GetBatch::call(retry.batch.id)).await?);
         }
     }
-    found.retain(|detail| !detail.retry_options.is_empty());
+    found.retain(is_possible);
     Ok(found)
+}
+
+pub(super) const fn is_possible(batch: &BatchDetail) -> bool {
+    !batch.retry_options.is_empty() || batch.retryable_unknown > 0
 }
 
 pub(crate) async fn create(visit: &Visit) -> Outcome {
@@ -156,13 +165,15 @@ impl Attempt {
 
 fn endings(campaign: &BatchDetail) -> Vec<Ending> {
     let mut all = of_failures(&campaign.failures);
-    all.extend([Status::Expired, Status::Cancelled].map(|status| Ending {
-        reason: status.to_string(),
-        cause: status.to_string(),
-        count: campaign.by_status.of(&status),
-        is_possible: true,
-        is_proposed: status == Status::Expired,
-    }));
+    all.extend(
+        [Status::Expired, Status::Cancelled, Status::Unknown].map(|status| Ending {
+            reason: status.to_string(),
+            cause: status.to_string(),
+            count: campaign.by_status.of(&status),
+            is_possible: status != Status::Unknown || campaign.retryable_unknown > 0,
+            is_proposed: status == Status::Expired,
+        }),
+    );
     all.retain(|ending| ending.count > 0);
     all.sort_by_key(|ending| (!ending.is_possible, !ending.is_proposed));
     all

@@ -39,7 +39,7 @@ impl InstanceState {
                 place.use_by = places.use_by;
                 tickets.push(place.ticket(id));
                 terms.push(place.terms);
-                copies.push((id, place.copy_of));
+                copies.push(id);
             }
         }
         let (caps, send) = (self.me.context.marketing_caps.clone(), self.me.sender());
@@ -130,7 +130,6 @@ impl InstanceState {
         for (index, entry) in group.iter().enumerate() {
             let place = KnownPlace {
                 recipient: entry.recipient.clone(),
-                copy_of: entry.item.message.message().copy_of,
                 state: PlaceState::Asked,
                 use_by: now,
                 is_doubtful: entry.item.doubtful,

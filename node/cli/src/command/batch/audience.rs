@@ -46,8 +46,9 @@ pub struct AudienceOptions {
     #[arg(long)]
     with_attempts: bool,
     /// When --from-campaign selects cancelled, failed or expired messages, also send to the people
-    /// whom a retry or follow-up already covers. Those recipients then get the message twice.
-    #[arg(long, requires = "from_batch")]
+    /// whom a retry or follow-up already covers. With --exclude-campaign, send to everybody who is
+    /// not excluded. Some recipients then get the message twice.
+    #[arg(long)]
     again: bool,
     /// What happens when groups change after you have created the campaign. With `checked`, Zajil
     /// checks each person again before sending, and skips anyone who has left the group or now
@@ -69,11 +70,11 @@ struct NamedRows {
 
 impl AudienceOptions {
     pub(super) async fn taken(&self, client: &NodeClient) -> Result<Option<Fields<Audience>>> {
-        fields(client, &self.group, self.rows(&self.from_batch, self.again)).await
+        fields(client, &self.group, self.rows(&self.from_batch)).await
     }
 
     pub(super) async fn excluded(&self, client: &NodeClient) -> Result<Option<Fields<Audience>>> {
-        let rows = self.rows(&self.exclude_batch, false);
+        let rows = self.rows(&self.exclude_batch);
         fields(client, &self.exclude_group, rows).await
     }
 
@@ -114,14 +115,14 @@ impl AudienceOptions {
             .chain(flags.map(|(flag, _)| flag.to_owned()))
     }
 
-    fn rows(&self, batches: &[NamedRows], again: bool) -> Vec<Fields<EarlierRows>> {
+    fn rows(&self, batches: &[NamedRows]) -> Vec<Fields<EarlierRows>> {
         let rows = batches.iter().map(|rows| {
             EarlierRows::fields()
                 .batch_id(rows.batch)
                 .outcome(&rows.outcome)
                 .button(&rows.button)
                 .with_attempts(self.with_attempts.then_some(true))
-                .again(again.then_some(true))
+                .again(self.again.then_some(true))
                 .without_nulls()
         });
         rows.collect()

@@ -19,14 +19,18 @@ pub struct RetryArgs {
     /// Name or id of the campaign.
     #[arg(value_name = "CAMPAIGN")]
     pub campaign: String,
-    /// Retry only messages that failed with this reason or error code. `expired` and `cancelled`
-    /// select the messages with that status. Can be repeated [default: retry the expired messages
-    /// and the temporary failures].
+    /// Retry only messages that failed with this reason or error code. `expired`, `cancelled` and
+    /// `unknown` select the messages with that status. With `unknown`, people may get the message
+    /// twice. Can be repeated [default: retry the expired messages and the temporary failures].
     #[arg(long = "reason", value_name = "REASON|CODE", value_delimiter = ',')]
     pub reasons: Vec<String>,
     /// Start the retry at this time, such as 2027-03-12T09:00:00+03:00.
     #[arg(long, value_name = "TIME")]
     pub start_at: Option<String>,
+    /// Let unsent messages expire at this time. `none` removes the end time [default: the end of
+    /// the original campaign].
+    #[arg(long, value_name = "TIME")]
+    pub end_at: Option<String>,
     /// Send the retry from this number. Can be repeated [default: send from the original campaign's
     /// numbers, except deleted ones].
     #[arg(long = "number", alias = "instance", value_name = "NAME")]
@@ -40,6 +44,9 @@ pub(super) async fn run(client: &NodeClient, args: RetryArgs, json: bool) -> Res
     let campaign = lookup::campaign(client, &args.campaign).await?;
     let reasons = Some(args.reasons).filter(|reasons| !reasons.is_empty());
     let body = NewRetry::fields().reasons(reasons).start_at(args.start_at);
+    let body = body.given(args.end_at, |body, end| {
+        body.end_at(Some(end).filter(|end| end != "none"))
+    });
     let instances = Some(args.instances).filter(|named| !named.is_empty());
     let body = body.given(instances, |body, named| body.instances(named));
     eprintln!("searching the rows of campaign {campaign}");

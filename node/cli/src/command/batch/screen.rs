@@ -97,7 +97,7 @@ pub fn text(detail: &BatchDetail) -> String {
     if let rows @ 1.. = detail.by_status.of(&Status::Unknown) {
         paragraphs.push(format!(
             "{rows} rows are unknown: WhatsApp's response was lost, or the node was restored from a \
-             backup. These messages may have arrived, so a retry does not send them again.\n  \
+             backup. These messages may have arrived, so a retry takes them only on request.\n  \
              To list them: zajil campaign report {}\n",
             batch.id
         ));

@@ -31,7 +31,12 @@ pub(super) fn text(detail: &BatchDetail) -> String {
         .retry_options
         .iter()
         .map(|option| retry(detail, option));
-    others.into_iter().flatten().chain(retries).collect()
+    others
+        .into_iter()
+        .flatten()
+        .chain(retries)
+        .chain(unknown(detail))
+        .collect()
 }
 
 /// Describes the sources of an audience, such as `group 5, batch 4711:not_read`.
@@ -121,6 +126,16 @@ fn attempts(detail: &BatchDetail) -> Option<String> {
         "To see the latest retry or follow-up: zajil campaign show {last}\n\
          To count each row once across all attempts: zajil campaign show --with-attempts {id}\n"
     ))
+}
+
+fn unknown(detail: &BatchDetail) -> Option<String> {
+    let id = detail.batch.id;
+    (detail.retryable_unknown > 0).then(|| {
+        format!(
+            "To send the unknown rows again, at the risk that people get them twice: \
+             zajil campaign retry --reason unknown {id}\n"
+        )
+    })
 }
 
 fn retry(detail: &BatchDetail, option: &RetryOption) -> String {

@@ -1,0 +1,185 @@
+//! Finds the originals of rows that are about to be sent: the rows of their people in the first batch.
+//!
+//! A copy names its original. For a row from a list or a group, the person is searched in the
+//! campaign. Somebody whom the first batch lacks may still be in two of its attempts, so the rows
+//! of such attempts also count as originals of each other.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use zajil_actors_records::batch_parts::Originals;
+use zajil_actors_runtime::context::NodeContext;
+use zajil_actors_runtime::rows::read_all;
+use zajil_model::address::Address;
+use zajil_model::batch::attempts::{Tolerance, counterpart};
+use zajil_model::id::{BatchId, MessageId};
+use zajil_model::message::Payload;
+use zajil_storage::{ListFilter, ListRequest, MessageRecord, StoreError};
+
+use super::earlier;
+use crate::{BLOCK_ROWS, BatchRecord, Batches, Campaign, Duplicates, store};
+
+/// Serves one group of rows, for which it reads each batch once.
+pub(crate) struct OriginalSearch<'a> {
+    batches: &'a Batches,
+    node: &'a Arc<NodeContext>,
+    records: BTreeMap<BatchId, BatchRecord>,
+    /// The campaigns of those batches whose rows come from lists or groups.
+    campaigns: BTreeMap<BatchId, Campaign>,
+}
+
+impl<'a> OriginalSearch<'a> {
+    pub(crate) const fn new(batches: &'a Batches, node: &'a Arc<NodeContext>) -> Self {
+        Self {
+            batches,
+            node,
+            records: BTreeMap::new(),
+            campaigns: BTreeMap::new(),
+        }
+    }
+
+    pub(crate) async fn run(mut self, ids: &[MessageId]) -> Result<Vec<Originals>, StoreError> {
+        let queries = &self.node.queries;
+        let rows: Option<Vec<_>> = queries.messages(ids).await?.into_iter().collect();
+        let rows = rows.ok_or(StoreError::Overloaded)?;
+        let named = Vec::from_iter(rows.iter().map(MessageRecord::original));
+        let sources = queries.messages(&named).await?;
+        for row in rows.iter().chain(sources.iter().flatten()) {
+            self.read_batch_of(row).await?;
+        }
+        let mut searches = Vec::new();
+        for (row, source) in rows.iter().zip(&sources) {
+            searches.push(self.originals_of(row, source.as_ref()));
+        }
+        read_all(searches).await
+    }
+
+    async fn read_batch_of(&mut self, row: &MessageRecord) -> Result<(), StoreError> {
+        if let Some(id) = row.chunk.queue.batch()
+            && !self.records.contains_key(&id)
+            && let Some(record) = store::BATCHES
+                .row(row.chunk.account, id)
+                .get_if_intact(self.batches.store())
+                .await?
+        {
+            if record.retry_of.is_none() && record.excluded_as_reached().next().is_some() {
+                let campaign = self.batches.members(&record).await?;
+                let ancestors = &campaign.relatives.ancestors;
+                if record
+                    .excluded_as_reached()
+                    .any(|first| ancestors.contains(&first))
+                {
+                    self.campaigns.insert(id, campaign);
+                }
+            }
+            self.records.insert(id, record);
+        }
+        Ok(())
+    }
+
+    /// `source` is the row of which `row` is a copy, or else `row` itself.
+    async fn originals_of(
+        &self,
+        row: &MessageRecord,
+        source: Option<&MessageRecord>,
+    ) -> Result<Originals, StoreError> {
+        let retry = row
+            .chunk
+            .queue
+            .batch()
+            .and_then(|id| self.records.get(&id)?.retry_of);
+        let tolerance = Tolerance {
+            unknown_until: retry.and_then(|retry| retry.unknown_until),
+            waiting_original: false,
+        };
+        let named = match row.message().copy_of {
+            None if retry.is_some() => earlier::find_original(self.node, row).await?,
+            named => named,
+        };
+        let mut originals = Originals::new();
+        if let Some(source) = source
+            && let Some(campaign) = source
+                .chunk
+                .queue
+                .batch()
+                .and_then(|id| self.campaigns.get(&id))
+        {
+            originals = self.search_person(campaign, source, tolerance).await?;
+        }
+        originals.extend(named.map(|id| (id, tolerance)));
+        Ok(originals)
+    }
+
+    async fn search_person(
+        &self,
+        campaign: &Campaign,
+        row: &MessageRecord,
+        tolerance: Tolerance,
+    ) -> Result<Originals, StoreError> {
+        let (batch, identity) = (campaign.batch(), &self.batches.0.ports.identity);
+        let person = identity
+            .addresses_of(batch.account, &row.message().recipient)
+            .await?;
+        let mut own = vec![row.clone()];
+        if batch.duplicates == Duplicates::Keep {
+            own.extend(rows_of_person(self.node, batch, &person).await?);
+            own.sort_by_key(MessageRecord::id);
+            own.dedup_by_key(|row| row.id());
+        }
+        let position = own.partition_point(|other| other.id() < row.id());
+        let of_attempt = Tolerance {
+            waiting_original: true,
+            ..tolerance
+        };
+        let (mut originals, mut seen) = (Originals::from([(row.id(), of_attempt)]), Vec::new());
+        for member in campaign
+            .members
+            .iter()
+            .filter(|member| member.id != batch.id)
+        {
+            let is_ancestor = campaign.is_ancestor(member);
+            if member.retry_of.is_some()
+                || (!is_ancestor && member.excluded_as_reached().next().is_none())
+            {
+                // Its rows are copies, which hold the same originals.
+                continue;
+            }
+            let mut other = rows_of_person(self.node, member, &person).await?;
+            other.retain(|other| !seen.contains(&other.original()));
+            seen.extend(other.iter().map(MessageRecord::original));
+            if let Some(at) = counterpart(&contents(&own), position, &contents(&other)) {
+                originals.insert(
+                    other[at].original(),
+                    if is_ancestor { tolerance } else { of_attempt },
+                );
+            }
+        }
+        // A node of 0.5 would take every waiting original for one that is going to be sent.
+        if !self.node.is_upgraded().await {
+            originals.retain(|_, tolerance| !tolerance.waiting_original);
+        }
+        Ok(originals)
+    }
+}
+
+/// Returns the rows that a person has in a batch, oldest first.
+pub(super) async fn rows_of_person(
+    node: &NodeContext,
+    batch: &BatchRecord,
+    person: &[Address],
+) -> Result<Vec<MessageRecord>, StoreError> {
+    let mut rows = Vec::new();
+    for address in person {
+        let instances = batch.totals_filter().instances;
+        let mut filter = ListFilter::of_person(batch.account, instances, address.clone());
+        filter.batch = Some(batch.id);
+        let request = ListRequest::new(filter, None, BLOCK_ROWS);
+        rows.extend(node.queries.list(request).await?.messages);
+    }
+    rows.sort_by_key(MessageRecord::id);
+    Ok(rows)
+}
+
+fn contents(rows: &[MessageRecord]) -> Vec<&Payload> {
+    rows.iter().map(|row| &row.message().payload).collect()
+}

@@ -22,6 +22,7 @@ pub mod auto_pause;
 pub mod check;
 mod distribution;
 mod forecast;
+pub mod freshness;
 pub mod hours;
 mod prominence;
 pub mod rate;
@@ -177,6 +178,10 @@ pub struct Batch {
     /// checked whenever it resumes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub checked_at: Option<Timestamp>,
+    /// Whether the last check has paused the batch, because its people were gone. The next one
+    /// skips them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub was_deserted: bool,
     /// Only in a draft.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub counted_start: Option<CountedStart>,
@@ -196,6 +201,7 @@ impl Batch {
             commands: 0,
             doubt: None,
             checked_at: None,
+            was_deserted: false,
             counted_start: None,
         }
     }

@@ -122,6 +122,8 @@ impl Actor for BatchActor {
         state: &mut BatchActorState,
     ) -> Result<(), ActorProcessingErr> {
         match message {
+            // All instances may ask at once, and must not crowd out a pause.
+            BatchMsg::Command(BatchJob::CheckAgain(_)) if !state.waiting.is_empty() => {}
             BatchMsg::Command(job) if state.busy => {
                 if state.waiting.len() < MAX_QUEUED_COMMANDS {
                     state.waiting.push_back(job);
@@ -171,7 +173,10 @@ impl BatchActor {
             // Write the batch although nothing changes, to detect changes by another node.
             Ok(CommandEffect::Unchanged)
                 if job.notifies_instances()
-                    && !matches!(job, BatchJob::Tick(_) | BatchJob::Template(_, None)) =>
+                    && !matches!(
+                        job,
+                        BatchJob::Tick(_) | BatchJob::CheckAgain(_) | BatchJob::Template(_, None)
+                    ) =>
             {
                 self.store(myself, state, job, record, round);
             }
@@ -196,7 +201,8 @@ impl BatchActor {
             BatchJob::Restore(step, _) => step.apply(record, now),
             BatchJob::Replace(step, _) => step.apply(record, progress, now)?,
             BatchJob::Template(review, _) => review.apply(record, progress, now)?,
-            BatchJob::Checked(checked) => record.on_checked(*checked, now),
+            BatchJob::Checked(checked) => record.on_checked(*checked, now)?,
+            BatchJob::CheckAgain(seen) => record.life.check_again(*seen),
             BatchJob::Command(BatchCommand::Start, after, max, _) if was == BatchState::Draft => {
                 record.start_by_hand(*after, *max, progress, now)?
             }

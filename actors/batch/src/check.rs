@@ -4,6 +4,7 @@
 //! skips, and the rows of new members. So it can be ended at any point and begun again, which
 //! happens after an error, a takeover, and every change of the batch. Only a complete check is
 //! noted in the batch, and the instances hold the rows back while that note is missing or too old.
+//! An instance has the note removed when its rows are about to leave after a wait.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,6 +13,7 @@ use ractor::ActorRef;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 use zajil_actors_runtime::retry::{retry, wait_until};
+use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::backoff::Backoff;
 use zajil_model::batch::BatchState;
 use zajil_model::batch::audience::{Audience, AudienceMode, SourceKind};
@@ -52,6 +54,26 @@ pub struct CheckProgress {
     /// Why the last attempt has failed.
     pub error: Option<String>,
 }
+
+owner_request!(
+    /// Asks the owner of a batch for another check. The instance repeats this until one begins.
+    pub struct CheckAgain {
+        pub account: AccountId,
+        pub id: BatchId,
+        /// Until when the check lasts that the instance knows.
+        pub seen: Timestamp,
+    }
+
+    #[number(320)]
+    #[retry(Always)]
+    #[redirect(Err(BatchError::Moved))]
+    async fn execute(self, batches: &Batches) -> Result<(), BatchError> {
+        let open = batches.find(self.account, self.id).await?;
+        let job = BatchMsg::Command(BatchJob::CheckAgain(self.seen));
+        open.actor.send_message(job).ok();
+        Ok(())
+    }
+);
 
 /// Dropping it ends the check.
 pub(super) struct RunningCheck {
@@ -204,7 +226,10 @@ impl Check {
         }
         let findings = Box::pin(self.read_findings()).await?;
         let refusal = limit.and_then(|_| TooManyPeople::of(findings.recipients(), limit));
-        if refusal.is_none() {
+        let left = findings.leavers().count() as u64;
+        let waiting = findings.all_rows().count() as u64;
+        let is_deserted = life.is_deserted(waiting, left, findings.recipients());
+        if refusal.is_none() && !is_deserted {
             Box::pin(self.skip_rows(&findings)).await?;
             Box::pin(self.add_new_members(findings)).await?;
         }
@@ -212,6 +237,7 @@ impl Check {
             revision: life.revision,
             began_at,
             refusal,
+            is_deserted,
         })
     }
 

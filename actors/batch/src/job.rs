@@ -5,6 +5,7 @@ use zajil_actors_runtime::Barrier;
 use zajil_model::batch::BatchCommand;
 use zajil_model::batch::auto_pause::PauseCause;
 use zajil_model::batch::check::Checked;
+use zajil_model::time::Timestamp;
 
 use super::BatchError;
 use super::change::ChangeBatch;
@@ -27,6 +28,8 @@ pub(super) enum BatchJob {
     Template(TemplateReview, Option<BatchReply>),
     /// A check of the audience has ended.
     Checked(Checked),
+    /// Rows are about to leave after a wait. Their instance knows the check that lasts until then.
+    CheckAgain(Timestamp),
     /// The start time has come.
     Start,
     /// Regular check, with the number of unsettled messages.

@@ -32,7 +32,7 @@ pub mod attempts;
 mod audience;
 pub mod cells;
 pub mod change;
-mod check;
+pub mod check;
 mod chunks;
 pub mod command;
 pub mod copy;

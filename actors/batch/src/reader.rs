@@ -4,11 +4,13 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use zajil_actors_records::batch_parts::{Originals, PartState, StoredBatches};
 use zajil_actors_runtime::context::NodeContext;
-use zajil_model::id::{BatchId, InstanceId, MessageId};
+use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
+use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
 use super::attempts::originals::OriginalSearch;
+use super::check::CheckAgain;
 use super::{Batches, BatchesInner, store};
 
 /// Exists before the instances do, and gets the batches once those have started.
@@ -44,6 +46,23 @@ impl StoredBatches for BatchReader {
         instance: InstanceId,
     ) -> Result<Option<PartState>, StoreError> {
         store::part_state(&*self.node.store, batch, instance).await
+    }
+
+    fn check_again(&self, account: AccountId, id: BatchId, seen: Timestamp) {
+        let (node, batches) = (Arc::clone(&self.node), self.batches());
+        let ask = async move {
+            if let Ok(batches) = batches
+                && node.is_upgraded().await
+            {
+                let request = CheckAgain { account, id, seen };
+                // Ignore an error: the instance asks again.
+                node.shard_router
+                    .execute(id.shard(), request, &batches)
+                    .await
+                    .ok();
+            }
+        };
+        self.node.tasks.spawn_on(ask, &self.node.runtimes.main);
     }
 
     async fn originals(&self, rows: &[MessageId]) -> Result<Vec<Originals>, StoreError> {

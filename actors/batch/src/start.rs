@@ -89,12 +89,24 @@ impl BatchRecord {
         Ok(life.command_after(life.commands, BatchCommand::Pause, now)?)
     }
 
-    pub(super) fn on_checked(&mut self, checked: Checked, now: Timestamp) -> CommandEffect {
-        let effect = self.life.on_checked(checked, now);
-        if effect == CommandEffect::Changed && checked.refusal.is_some() {
-            self.drop_due_start(now);
+    pub(super) fn on_checked(
+        &mut self,
+        checked: Checked,
+        now: Timestamp,
+    ) -> Result<CommandEffect, BatchError> {
+        match self.life.on_checked(checked, now) {
+            CommandEffect::Unchanged => return Ok(CommandEffect::Unchanged),
+            _ if checked.refusal.is_some() => self.drop_due_start(now),
+            _ if self.life.was_deserted => {
+                let cause = PauseCause {
+                    is_audience_gone: true,
+                    ..PauseCause::restriction(None)
+                };
+                self.pause_for(cause, now)?;
+            }
+            CommandEffect::Changed => {}
         }
-        effect
+        Ok(CommandEffect::Changed)
     }
 
     /// Without new members, a check can only lower the number of people. So a batch whose rows are

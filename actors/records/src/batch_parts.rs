@@ -212,6 +212,10 @@ pub trait StoredBatches: Send + Sync + fmt::Debug {
         instance: InstanceId,
     ) -> Result<Option<PartState>, StoreError>;
 
+    /// Asks a batch to check its audience again, and does not wait. `seen` is the
+    /// [`PartRules::checked_until`] that the instance knows.
+    fn check_again(&self, account: AccountId, batch: BatchId, seen: Timestamp);
+
     /// Returns for each row the originals that it must hold before it is sent.
     async fn originals(&self, rows: &[MessageId]) -> Result<Vec<Originals>, StoreError>;
 }

@@ -104,6 +104,7 @@ requests! {
     holders::HoldRows,
     instance::commands::skip::SkipRows,
     batch::replace::ReplaceBatch,
+    batch::check::CheckAgain,
     daily_limit::holdings::RecallBlocks,
     callbacks::standby::HoldReplies,
     batch::review::ReviewTemplate,

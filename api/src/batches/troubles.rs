@@ -51,6 +51,7 @@ pub(crate) fn sentence(cause: PauseCause) -> Problem {
     match (cause.shown_rule(), why) {
         _ if cause.is_price_raised => problem::paused_by_price(),
         (PauseRule::TemplateEdited, _) => problem::paused_by_edit(),
+        (PauseRule::AudienceGone, _) => problem::paused_by_audience(),
         (PauseRule::Restriction, None) => problem::paused_by_quality(),
         (PauseRule::Restriction, Some(why)) => problem::quoted(why),
         (PauseRule::OptOuts, _) => problem::paused_by_opt_outs(count, of),

@@ -50,6 +50,8 @@ crate::listed_enum! {
         Restriction => "on_restriction",
         /// Never stored: see [`PauseCause::is_template_edited`].
         TemplateEdited => "template_edited",
+        /// Never stored either.
+        AudienceGone => "audience_gone",
     }
 }
 
@@ -69,6 +71,9 @@ pub struct PauseCause {
     /// batch with another rule.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_template_edited: bool,
+    /// A check would have skipped everybody. Version 0.5 takes this for a restriction, too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_audience_gone: bool,
 }
 
 impl PauseCause {
@@ -80,6 +85,7 @@ impl PauseCause {
             of: 0,
             is_price_raised: false,
             is_template_edited: false,
+            is_audience_gone: false,
         }
     }
 
@@ -87,6 +93,8 @@ impl PauseCause {
     pub const fn shown_rule(self) -> PauseRule {
         if self.is_template_edited {
             PauseRule::TemplateEdited
+        } else if self.is_audience_gone {
+            PauseRule::AudienceGone
         } else {
             self.rule
         }

@@ -16,7 +16,7 @@ use crate::refusal::Reason;
 use crate::time::Timestamp;
 
 /// Time from the beginning of a check for which rows may leave without another check.
-const CHECK_LASTS: Duration = Duration::from_secs(24 * 3_600);
+pub const CHECK_LASTS: Duration = Duration::from_secs(24 * 3_600);
 
 /// Time after which a running batch is checked again. It is half of [`CHECK_LASTS`], so the batch
 /// keeps sending while the next check runs, even if that check fails for hours.
@@ -44,6 +44,8 @@ pub struct Checked {
     pub began_at: Timestamp,
     /// Set if a counted start has too many people. The check has then changed no row.
     pub refusal: Option<TooManyPeople>,
+    /// See [`Batch::is_deserted`]. The check has then changed no row.
+    pub is_deserted: bool,
 }
 
 /// What a check has found out about a person. Of two findings, the later one in this list counts.
@@ -110,6 +112,22 @@ impl Batch {
         self.state == BatchState::Running && !self.checked_at.is_some_and(is_recent)
     }
 
+    /// Whether a check pauses the batch instead of skipping its waiting rows, because nobody would
+    /// be left, and most have left its groups. That is more often a mistake than their wish.
+    pub const fn is_deserted(&self, waiting: u64, left_groups: u64, recipients: u64) -> bool {
+        recipients == 0 && left_groups * 2 > waiting && !self.was_deserted
+    }
+
+    /// Makes rows wait for another check, unless the check that lasts until `seen` is outdated.
+    pub fn check_again(&mut self, seen: Timestamp) -> CommandEffect {
+        if self.state != BatchState::Running || self.checked_until() != seen {
+            return CommandEffect::Unchanged;
+        }
+        self.checked_at = None;
+        self.revision += 1;
+        CommandEffect::Changed
+    }
+
     /// Begins the counted start of a draft.
     pub fn begin_counting(&mut self, max_people: Option<u64>) -> CommandEffect {
         let counting = Some(CountedStart::Counting { max_people });
@@ -131,11 +149,13 @@ impl Batch {
             self.count_change();
             return CommandEffect::Changed;
         }
+        // A draft starts all the same, and its next check pauses it.
+        self.was_deserted = checked.is_deserted && !self.is_counting();
         if self.is_counting() {
             self.enter(BatchState::Running);
             self.started_at = Some(now);
         }
-        self.checked_at = Some(checked.began_at);
+        self.checked_at = (!checked.is_deserted).then_some(checked.began_at);
         self.revision += 1;
         CommandEffect::Changed
     }

@@ -96,7 +96,12 @@ const WORDS_AFTER_0_4: &[&str] = &[
 
 /// Version 0.5 sends an edited template or gives a wrong reason, and is silent about a number that
 /// cannot hear STOP or whose token ends.
-const WORDS_AFTER_0_5: &[&str] = &["template_edited", "callbacks_missing", "token_ends"];
+const WORDS_AFTER_0_5: &[&str] = &[
+    "audience_gone",
+    "template_edited",
+    "callbacks_missing",
+    "token_ends",
+];
 
 /// Prefix of the files, and path, of each OpenAPI document.
 const DOCUMENTS: [(&str, &str); 3] = [

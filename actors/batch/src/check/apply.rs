@@ -12,12 +12,7 @@ use crate::{BLOCK_ROWS, BatchError};
 impl Check {
     pub(super) async fn skip_rows(&self, findings: &Findings) -> Result<(), BatchError> {
         let (ports, account) = (&self.batches.0.ports, self.record.account);
-        let has_left = |row: &&WaitingRow| findings.reason_to_skip(row) == Some(Reason::LeftGroup);
-        let phones = findings
-            .all_rows()
-            .filter(has_left)
-            .filter_map(|row| row.phone)
-            .collect();
+        let phones = findings.leavers().filter_map(|row| row.phone).collect();
         let deleted = ports
             .directory
             .phones_without_contact(account, phones)

@@ -44,6 +44,12 @@ impl Findings {
         self.rows.values().flatten()
     }
 
+    /// Returns the rows of the people who have left the groups.
+    pub(super) fn leavers(&self) -> impl Iterator<Item = &WaitingRow> {
+        self.all_rows()
+            .filter(|row| self.reason_to_skip(row) == Some(Reason::LeftGroup))
+    }
+
     pub(super) fn new_members(&self) -> usize {
         let people = self.people.values();
         people

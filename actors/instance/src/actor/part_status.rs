@@ -1,6 +1,8 @@
 //! State of a batch part (the rows of a batch that one instance sends), as that instance knows it.
 
 use zajil_actors_records::batch_parts::{PartPhase, PartState};
+use zajil_model::batch::check::CHECK_LASTS;
+use zajil_model::batch::freshness::Freshness;
 use zajil_model::batch::hours::Span;
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
@@ -16,6 +18,7 @@ pub(super) struct PartStatus {
     reading: bool,
     /// Whether all rows have expired. They are then read, only to be settled.
     is_over: bool,
+    pub(super) freshness: Freshness,
 }
 
 /// Whether the messages of a queue are read and sent.
@@ -73,6 +76,7 @@ impl PartStatus {
             return (Gate::Held, None);
         };
         let checked_until = state.rules.checked_until;
+        let asks_again_at = self.freshness.waits_until(now);
         match state.phase {
             PartPhase::Cancelled => (Gate::Cancelled, None),
             _ if !self.was_read => (Gate::Held, None),
@@ -81,6 +85,7 @@ impl PartStatus {
             PartPhase::Running if checked_until.is_some_and(|until| until <= now) => {
                 (Gate::Unchecked, self.ends_at())
             }
+            PartPhase::Running if asks_again_at.is_some() => (Gate::Unchecked, asks_again_at),
             PartPhase::Running => {
                 let span = state.hours_in(queue.zone()).map(|hours| hours.span(now));
                 let gate = span
@@ -127,10 +132,21 @@ impl PartStatus {
     }
 
     /// Applies a state, unless a newer one is known.
-    pub(super) fn apply(&mut self, state: PartState) -> PartChange {
+    pub(super) fn apply(&mut self, state: PartState, now: Timestamp) -> PartChange {
         let is_news = self
             .state()
             .is_none_or(|known| known.revision <= state.revision && *known != state);
+        let known = self.state().map(|known| known.rules.checked_until);
+        if let Some(until) = state.rules.checked_until
+            && is_news
+            && until > now
+            && known != Some(Some(until))
+        {
+            // The first state that an actor reads may be old.
+            let began_at = until - CHECK_LASTS;
+            self.freshness
+                .on_checked(began_at, known.map_or(began_at, |_| now));
+        }
         let state = match &mut self.state {
             Some(known) if !is_news => known,
             unknown => unknown.insert(state),
@@ -171,16 +187,19 @@ mod tests {
         let until = Timestamp::from_seconds(1_000);
         let mut part = PartStatus::default();
         part.on_read();
-        part.apply(PartState {
-            phase: PartPhase::Running,
-            started_at: Some(Timestamp::default()),
-            paused_total: Duration::ZERO,
-            revision: 1,
-            rules: Arc::new(PartRules {
-                checked_until: Some(until),
-                ..PartRules::default()
-            }),
-        });
+        part.apply(
+            PartState {
+                phase: PartPhase::Running,
+                started_at: Some(Timestamp::default()),
+                paused_total: Duration::ZERO,
+                revision: 1,
+                rules: Arc::new(PartRules {
+                    checked_until: Some(until),
+                    ..PartRules::default()
+                }),
+            },
+            until,
+        );
 
         let gate = |seconds| part.gate(Queue::Part(id(1)), Timestamp::from_seconds(seconds));
 

@@ -4,6 +4,7 @@
 //! These messages of a batch are called its *part* in this instance.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use tokio::sync::oneshot::Sender;
 use zajil_actors_records::batch_parts::PartState;
@@ -82,6 +83,52 @@ impl InstanceState {
             self.queue_checks = QueueChecks::new();
         }
         self.part_rates.release_due(&mut self.window, now);
+    }
+
+    /// Whether a message that nothing else keeps back must wait for a check of its audience. If so,
+    /// asks for that check and closes the part.
+    pub(super) fn awaits_check(
+        &mut self,
+        queue: Queue,
+        is_submitting: bool,
+        now: Timestamp,
+    ) -> bool {
+        let Some((batch, seen)) = queue
+            .batch()
+            .and_then(|batch| Some((batch, self.inbox.part_state(batch)?.rules.checked_until?)))
+        else {
+            return false;
+        };
+        let (freshness, context) = (*self.inbox.freshness(batch), &self.me.context);
+        // During an upgrade, the batch may belong to a node of 0.5, which cannot be asked.
+        let is_in_vain = freshness.has_asked() && !context.node.was_found_upgraded();
+        if is_in_vain || freshness.is_fresh(now, || self.spacing(batch)) {
+            if is_submitting {
+                self.inbox.freshness(batch).on_sent(now);
+            }
+            return false;
+        }
+        context
+            .batches
+            .check_again(self.me.instance.account, batch, seen);
+        self.inbox.freshness(batch).on_asked(now);
+        self.update_part(batch, None, None);
+        true
+    }
+
+    /// Returns the time between two rows of a part that takes turns with the other queues.
+    fn spacing(&self, batch: BatchId) -> Duration {
+        let busy = self
+            .inbox
+            .open_queues()
+            .filter(|queue| self.window.len_of(*queue) > 0);
+        let share = self.outbox.rate() / busy.count().max(1) as f64;
+        let own = self
+            .inbox
+            .part_state(batch)
+            .and_then(|part| part.rules.rate);
+        let rate = own.map_or(share, |own| own.per_second().min(share));
+        Duration::try_from_secs_f64(rate.recip()).unwrap_or_default()
     }
 
     fn update_part(

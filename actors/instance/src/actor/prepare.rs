@@ -84,6 +84,9 @@ impl InstanceState {
         let verdict = self.judge_next(number, &ready);
         self.ask_ahead(verdict, &ready, now);
         match verdict {
+            Verdict::Send if self.awaits_check(ready.queue, false, now) => {
+                self.window.retry(ready, now);
+            }
             Verdict::Send => return self.begin_attempt(ready, now),
             // Each attempt crashed the actor. This reason is more useful to the sender than the
             // status `unknown`, which `settle` would give.

@@ -28,7 +28,7 @@ impl InstanceState {
             let cleared = self.opt_outs.clear(&prepared, wa_id);
             let verdict = self.judge_prepared(number, ready, cleared.is_none());
             let mut frame = match (verdict, cleared) {
-                (Verdict::Send, Some(frame)) => frame,
+                (Verdict::Send, Some(frame)) if !self.awaits_check(ready.queue, true, now) => frame,
                 (Verdict::Settle(event), _) => {
                     self.settle_unsent(&prepared, event, now);
                     continue;

@@ -100,6 +100,9 @@ impl InstanceState {
         self.review_when_due(now);
         self.follow_faults(now, node);
         let number = self.number_facts(node);
+        if number.is_paused {
+            self.inbox.on_paused();
+        }
         let has_sent = number.stop().is_none() && !is_braked && self.submit_due(&number);
         if has_sent {
             // Answers may have arrived during the submission.

@@ -15,8 +15,8 @@ pub struct BatchPause {
     pub by: PausedBy,
     /// Start of the pause.
     pub since: ApiTime,
-    /// The rule that has paused the batch: `same_failure`, `template_edited`, or a field of
-    /// `auto_pause`.
+    /// The rule that has paused the batch: `same_failure`, `template_edited`, `audience_gone`, or
+    /// a field of `auto_pause`.
     pub rule: Option<PauseRule>,
     /// Reason of the most frequent failure that the rule counted, or of the restriction.
     pub reason: Option<FailureReason>,

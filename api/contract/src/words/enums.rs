@@ -56,7 +56,7 @@ words! {
     /// Why Zajil has paused an instance after a pairing.
     PauseCause: instance::PauseCause { AwaitsHistory, OtherNumber, UnconfirmedNumber }
     PauseRule: batch::auto_pause::PauseRule {
-        SameFailure, Failed, Limited, OptOuts, Restriction, TemplateEdited,
+        SameFailure, Failed, Limited, OptOuts, Restriction, TemplateEdited, AudienceGone,
     }
     Permission: access::Permission {
         SendMessage, ReadMessages, ManageInstances, ManageContacts, ManageTemplates, ManageWebhooks,

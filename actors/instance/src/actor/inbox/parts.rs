@@ -1,6 +1,7 @@
 //! The batch parts of an inbox: their states, and the gates of their queues.
 
 use zajil_actors_records::batch_parts::{PartPhase, PartState};
+use zajil_model::batch::freshness::Freshness;
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::message::{MessageRef, Queue};
 use zajil_model::time::Timestamp;
@@ -31,6 +32,22 @@ impl Inbox {
 
     pub(crate) fn part_state(&self, batch: BatchId) -> Option<&PartState> {
         self.parts.get(&batch)?.state()
+    }
+
+    pub(crate) fn freshness(&mut self, batch: BatchId) -> &mut Freshness {
+        &mut self.part(batch).freshness
+    }
+
+    /// Has every audience checked when the instance is resumed.
+    pub(crate) fn on_paused(&mut self) {
+        self.parts
+            .values_mut()
+            .for_each(|part| part.freshness.on_wait());
+    }
+
+    pub(crate) fn open_queues(&self) -> impl Iterator<Item = Queue> {
+        let queues = self.queues.iter();
+        queues.filter_map(|(queue, entry)| (entry.gate == Gate::Open).then_some(*queue))
     }
 
     /// Returns the time from which a message may be sent. A row waits for the start of its batch.
@@ -133,11 +150,11 @@ impl Inbox {
         now: Timestamp,
     ) -> (PartChange, Vec<(Queue, Gate)>) {
         let part = self.part(batch);
-        let mut change = state.map_or(PartChange::Nothing, |state| part.apply(state));
+        let mut change = state.map_or(PartChange::Nothing, |state| part.apply(state, now));
         if part.check_end(now) && change == PartChange::Nothing {
             change = PartChange::Expiry;
         }
-        let mut changed = Vec::new();
+        let (mut changed, mut has_opened) = (Vec::new(), false);
         for (queue, entry) in self
             .queues
             .iter_mut()
@@ -155,7 +172,11 @@ impl Inbox {
                 Gate::Closed(_) => entry.reader.reload(),
                 Gate::Open | Gate::Unchecked | Gate::Held => {}
             }
+            has_opened |= matches!((before, entry.gate), (Gate::Closed(_), Gate::Open));
             changed.push((*queue, entry.gate));
+        }
+        if has_opened {
+            self.freshness(batch).on_wait();
         }
         let next = self
             .queues

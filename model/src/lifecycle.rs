@@ -155,6 +155,10 @@ pub struct MessageState {
     /// Whether the channel holds a `sent` message back. Its next report ends that.
     #[serde(default)]
     pub held_back: bool,
+    /// Whether a cancelled row belongs to a draft that was replaced. Such a row causes no event, and
+    /// is neither counted nor listed.
+    #[serde(default)]
+    pub discarded: bool,
     /// Why the message failed, or why its last attempt was refused.
     pub failure: Option<Failure>,
     pub first_attempt_at: Option<Timestamp>,
@@ -333,6 +337,7 @@ impl MessageState {
         }
         self.status = status;
         self.by_channel = by_channel;
+        self.discarded = false;
         self.held_back = false;
         self.next_at = None;
         self.failure = failure;

@@ -164,6 +164,9 @@ impl Doubt {
 /// Returns what no outcome tells about a message in the old store: its attempts, and when it is
 /// due. The state is unsettled, and [`carried_outcomes`] lead from there to the end.
 pub fn before_outcomes(old: &MessageState) -> MessageState {
+    if old.discarded {
+        return *old;
+    }
     if !old.status.is_settled() {
         return *old;
     }

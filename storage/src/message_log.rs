@@ -197,6 +197,8 @@ pub enum Entry {
         last: MessageId,
         /// Time of the request.
         at: Timestamp,
+        /// Whether the messages become [discarded](MessageState::discarded).
+        discards: bool,
     },
     /// Rows to write without conditions, together with the rest of the append.
     Rows(Vec<RowWrite>),

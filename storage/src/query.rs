@@ -77,6 +77,9 @@ pub struct ListFilter {
     /// Without `batch`, it selects no rows of batches. Searches ignore it.
     #[serde(default)]
     pub of_day: Option<Box<DayFilter>>,
+    /// Whether [discarded](MessageState::discarded) rows match, which are personal data too.
+    #[serde(default)]
+    pub with_discarded: bool,
     /// Set by the store: for some shards, all ids that can match.
     #[serde(skip)]
     pub candidates: BTreeMap<Shard, BTreeSet<MessageId>>,
@@ -90,6 +93,12 @@ impl ListFilter {
             recipient: Some(recipient),
             ..Self::default()
         }
+    }
+
+    #[must_use]
+    pub const fn with_discarded(mut self) -> Self {
+        self.with_discarded = true;
+        self
     }
 }
 

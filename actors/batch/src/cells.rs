@@ -174,7 +174,8 @@ impl Batches {
         let instances = self.0.ports.directory.instance_ids(account).await?;
         let mut found = Vec::new();
         for address in person {
-            let filter = ListFilter::of_person(account, instances.clone(), address.clone());
+            let filter =
+                ListFilter::of_person(account, instances.clone(), address.clone()).with_discarded();
             let mut request = ListRequest::new(filter, None, EXPORT_STEP);
             loop {
                 let page = self.shown().list(request.clone()).await?;

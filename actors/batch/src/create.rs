@@ -115,6 +115,7 @@ impl NewBatch {
             copying: None,
             audience: Audience::default(),
             replacement: None,
+            cancelled_in: Vec::new(),
             exclude: self.exclude,
         }
     }

@@ -5,6 +5,7 @@ use rustc_hash::FxHashSet;
 use zajil_model::address::Address;
 use zajil_model::batch::audience::MAX_EXCLUDED;
 use zajil_model::id::AccountId;
+use zajil_model::lifecycle::Status;
 use zajil_model::message::Message;
 use zajil_model::problem;
 use zajil_storage::StoreError;
@@ -86,7 +87,7 @@ impl Excluded {
         batches: &Batches,
         record: &BatchRecord,
     ) -> Result<(), BatchError> {
-        if self.is_read || record.exclude.is_empty() {
+        if self.is_read || (record.exclude.is_empty() && record.cancelled_in.is_empty()) {
             return Ok(());
         }
         let reading = self.reading.get_or_insert_with(|| {
@@ -127,6 +128,27 @@ impl Batches {
         self.people(account, &addresses).await
     }
 
+    /// Returns the members of an audience whose rows were cancelled before the draft was edited.
+    async fn cancelled_people(&self, record: &BatchRecord) -> Result<PersonSet, BatchError> {
+        let mut people = PersonSet::default();
+        for id in &record.cancelled_in {
+            let mut draft = self.record(record.account, *id).await?;
+            // The rows of a deleted number were not cancelled because of their people.
+            let deleted = self.deleted_senders(&draft).await?;
+            draft.senders.retain(|sender| !deleted.contains(sender));
+            let mut pages = self.row_pages(&draft, Some(Status::Cancelled));
+            while let Some(rows) = pages.next().await? {
+                let members = rows
+                    .iter()
+                    .map(|row| row.message())
+                    .filter(|row| row.copied_from.is_some());
+                let members = Vec::from_iter(members.map(|row| row.recipient.clone()));
+                people.add(self.people(record.account, &members).await?);
+            }
+        }
+        Ok(people)
+    }
+
     pub(super) async fn excluded_people(
         &self,
         record: &BatchRecord,
@@ -134,7 +156,7 @@ impl Batches {
         let mut reader = self
             .read_audience(record.account, &record.exclude)
             .for_exclusion();
-        let mut people = PersonSet::default();
+        let mut people = Box::pin(self.cancelled_people(record)).await?;
         while let Some(rows) = reader.next_block().await? {
             people.add(self.people_of(record.account, &rows).await?);
             if people.0.len() > MAX_EXCLUDED {

@@ -193,6 +193,9 @@ pub struct BatchRecord {
     pub audience: Audience,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replacement: Option<Replacement>,
+    /// The replaced drafts in which rows were cancelled by hand. Their people stay out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub cancelled_in: Vec<BatchId>,
     /// People whose rows every upload and every check skips. Stored from format 4 on.
     #[serde(default, skip_serializing_if = "Audience::is_empty")]
     pub exclude: Audience,

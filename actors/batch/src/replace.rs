@@ -4,7 +4,8 @@
 //! three steps, and at no moment can both batches send:
 //!
 //! 1. The new batch is created and filled. It is marked as unfinished, so it cannot be started.
-//! 2. The old batch gives way: its actor cancels it, unless it has begun or changed meanwhile.
+//! 2. The old batch gives way: its actor cancels it, unless it has begun or changed meanwhile. Its
+//!    rows are discarded, so they appear in no event, total or list.
 //! 3. The new batch gets the start time of the old one. If the old batch was sealed (closed to
 //!    further rows), the new one is sealed too.
 //!
@@ -18,6 +19,7 @@ use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::batch::audience::{Audience, Inherited};
 use zajil_model::batch::{Batch, BatchCommand, BatchState, CommandEffect};
 use zajil_model::id::{AccountId, BatchId};
+use zajil_model::lifecycle::Status;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_tasks::boxed;
@@ -102,6 +104,10 @@ impl Batches {
             ..old.clone()
         };
         record.set_refused_start(None);
+        let totals = self.0.ports.queries.totals(old.totals_filter()).await?;
+        record
+            .cancelled_in
+            .extend((totals.of(Status::Cancelled) > 0).then_some(old.id));
         self.store_new(&record).await?;
         Ok(record)
     }

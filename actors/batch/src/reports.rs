@@ -145,6 +145,7 @@ impl BatchReports {
             pause: record.pause_cause,
             refused_start: record.life.refused_start(),
             is_refused_by_edit: record.is_refused_by_edit(),
+            replaced_by: record.replaced_by(),
         }))
     }
 }

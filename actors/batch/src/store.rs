@@ -313,6 +313,7 @@ impl BatchRecord {
             rate: self.part_rate(instance),
             checked_until,
             unconfirmed,
+            is_replaced: self.replacement.is_some(),
             seeks_originals: self.retry_of.is_some() || self.excluded_as_reached().next().is_some(),
             reviewed: chosen.map(|chosen| chosen.review.versions.clone()),
         };

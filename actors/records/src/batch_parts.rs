@@ -71,6 +71,9 @@ pub struct PartRules {
     /// Whether a row may have an original although it names none.
     #[serde(default, rename = "is_retry")]
     pub seeks_originals: bool,
+    /// Whether another draft stands for the batch, so that a cancel discards its rows.
+    #[serde(default)]
+    pub is_replaced: bool,
     /// The versions of its template with which rows may be sent.
     #[serde(default)]
     pub reviewed: Option<Arc<[TemplateVersion]>>,

@@ -36,7 +36,8 @@ impl People {
         };
         let (mut outbound, mut waiting, mut newest) = (0, Vec::new(), erasure.at);
         for (index, address) in erasure.addresses.iter().enumerate() {
-            let filter = ListFilter::of_person(account, instances.clone(), address.clone());
+            let filter =
+                ListFilter::of_person(account, instances.clone(), address.clone()).with_discarded();
             self.visit_messages(filter, |record| {
                 let (since, state) = (record.stored_since(), &record.state);
                 if !is_new(record.chunk.created_at) {

@@ -175,6 +175,7 @@ mod tests {
             pause: None,
             refused_start: None,
             is_refused_by_edit: false,
+            replaced_by: None,
         };
         let finished = AccountEvent::Batch(Box::new(report));
         let mut queue = empty_queue(NOW);

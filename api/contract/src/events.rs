@@ -108,6 +108,9 @@ pub struct BatchData {
     /// template was changed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub start_refusal: Option<Cause>,
+    /// Id of the batch that has taken the place of this draft, which was edited and not given up.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub replaced_by: Option<u64>,
 }
 
 /// Why a batch has paused by itself.

@@ -140,6 +140,7 @@ pub(super) fn show_batch_data(report: &BatchReport) -> BatchData {
             message: troubles::sentence(cause).to_string(),
         }),
         start_refusal: start_refusal(report).as_ref().map(Into::into),
+        replaced_by: report.replaced_by.map(|id| id.get()),
     }
 }
 

@@ -162,6 +162,7 @@ fn batch_event(state: BatchState) -> AccountEvent {
         pause: None,
         refused_start: None,
         is_refused_by_edit: false,
+        replaced_by: None,
     }))
 }
 

@@ -183,7 +183,7 @@ impl Export {
 
     async fn outbound(&self, to: &Address, before: Option<MessageId>) -> Answer<Step> {
         let instances = self.instances.iter().map(|instance| instance.id).collect();
-        let filter = ListFilter::of_person(self.account, instances, to.clone());
+        let filter = ListFilter::of_person(self.account, instances, to.clone()).with_discarded();
         let page = self
             .api
             .queries()

@@ -44,6 +44,7 @@ pub(crate) struct MassCancel {
     pub(crate) queue: Option<Queue>,
     pub(crate) last: MessageId,
     pub(crate) at: Timestamp,
+    pub(crate) discards: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -95,6 +96,7 @@ pub(crate) fn encode(entries: Vec<Entry>) -> Result<Vec<Encoded>, StoreError> {
                 queue,
                 last,
                 at,
+                discards,
             } => {
                 let cancel = MassCancel {
                     account,
@@ -102,6 +104,7 @@ pub(crate) fn encode(entries: Vec<Entry>) -> Result<Vec<Encoded>, StoreError> {
                     queue,
                     last,
                     at,
+                    discards,
                 };
                 records.push(encode_record(Record::CancelAll(cancel)));
             }
@@ -295,6 +298,8 @@ fn put_cancel(out: &mut Vec<u8>, cancel: &MassCancel) {
     varint::put_optional(out, cancel.queue, put_queue);
     varint::put(out, cancel.last.get());
     varint::put_signed(out, cancel.at.as_micros());
+    // Earlier versions do not read this far.
+    out.extend(cancel.discards.then_some(1));
 }
 
 fn read_cancel(reader: &mut Reader<'_>) -> Result<MassCancel, StoreError> {
@@ -303,12 +308,14 @@ fn read_cancel(reader: &mut Reader<'_>) -> Result<MassCancel, StoreError> {
     let queue = reader.optional(read_queue)?;
     let last = read_message(reader)?;
     let at = Timestamp::from_micros(reader.signed()?);
+    let discards = reader.skip(1);
     Ok(MassCancel {
         account,
         instance,
         queue,
         last,
         at,
+        discards,
     })
 }
 

@@ -122,12 +122,14 @@ impl InstanceState {
             }
             confirm(result);
         };
+        let part = queue.and_then(|queue| self.inbox.part_state(queue.batch()?));
         let cancel = Entry::CancelAll {
             account: self.me.instance.account,
             instance: self.me.id(),
             queue,
             last,
             at,
+            discards: part.is_some_and(|part| part.rules.is_replaced),
         };
         let mut entries = vec![cancel];
         if queue.is_none() {

@@ -100,6 +100,8 @@ pub struct BatchReport {
     /// Whether its start was refused because its template was edited.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_refused_by_edit: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replaced_by: Option<BatchId>,
 }
 
 impl AccountEvent {

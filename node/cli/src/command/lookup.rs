@@ -1,7 +1,8 @@
 //! Finds the id of a campaign or a contact from what a person would type: a name or a phone number.
 
 use anyhow::{Result, bail};
-use zajil_contract::batches::ListBatches;
+use zajil_contract::batches::{BatchSummary, ListBatches};
+use zajil_contract::causes::code;
 use zajil_contract::contacts::ListContacts;
 use zajil_model::phone::Phone;
 
@@ -18,7 +19,9 @@ pub(super) async fn campaign(client: &NodeClient, named: &str) -> Result<u64> {
         return Ok(id);
     }
     let campaigns = client.list(ListBatches::call(), SEARCHED).await?.data;
-    let matches = campaigns.iter().filter(|campaign| campaign.name == named);
+    let matches = campaigns
+        .iter()
+        .filter(|campaign| campaign.name == named && !is_void(campaign));
     let ids = Vec::from_iter(matches.map(|campaign| campaign.id));
     only_one(&ids, "campaign", named, "zajil campaign list")
 }
@@ -47,6 +50,13 @@ pub(super) async fn contact(client: &NodeClient, named: &str) -> Result<u64> {
         .filter(|contact| contact.phone_number == wanted || contact.name.as_ref() == Some(&wanted));
     let ids = Vec::from_iter(matches.map(|contact| contact.id));
     only_one(&ids, "contact", named, "zajil contact list")
+}
+
+/// Whether an edit of a draft has left this campaign behind, and another one stands for it.
+fn is_void(campaign: &BatchSummary) -> bool {
+    let refusal = campaign.start_refusal.as_ref();
+    campaign.replaced_by.is_some()
+        || refusal.is_some_and(|cause| cause.code == code::REPLACEMENT_UNFINISHED)
 }
 
 /// Never guesses between several matches, because the command may cancel or delete its match.

@@ -129,6 +129,7 @@ fn every_record_survives_a_round_trip() {
         queue: Some(Queue::Part(BatchId::new(9).unwrap())),
         last: id(4),
         at: at(1),
+        discards: false,
     };
     let rows = vec![
         (RowKey::new(Table::Contacts, "a", "b"), Some(vec![1, 2])),

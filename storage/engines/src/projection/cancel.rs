@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 
 use zajil_model::id::{InstanceId, MessageId};
-use zajil_model::lifecycle::{MessageEvent, MessageState, Status};
+use zajil_model::lifecycle::{MessageState, Status};
 use zajil_model::time::Day;
 use zajil_storage::StoreError;
 use zajil_storage::query::StatusChange;
@@ -48,7 +48,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
             } else {
                 WaitingByDay::new()
             };
-            self.count_cancelled(queue, &above)?;
+            self.count_cancelled(queue, &above, cancel.discards)?;
             todo.push((queue.queue, low, cancel.last.min(newest)));
         }
         if !todo.is_empty() {
@@ -58,6 +58,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
                 queue,
                 last,
                 at,
+                discards: cancel.discards,
                 todo,
             };
             self.state.overlay.put(
@@ -102,7 +103,12 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
 
     /// Counts the waiting messages of a queue as cancelled, except those in `above`, which the
     /// cancel does not cover.
-    fn count_cancelled(&mut self, queue: QueueKey, above: &WaitingByDay) -> Result<(), StoreError> {
+    fn count_cancelled(
+        &mut self,
+        queue: QueueKey,
+        above: &WaitingByDay,
+        discards: bool,
+    ) -> Result<(), StoreError> {
         for day in self.days_of(queue)? {
             let kept = above.get(&day).copied().unwrap_or_default();
             for status in [Status::Scheduled, Status::Pending] {
@@ -111,6 +117,9 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
                     of_day.counts[status as usize].saturating_sub(kept[status as usize]);
                 if cancelled > 0 {
                     of_day.shift(status, Status::Cancelled, cancelled);
+                    if discards {
+                        of_day.counts[Status::Cancelled as usize] -= cancelled;
+                    }
                     if let Some(head) = self.head(queue)? {
                         head.sub(status, cancelled);
                     }
@@ -150,13 +159,13 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
                 let (id, before) = (slot.first.plus(u64::from(index)), slot.state(index));
                 if is_waiting(before.status) && pending.covers(key.queue.queue, slot, id) {
                     let state = &mut slot.states_mut()[index as usize];
-                    state.apply(MessageEvent::Cancelled, pending.at);
+                    pending.apply_to(state);
                     departures.note(
                         id,
                         DatedStatus::of(&before, day),
                         DatedStatus::of(state, day),
                     );
-                    cancelled.push((id, before, state.status, pending.at));
+                    cancelled.push((id, before, *state, pending.at));
                 }
             }
         }
@@ -172,8 +181,11 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         let account = block.account;
         self.state.hot_bytes += grown * size_of::<MessageState>();
         self.state.dirty_bytes += grown * size_of::<MessageState>();
-        for (id, before, status, at) in cancelled {
-            self.record_changes(account, &[StatusChange { id, status, at }]);
+        for (id, before, after, at) in cancelled {
+            let status = after.status;
+            if !after.discarded {
+                self.record_changes(account, &[StatusChange { id, status, at }]);
+            }
             if status != Status::Cancelled {
                 // An earlier attempt may have been delivered, so this message became `unknown`
                 // instead of `cancelled`. `cancel_all` has counted it as cancelled, so correct the
@@ -342,6 +354,7 @@ mod tests {
             queue: None,
             last: waiting.last(),
             at: START,
+            discards: false,
         };
         apply(&projection, 5, Record::CancelAll(all));
         assert_eq!(status(&projection, doubtful), Status::Unknown);
@@ -383,6 +396,7 @@ mod tests {
                     queue: None,
                     last: new.last(),
                     at: START,
+                    discards: false,
                 }),
             );
             apply(

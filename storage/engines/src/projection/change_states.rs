@@ -92,6 +92,7 @@ fn apply_run(block: &mut Block, slot_index: usize, changes: &[impl StateChange])
         let (before, was_due) = (state.status, due_of(state));
         let (failure, was_held_back) = (state.final_failure(), state.held_back);
         let (results, dated) = (state.results, DatedStatus::of(state, created));
+        let was_counted = !state.discarded;
         change.apply_to(state);
         effects
             .departures
@@ -111,8 +112,8 @@ fn apply_run(block: &mut Block, slot_index: usize, changes: &[impl StateChange])
             effects.rescheduled.push((id, was_due, due));
         }
         if status != before {
-            effects.left[before as usize] += 1;
-            effects.entered[status as usize] += 1;
+            effects.left[before as usize] += u64::from(was_counted);
+            effects.entered[status as usize] += u64::from(!state.discarded);
             settled += u32::from(!before.is_settled() && status.is_settled());
             let entry = change.feed_time().map(|at| StatusChange { id, status, at });
             effects.feed.extend(entry);

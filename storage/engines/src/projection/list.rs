@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use rustc_hash::FxHashSet;
 use zajil_model::id::{InstanceId, MessageId, SHARD_BITS, Tick};
-use zajil_model::lifecycle::Status;
 use zajil_model::message::Queue;
 use zajil_model::time::Day;
 use zajil_storage::StoreError;
@@ -260,8 +259,10 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         if !slot_matches(filter, slot, queue) {
             return Ok(());
         }
-        let has_status = |status: Status| filter.status.is_none_or(|only| only == status);
-        if !has_status(effective(cancels, queue, slot, index).status) {
+        let state = effective(cancels, queue, slot, index);
+        if filter.status.is_some_and(|only| only != state.status)
+            || (state.discarded && !filter.with_discarded)
+        {
             return Ok(());
         }
         let mut record = None;

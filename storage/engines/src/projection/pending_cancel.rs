@@ -3,7 +3,7 @@
 //! A read applies them to the states that it returns.
 
 use zajil_model::id::MessageId;
-use zajil_model::lifecycle::{MessageEvent, MessageState};
+use zajil_model::lifecycle::{MessageEvent, MessageState, Status};
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
@@ -25,6 +25,7 @@ pub(crate) struct PendingCancel {
     pub(crate) last: MessageId,
     /// Time of the request.
     pub(crate) at: Timestamp,
+    pub(crate) discards: bool,
     /// Messages whose states still have to be changed: queue, first and last id. Later log records,
     /// called sweeps, change a few of them at a time.
     pub(crate) todo: Vec<(Queue, MessageId, MessageId)>,
@@ -39,6 +40,11 @@ impl PendingCancel {
             && id <= self.last
     }
 
+    pub(super) fn apply_to(&self, state: &mut MessageState) {
+        state.apply(MessageEvent::Cancelled, self.at);
+        state.discarded = self.discards && state.status == Status::Cancelled;
+    }
+
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut out = vec![VERSION];
         varint::put_optional(&mut out, self.queue, put_queue);
@@ -50,6 +56,8 @@ impl PendingCancel {
             varint::put(&mut out, from.get());
             varint::put(&mut out, to.get());
         }
+        // Earlier versions do not read this far.
+        out.extend(self.discards.then_some(1));
         out
     }
 
@@ -72,6 +80,7 @@ impl PendingCancel {
             queue,
             last,
             at,
+            discards: reader.skip(1),
             todo,
         })
     }
@@ -88,7 +97,7 @@ pub(crate) fn effective(
     let id = slot.first.plus(u64::from(index));
     for cancel in cancels {
         if is_waiting(state.status) && cancel.covers(queue, slot, id) {
-            state.apply(MessageEvent::Cancelled, cancel.at);
+            cancel.apply_to(&mut state);
         }
     }
     state
@@ -107,7 +116,6 @@ pub(crate) fn effective_all(
 #[cfg(test)]
 mod tests {
     use zajil_model::id::{AccountId, InstanceId};
-    use zajil_model::lifecycle::Status;
 
     use super::super::block::Block;
     use super::super::key::{BlockKey, QueueKey};
@@ -139,6 +147,7 @@ mod tests {
             last: id(6),
             at,
             todo: Vec::new(),
+            discards: false,
         }
     }
 

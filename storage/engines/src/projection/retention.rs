@@ -266,6 +266,7 @@ mod tests {
             queue: None,
             last: newest,
             at: START + week * 3,
+            discards: false,
         }));
 
         let below = projection.retention_boundary(START + week * 2);

@@ -13,7 +13,7 @@ use crate::codec::varint::{self, Reader};
 /// Stored instead of a status. Begins a run of messages without outcomes.
 const RUN: u8 = 15;
 
-/// Flag: the channel reported the failure.
+/// Flag: the channel reported the failure, or a cancelled row is discarded.
 const BY_CHANNEL: u8 = 16;
 
 /// Flag: a failure follows.
@@ -63,7 +63,7 @@ fn times(state: &MessageState) -> [Option<Timestamp>; 6] {
 
 fn encode_one(out: &mut Vec<u8>, state: &MessageState, base: Timestamp) {
     let mut head = state.status as u8;
-    if state.by_channel {
+    if state.by_channel || state.discarded {
         head |= BY_CHANNEL;
     }
     if state.failure.is_some() {
@@ -188,7 +188,8 @@ fn decode_one(
         attempts,
         forgiven,
         doubtful: head & DOUBTFUL != 0,
-        by_channel: head & BY_CHANNEL != 0,
+        by_channel: head & BY_CHANNEL != 0 && status != Status::Cancelled,
+        discarded: head & BY_CHANNEL != 0 && status == Status::Cancelled,
         held_back: present & HELD_BACK != 0,
         failure,
         first_attempt_at,

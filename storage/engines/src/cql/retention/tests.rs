@@ -26,6 +26,7 @@ async fn open_with_old_messages(
         queue: None,
         last: chunk.last(),
         at: now,
+        discards: false,
     };
     let sweep = Record::ApplyCancel(chunk.instance);
     let records = [Record::Accept(chunk), Record::CancelAll(cancel), sweep];

@@ -164,6 +164,7 @@ fn cancel(chunk: &Chunk) -> Record {
         queue: None,
         last: chunk.last(),
         at: chunk.created_at,
+        discards: false,
     })
 }
 

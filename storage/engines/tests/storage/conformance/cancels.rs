@@ -42,6 +42,7 @@ fn mass_cancel_counts_at_once_and_reports_every_message() {
             queue: None,
             last,
             at,
+            discards: false,
         };
         world.append(1, vec![entry]).await.unwrap();
         let filter = TotalsFilter {

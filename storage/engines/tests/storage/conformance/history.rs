@@ -166,6 +166,7 @@ impl Both {
             queue,
             last,
             at,
+            discards: false,
         };
         self.world.append(of, vec![entry]).await.unwrap();
     }

@@ -104,10 +104,10 @@ requests! {
     holders::HoldRows,
     instance::commands::skip::SkipRows,
     batch::replace::ReplaceBatch,
-    batch::check::CheckAgain,
     daily_limit::holdings::RecallBlocks,
     callbacks::standby::HoldReplies,
     batch::review::ReviewTemplate,
+    batch::check::CheckAgain,
 }
 
 fn execute_as<'a, Q: OwnerRequest + 'a>(engine: &'a Engine, body: &[u8]) -> BoxFuture<'a, Reply>

@@ -27,7 +27,7 @@ async fn new_text_goes_to_the_same_people_at_the_same_time() {
 
     assert_eq!(messages(&server, new).await.1, ["Hello P2", "Hello P1"]);
     assert_eq!(fates(&server, new).await, ["01 sent", "02 left_group"]);
-    assert_eq!(fates(&server, old).await, ["01 cancelled", "02 cancelled"]);
+    assert_eq!(fates(&server, old).await, [""; 0]);
     assert_eq!(shown(&server, new).await["state"], "finished");
     assert_eq!(shown(&server, old).await["replaced_by"], new.get());
 }
@@ -133,4 +133,41 @@ async fn exclusion_of_a_draft_follows_its_replacement() {
     post(&server, others, "start", json!({})).await;
 
     assert_eq!(fates(&server, others).await, ["02 excluded"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn edits_leave_no_trace_in_events_totals_or_lists() {
+    let server = with_club(2).await;
+    let mut id = to_club(&server, json!({ "start_at": SOON })).await;
+    let before = server.get("/stats").await.data();
+
+    for content in ["Hello", "Welcome"] {
+        id = replace(&server, id, json!({ "content": content })).await;
+    }
+
+    assert_eq!(server.get("/stats").await.data(), before);
+    assert_eq!(fates(&server, id).await, ["01 sent", "02 sent"]);
+    for path in ["/messages", "/messages/changes"] {
+        let listed = server.get(path).await.text;
+        assert!(
+            listed.contains("sent") && !listed.contains("\"cancelled\""),
+            "{listed}"
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn row_cancelled_by_hand_stays_out_through_edits() {
+    let server = with_club(2).await;
+    let mut id = to_club(&server, json!({ "start_at": SOON })).await;
+    let row = messages(&server, id).await.0[0];
+    server
+        .post(&format!("/messages/{row}/cancel"), json!({}))
+        .await;
+
+    for change in [json!({ "content": "Hello" }), json!({ "exclude": null })] {
+        id = replace(&server, id, change).await;
+    }
+
+    assert_eq!(fates(&server, id).await, ["01 sent"]);
 }

@@ -2,7 +2,9 @@
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
 mod attempts;
+mod attempts_at_sending;
 mod audience_checks;
+mod audience_waits;
 mod audiences;
 mod audit;
 mod batch_replacements;

@@ -38,6 +38,7 @@ mod groups;
 mod ledger;
 mod outside;
 mod process;
+mod repeats;
 mod request;
 mod restore;
 mod routes;
@@ -69,6 +70,12 @@ const RARE: &[&str] = &[
     "a delivery after a failure",
     "a row skipped as already sent",
     "a row skipped for a changed group",
+    "a list again without the delivered",
+    "all rows again",
+    "a retry of unknown rows",
+    "a group that changes while its rows wait",
+    "an edit of a draft with rows",
+    "a carry-over of newer contacts",
     "a pause of retention",
 ];
 

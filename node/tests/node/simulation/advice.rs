@@ -4,6 +4,7 @@
 use serde_json::{Value, json};
 use zajil_node_cli::command::batch::screen;
 
+use super::campaigns::campaign_of;
 use super::choices::Choices;
 use super::world::World;
 
@@ -53,6 +54,12 @@ impl World {
             "send" => {
                 choices.insert("audience", detail["incomplete_audience"].to_string());
                 self.succeeds("add_batch_audience", choices) && self.succeeds("seal_batch", choices)
+            }
+            "retry"
+                if option("--reason") == Some(&"unknown")
+                    && !self.risks_unknown_rows(&campaign_of(detail)) =>
+            {
+                false
             }
             "retry" => {
                 let mut body = json!({});

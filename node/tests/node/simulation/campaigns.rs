@@ -62,6 +62,49 @@ impl World {
         }
     }
 
+    /// Starts a campaign on a paused number, and changes its group before the number sends again.
+    pub(super) fn change_group_during_wait(&mut self) {
+        let choices = &mut Choices::from([("rules", String::new())]);
+        let (Some(audience), Some(number)) = (
+            self.fill(r#"{"group_id":$members}"#, choices),
+            self.fill("$instance", choices),
+        ) else {
+            return;
+        };
+        choices.extend([("audience", audience), ("senders", number)]);
+        let steps = [
+            "add_batch_audience",
+            "seal_batch",
+            "pause_instance",
+            "start_batch",
+        ];
+        if self.create_batch(choices) && steps.iter().all(|route| self.succeeds(route, choices)) {
+            self.wait(2 * SECOND);
+            self.call("remove_from_contact_group", choices);
+            let unwanted = self.unwanted_rows(&choices["batch"], "running");
+            if !unwanted.is_empty() {
+                self.reach("a group that changes while its rows wait");
+            }
+            self.ledger.lock().barriers.extend(unwanted);
+        }
+        self.call("resume_instance", choices);
+    }
+
+    /// Returns the ids of the rows that wait in a batch.
+    pub(super) fn waiting_rows(&self, batch: &str) -> Vec<String> {
+        let rows = self.list(&format!("/messages?status=pending&batch_id={batch}"));
+        rows.iter().map(|row| text(&row["id"])).collect()
+    }
+
+    /// The rows of an edited draft must not appear as cancelled.
+    pub(super) fn check_edit(&self, batch: &str, rows: &[String]) {
+        let listed = self.list(&format!("/messages?status=cancelled&batch_id={batch}"));
+        if listed.iter().any(|row| rows.contains(&text(&row["id"]))) {
+            self.fail(format!("the edit of {batch} has cancelled rows"));
+        }
+        self.reach("an edit of a draft with rows");
+    }
+
     /// Makes one or two follow-ups for the same rows, as colleagues would. They keep the text, so
     /// that the ledger knows their rows as those of the first batch.
     pub(super) fn follow_up(&mut self) {
@@ -146,7 +189,7 @@ impl World {
         }
     }
 
-    fn create_batch(&mut self, choices: &mut Choices) -> bool {
+    pub(super) fn create_batch(&mut self, choices: &mut Choices) -> bool {
         let is_created = self.succeeds("create_batch", choices);
         if is_created {
             choices.insert("batch", self.created["create_batch"].clone());

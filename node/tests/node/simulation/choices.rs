@@ -72,6 +72,14 @@ impl World {
             "campaign" => &["campaign-$serial"],
             "name" => &["$campaign"],
             "draft_change" => &[r#"{"forms":{"message":"name=$serial"}}"#],
+            // Without its exclusion, the rest of a campaign would go to everybody again.
+            "replacement"
+                if self.get(&format!("/batches/{}", choices["batch"]))["exclude"]["batches"]
+                    .get(0)
+                    .is_some() =>
+            {
+                &[r#"{"content":"$same_text"}"#]
+            }
             "replacement" => &[
                 r#"{"content":"$same_text"}"#,
                 r#"{"exclude":{"group_id":$group}}"#,

@@ -31,10 +31,10 @@ impl World {
         ledger.members = now;
     }
 
-    /// Returns the rows that a draft must not send if it starts now.
-    pub(super) fn unwanted_rows(&self, id: &str) -> Vec<Barrier> {
+    /// Returns the rows that a batch in this state must not send if it begins to send now.
+    pub(super) fn unwanted_rows(&self, id: &str, state: &str) -> Vec<Barrier> {
         let batch = self.get(&format!("/batches/{id}"));
-        if batch["state"] != "draft" {
+        if batch["state"] != state {
             return Vec::new();
         }
         let members = self.ledger.lock().members.clone();

@@ -31,6 +31,8 @@ pub(super) struct Ledger {
     /// The same for an erasure.
     pub(super) erased: BTreeSet<String>,
     pub(super) members: Memberships,
+    /// The members in the old folder of a restore, until the operator changes a contact.
+    pub(super) members_to_carry: Option<Memberships>,
     /// People who were ever in a group, and those who have ever left one.
     pub(super) joiners: BTreeSet<String>,
     pub(super) leavers: BTreeSet<String>,
@@ -49,7 +51,7 @@ pub(super) struct Row {
 #[derive(Debug, Default)]
 pub(super) struct Facts {
     pub(super) submitted: Vec<(MessageId, Fate)>,
-    /// Repetitions that `--resend` or `on_ambiguous` have allowed.
+    /// Repetitions that the operator has asked for or accepted.
     pub(super) repeats: usize,
     /// Whether an erasure of the person was requested while the row was stored.
     pub(super) may_be_erased: bool,
@@ -84,7 +86,7 @@ pub(super) enum Barrier {
     Cancel(String),
     /// With the id of an instance.
     Deletion(String),
-    /// A row whose person was not in its audience at the start of its batch.
+    /// A row whose person was not in its audience at the start of its batch, or after a wait.
     Unwanted(MessageId),
 }
 
@@ -163,7 +165,9 @@ impl Ledger {
                 "a row shown by a retry"
             });
         }
-        if facts.is_delivered_late || facts.count(Fate::Shown) > 1 + facts.repeats {
+        if (facts.is_delivered_late && facts.repeats == 0)
+            || facts.count(Fate::Shown) > 1 + facts.repeats
+        {
             self.fail(format!("{row} is shown twice"));
         }
     }

@@ -52,6 +52,7 @@ impl World {
         let path = [parts[0], &subject, parts.get(2).unwrap_or(&""), &query].concat();
 
         let (before, began) = (self.look(&view), self.wall());
+        let edited = (name == "replace_batch").then(|| self.waiting_rows(&subject));
         let barriers = self.announce(name, &subject, choices);
         let patience = self.choose_fault();
         self.note(&format!(
@@ -100,13 +101,20 @@ impl World {
             self.note_attempt(&subject);
         }
         if name.contains("contact") || name == "erase_person" {
+            self.ledger.lock().members_to_carry = None;
             self.read_groups();
+        }
+        if let Some(rows) = edited.filter(|rows| is_confirmed && !rows.is_empty()) {
+            self.check_edit(&subject, &rows);
         }
         if is_confirmed && name == "create_batch" && choices["name"].starts_with(FOLLOW_UP) {
             let id = self.created[name].clone();
             self.ledger.lock().follow_ups.insert(id);
         }
-        if is_confirmed && name == "upload_recipients" {
+        if is_confirmed
+            && name == "upload_recipients"
+            && !self.ledger.lock().follow_ups.contains(&subject)
+        {
             self.check_upload(&subject, &body);
         }
         answer
@@ -167,7 +175,7 @@ impl World {
     /// Tells the ledger what a request may do from now on. Returns what holds once it is confirmed.
     fn announce(&self, route: &str, subject: &str, choices: &Choices) -> Vec<Barrier> {
         if route == "start_batch" {
-            return self.unwanted_rows(subject);
+            return self.unwanted_rows(subject, "draft");
         }
         let (mut ledger, subject) = (self.ledger.lock(), subject.to_owned());
         if route.contains("contact") {

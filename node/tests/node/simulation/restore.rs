@@ -270,6 +270,7 @@ impl World {
             Barrier::Unwanted(_) => false,
             _ => has_folder,
         });
+        ledger.members_to_carry = Some(ledger.members.clone());
         ledger.barriers.insert(Barrier::Hold);
         later_rows
     }
@@ -308,8 +309,21 @@ impl World {
             facts.may_be_erased |= ledger.erased.contains(&row.person);
             ledger.rows.insert(row, facts);
         }
+        let (of_backup, expected) = (ledger.members.clone(), ledger.members_to_carry.take());
+        // The newer contacts may bring people back into an audience.
+        ledger
+            .barriers
+            .retain(|barrier| !matches!(barrier, Barrier::Unwanted(_)));
         drop(ledger);
         self.read_groups();
+        let members = self.ledger.lock().members.clone();
+        match expected {
+            Some(expected) if members != expected => self.fail(format!(
+                "the carry-over gives the members {members:?}, not {expected:?}"
+            )),
+            Some(_) if members != of_backup => self.reach("a carry-over of newer contacts"),
+            _ => {}
+        }
         self.check_statuses();
         let node = self.node();
         let preview = node

@@ -293,6 +293,8 @@ impl World {
             35..39 => self.follow_up(),
             39..42 => self.send_to_changing_group(),
             42..44 => self.start_draft(),
+            44..48 => self.repeat_campaign(),
+            48..50 => self.change_group_during_wait(),
             25..35 => {
                 if let Some(batch) = self.fill("$batch", &mut Choices::new()) {
                     self.follow_advice(&batch);

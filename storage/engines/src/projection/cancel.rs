@@ -288,6 +288,7 @@ mod tests {
     use std::sync::Arc;
     use std::time::Duration;
 
+    use zajil_model::lifecycle::MessageEvent;
     use zajil_model::lifecycle::Outcome;
     use zajil_model::refusal::{Failure, Reason};
     use zajil_storage::TotalsFilter;

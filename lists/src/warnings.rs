@@ -37,8 +37,14 @@ impl Summary {
 
 /// Returns the warning that columns of consent have left out rows.
 #[must_use]
-pub fn left_out_warning(rows: u64, columns: &[String]) -> Option<Problem> {
-    (rows > 0).then(|| problem::rows_without_consent(quoted(columns), rows))
+pub fn left_out_warning(rows: u64, columns: &[String], are_opt_outs: bool) -> Option<Problem> {
+    // The advice to take all rows would opt out the people who have agreed.
+    let warning = if are_opt_outs {
+        problem::rows_not_opted_out
+    } else {
+        problem::rows_without_consent
+    };
+    (rows > 0 && !columns.is_empty()).then(|| warning(quoted(columns), rows))
 }
 
 /// Returns the warning that an import has no use for some columns.

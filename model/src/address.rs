@@ -292,7 +292,7 @@ fn is_chat_id(text: &str) -> bool {
 }
 
 /// 64-bit FNV-1a. Implemented here because a library may change its hash function.
-pub(crate) fn fnv1a(bytes: &[u8]) -> u64 {
+pub fn fnv1a(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0xCBF2_9CE4_8422_2325, |hash, byte| {
         (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01B3)
     })

@@ -51,6 +51,7 @@ impl Advice {
             | Reason::LeftGroup
             | Reason::Excluded
             | Reason::OutcomeChanged => (Never, problem::keep_fixed_list()),
+            Reason::NoConsent => (Never, problem::respect_no()),
             Reason::Dropped => (Yes, problem::wait_for_account_review()),
         };
         Self {

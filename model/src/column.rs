@@ -12,7 +12,10 @@ mod date;
 
 pub use answers::{ColumnValues, is_question};
 pub use condition::Condition;
-pub use consent::{Consent, ConsentColumn, Medium, says_stop, says_yes};
+pub use consent::{
+    Consent, ConsentColumn, Medium, declines_offers, is_date_of_consent, says_no, says_stop,
+    says_yes,
+};
 pub use contact::{ContactColumn, person_name};
 
 /// Returns whether two names differ only in details, such as `Phone_Number` and `phone number`, or

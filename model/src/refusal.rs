@@ -81,6 +81,8 @@ crate::listed_enum! {
         /// The template was edited while the message waited, and its values no longer fit. Stored
         /// from format 6 on.
         TemplateEdited = 21 => "template_edited",
+        /// A later row of the batch's list says no for the person. Stored from format 6 on.
+        NoConsent = 22 => "no_consent",
     }
 }
 
@@ -124,6 +126,7 @@ impl Reason {
             }
             Self::AlreadySent => "Skipped: another attempt of the campaign has sent this row.",
             Self::ContactDeleted => "Skipped: the contact was deleted, or has another number now.",
+            Self::NoConsent => "Skipped: a row of the list says that the person wants no messages.",
             Self::LeftGroup => "Skipped: the person has left the group.",
             Self::Excluded => "Skipped: the person is now among those whom the batch excludes.",
             Self::OutcomeChanged => {
@@ -143,6 +146,7 @@ impl Reason {
                 | Self::ContactDeleted
                 | Self::LeftGroup
                 | Self::Excluded
+                | Self::NoConsent
                 | Self::OutcomeChanged
         )
     }

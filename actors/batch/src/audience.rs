@@ -7,6 +7,7 @@ use zajil_actors_records::directory::{Contact, GroupMembers};
 use zajil_model::batch::attempts::Standing;
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome, SourceKind};
 use zajil_model::id::{AccountId, BatchId};
+use zajil_model::refusal::{Failure, Reason};
 use zajil_model::time::Timestamp;
 use zajil_storage::MessageRecord;
 
@@ -195,6 +196,10 @@ impl BatchSource<'_> {
                     .extend((deleted > 0).then_some((batch, deleted)));
                 break;
             };
+            // If the no had come first in the list, this message would not exist.
+            if record.state.failure == Some(Failure::of(Reason::NoConsent)) {
+                continue;
+            }
             let is_free = Standing::of(&best.state).is_free();
             if self.skips_held_rows && !is_free && self.wanted.selects(&record.state) {
                 *gaps.in_other_attempts.entry(batch).or_default() += 1;

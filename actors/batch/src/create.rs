@@ -109,6 +109,7 @@ impl NewBatch {
             has_zones: self.rules.needs_zones(),
             inherited: Inherited::default(),
             is_spread: true,
+            earlier_draft: None,
             rules: self.rules,
             pause_cause: None,
             retry_of: None,

@@ -11,6 +11,7 @@ use zajil_model::problem;
 use zajil_storage::StoreError;
 use zajil_tasks::AbortOnDrop;
 
+use super::declined::DeclinedPeople;
 use super::row_notes::hashes;
 use super::{BatchError, BatchRecord, Batches, UploadRow};
 
@@ -26,13 +27,14 @@ pub(super) struct Person {
 #[derive(Debug, Default)]
 pub(super) struct PersonSet(FxHashSet<Address>);
 
-/// What a batch has taken so far, as far as it needs that to recognise duplicates.
+/// What a batch has taken so far, as far as it needs that to judge further rows.
 #[derive(Debug, Default)]
 pub(super) struct TakenRows {
     /// Filled if the batch skips all further rows of a person.
     pub(super) people: PersonSet,
     /// Filled if the batch skips only identical messages. A million take about 36 MB.
     messages: FxHashSet<(u64, u64)>,
+    pub(super) declined: DeclinedPeople,
 }
 
 /// Reading the excluded people may take longer than a request between nodes. So a task does it,
@@ -48,6 +50,11 @@ impl Person {
     /// Returns the number by which a check knows the person. It takes less memory than an address.
     pub(super) fn key(&self) -> u64 {
         self.known_as.stable_hash()
+    }
+
+    /// Like an opt-out, a no also covers the notations that only probably belong to the person.
+    pub(super) fn consent_keys(&self) -> [u64; 2] {
+        [&self.written, &self.known_as].map(|address| address.consent_key().stable_hash())
     }
 
     /// Also returns the key that the person had before their address was linked to another.

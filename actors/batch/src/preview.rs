@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 use zajil_actors_limits::marketing_cap::MarketingCaps;
 use zajil_actors_limits::opt_outs::SuppressionSet;
 use zajil_model::address::Address;
@@ -20,7 +20,7 @@ use zajil_transport::TransportFactory;
 
 use super::create::check;
 use super::forecast::Prospects;
-use super::people::{PersonSet, TakenRows};
+use super::people::{Person, PersonSet, TakenRows};
 use super::record::{BatchRecord, Progress, RefusedRow};
 use super::refusal_counts::RefusalCounts;
 use super::row_conversion::RowConverter;
@@ -29,7 +29,7 @@ use super::source::UploadRow;
 use super::upload::channels;
 use super::wording::Wording;
 use super::zones::UnsettledZones;
-use super::{BatchError, Batches, NewBatch, SHOWN_REFUSALS, ZoneRows};
+use super::{BatchError, Batches, DeclinedRow, NewBatch, SHOWN_REFUSALS, ZoneRows};
 
 /// Maximum number of messages in a preview.
 const SAMPLES: usize = 10;
@@ -47,6 +47,10 @@ pub struct BatchPreview {
     channels: FxHashMap<InstanceId, Arc<dyn TransportFactory>>,
     suppressed: Arc<SuppressionSet>,
     taken: TakenRows,
+    /// The [consent keys](Person::consent_keys) of the people in earlier blocks.
+    seen: FxHashSet<u64>,
+    /// Whether a row has said no for one of them.
+    has_late_no: bool,
     excluded: PersonSet,
     watch: RowWatch,
     zones: BTreeMap<Option<Zone>, u64>,
@@ -96,6 +100,8 @@ impl Batches {
             capped: 0,
             record,
             taken: TakenRows::default(),
+            seen: FxHashSet::default(),
+            has_late_no: false,
             watch: RowWatch::default(),
             zones: BTreeMap::new(),
             parts: BTreeMap::new(),
@@ -151,6 +157,19 @@ impl BatchPreview {
         Ok(prospects.daily_limit())
     }
 
+    /// Returns whether all rows must be added again, because a person has said no after their row
+    /// was counted. The preview has then forgotten everything but who says no.
+    pub fn begins_again(&mut self) -> bool {
+        if !std::mem::take(&mut self.has_late_no) {
+            return false;
+        }
+        self.taken.declined = std::mem::take(&mut self.taken).declined;
+        (self.seen, self.watch, self.progress, self.capped) = Default::default();
+        (self.zones, self.parts, self.countries) = Default::default();
+        (self.samples, self.people, self.refused, self.refusals) = Default::default();
+        true
+    }
+
     /// Adds the next rows to the preview.
     ///
     /// # Errors
@@ -172,6 +191,18 @@ impl BatchPreview {
             converter.check_columns(&rows)?;
         }
         let from = self.progress.rows_received;
+        let declined = DeclinedRow::among(from, &rows);
+        let declining = self.batches.declining(&self.record, &declined).await?;
+        self.has_late_no |= declining.iter().any(|(_, person)| {
+            self.taken.declined.first_row(person).is_none()
+                && person
+                    .consent_keys()
+                    .iter()
+                    .any(|key| self.seen.contains(key))
+        });
+        self.taken.declined.add(&declining);
+        self.seen
+            .extend(people.iter().flat_map(Person::consent_keys));
         let converted = converter.convert(self.progress, from, rows, people, &mut self.taken);
         self.progress = converted.progress;
         self.watch.note(&converted, true);

@@ -196,6 +196,9 @@ pub struct BatchRecord {
     /// The replaced drafts in which rows were cancelled by hand. Their people stay out.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cancelled_in: Vec<BatchId>,
+    /// The draft whose lists this batch has kept. Stored from format 6 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub earlier_draft: Option<BatchId>,
     /// People whose rows every upload and every check skips. Stored from format 4 on.
     #[serde(default, skip_serializing_if = "Audience::is_empty")]
     pub exclude: Audience,
@@ -275,11 +278,36 @@ pub struct Progress {
     pub duplicates: u64,
     /// Rows whose recipient opted out.
     pub suppressed: u64,
+    /// Those of `suppressed` for whose person another row says no.
+    #[serde(default)]
+    pub overruled: u64,
+    /// Those of `accepted` whose message was skipped, because a later block said no for its person.
+    #[serde(default)]
+    pub withdrawn: u64,
     /// Rows with errors.
     pub refused: u64,
     /// In a retry: the last message of the other batch that was copied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub copied: Option<MessageId>,
+}
+
+impl Progress {
+    /// Returns the counts that the rows would have if they had arrived in one block.
+    #[must_use]
+    pub const fn without_withdrawn(self) -> Self {
+        Self {
+            accepted: self.accepted.saturating_sub(self.withdrawn),
+            suppressed: self.suppressed + self.withdrawn,
+            overruled: self.overruled + self.withdrawn,
+            withdrawn: 0,
+            ..self
+        }
+    }
+
+    pub(super) const fn overrule(&mut self) {
+        self.suppressed += 1;
+        self.overruled += 1;
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -10,7 +10,7 @@ use zajil_storage::{StoreError, Table};
 use zajil_tasks::boxed;
 
 use super::store::{BATCHES, Further, PROGRESS, REFUSED, REFUSED_TOGETHER};
-use super::{BatchError, BatchRecord, Batches, RefusedRow};
+use super::{BatchError, BatchRecord, Batches, DeclinedRow, RefusedRow, RowSource};
 
 /// The newest batch of an account whose refused rows and cells are deleted.
 pub const EXPIRED: TypedTable<AccountId, (), BatchId> = TypedTable::plain(
@@ -36,7 +36,8 @@ impl Batches {
             .await?)
     }
 
-    /// Returns the refused rows that name a person. They have no index, so this reads all.
+    /// Returns the refused rows that name a person, and the rows that say no for them. They have no
+    /// index, so this reads all.
     #[boxed]
     pub async fn refused_of(
         &self,
@@ -77,6 +78,14 @@ impl Batches {
                     let own = rows.into_iter().filter(|row| {
                         names(&batch, row, |address| keys.contains(&address.opt_out_key()))
                     });
+                    found.extend(own.map(|row| (batch.id, batch.life.created_at, row)));
+                }
+                let mut declined = self.declined_rows(&batch).await?;
+                while batch.life.created_at > since
+                    && let Some(mut rows) = declined.next_page().await?
+                {
+                    rows.retain(|row| keys.contains(&row.recipient.opt_out_key()));
+                    let own = rows.iter().filter_map(as_refused);
                     found.extend(own.map(|row| (batch.id, batch.life.created_at, row)));
                 }
             }
@@ -123,6 +132,7 @@ impl Batches {
                         .await?;
                 }
                 self.delete_cells(batch.id).await?;
+                self.delete_receipts(batch.id).await?;
                 if is_first {
                     EXPIRED
                         .row(account, ())
@@ -205,4 +215,20 @@ pub(super) fn names(
         Address::read_chat(text, batch.country).is_ok_and(|address| is_person(&address))
     };
     parts.any(|part| is_named(part.trim()) || is_named(&format!("+{}", part.trim())))
+}
+
+/// Returns `None` for the row of an earlier draft, which is found under that draft.
+fn as_refused(declined: &DeclinedRow) -> Option<RefusedRow> {
+    let fields = vec![
+        ("recipient".to_owned(), declined.recipient.to_string()),
+        ("no_consent".to_owned(), declined.scope.label().to_owned()),
+    ];
+    Some(RefusedRow {
+        row: declined.row?,
+        errors: Vec::new(),
+        source: RowSource {
+            fields,
+            ..RowSource::default()
+        },
+    })
 }

@@ -92,6 +92,7 @@ impl Batches {
     ) -> Result<BatchRecord, BatchError> {
         let mut record = BatchRecord {
             id: self.0.ports.ids.allocate().await?,
+            earlier_draft: (revision.audience == old.audience).then_some(old.id),
             text: revision.text,
             audience: revision.audience,
             exclude: revision.exclude,

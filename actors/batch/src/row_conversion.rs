@@ -14,6 +14,7 @@ use zajil_model::message::limits::{check_client_ref, check_media, check_text};
 use zajil_model::message::{ListPosition, Message, Payload, Purpose};
 use zajil_model::problem::{self, Problem};
 use zajil_model::template::BindError;
+use zajil_storage::RowWrite;
 use zajil_transport::{TransportFactory, Unfit};
 
 use super::cells::CellWriter;
@@ -65,6 +66,7 @@ pub(super) struct ConvertedRows {
     pub(super) duplicates: Vec<Message>,
     pub(super) zones: RowZones,
     pub(super) cells: CellWriter,
+    pub(super) receipt: Option<RowWrite>,
 }
 
 impl RowConverter<'_> {
@@ -130,10 +132,16 @@ impl RowConverter<'_> {
         converted: &mut ConvertedRows,
     ) {
         let is_in = |set: &PersonSet| person.as_ref().is_some_and(|person| set.contains(person));
+        let first_no = person
+            .as_ref()
+            .and_then(|person| taken.declined.first_row(person));
         let message = match &row {
             Ok(_) if is_in(self.excluded) => {
                 converted.progress.excluded += 1;
                 return;
+            }
+            Ok(_) if first_no.is_some_and(|no| no <= number) => {
+                return converted.progress.overrule();
             }
             Ok(row) if is_in(&taken.people) => {
                 converted.progress.duplicates += 1;
@@ -175,6 +183,10 @@ impl RowConverter<'_> {
             Ok((instance, message)) => {
                 if self.record.duplicates == Duplicates::Skip {
                     taken.people.add(person);
+                }
+                // A later no is applied last, so that the rows count as if it came in a later block.
+                if first_no.is_some() {
+                    return converted.progress.overrule();
                 }
                 converted.progress.accepted += 1;
                 if let Ok(row) = row {

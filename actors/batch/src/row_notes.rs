@@ -31,6 +31,8 @@ pub struct RowNotes {
     different_duplicates: Cases,
     moved_people: Cases,
     doubted_links: Cases,
+    /// The first person whose no has arrived after the turn of their message.
+    pub(super) declined_too_late: Option<Address>,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -57,6 +59,9 @@ impl RowNotes {
             self.different_duplicates.warn(problem::duplicates_differ),
             self.moved_people.warn(problem::people_moved),
             self.doubted_links.warn(problem::header_link_doubted),
+            self.declined_too_late
+                .as_ref()
+                .map(problem::consent_refused_late),
         ];
         all.into_iter().flatten()
     }

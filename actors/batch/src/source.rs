@@ -2,8 +2,10 @@
 //! them again.
 
 use serde::{Deserialize, Serialize};
+use zajil_model::address::Address;
 use zajil_model::batch::audience::SourceKind;
 use zajil_model::id::MessageId;
+use zajil_model::suppression::OptOutScope;
 use zajil_model::time::Timestamp;
 
 use super::row_conversion::{NewRow, RowErrors};
@@ -41,6 +43,9 @@ pub struct RowSource {
     /// It also has an error, which says why it is left out.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_left_out: bool,
+    /// The person for whom the row says no, and to what. That need not cover this batch.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub says_no: Option<(Address, OptOutScope)>,
     /// In a row of an audience or of a kept list: when its original was stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin_at: Option<Timestamp>,
@@ -79,6 +84,7 @@ impl RowSource {
 
     /// Removes cells that exceed the limit for storage.
     pub(super) fn bounded(mut self) -> Self {
+        self.says_no = None;
         let has_content = |source: &Self| source.fields.iter().any(|(name, _)| name == CONTENT);
         let had_content = has_content(&self);
         let mut room = MAX_REFUSED_ROW_BYTES;

@@ -6,6 +6,7 @@
 //! that one instance sends for the batch are a *part* of it.
 
 mod resume;
+mod withdraw;
 mod write;
 
 use std::sync::Arc;
@@ -23,14 +24,16 @@ use zajil_storage::StoreError;
 use zajil_transport::TransportFactory;
 
 use super::copy::{self, CopiedRow};
-use super::people::{Excluded, TakenRows};
+use super::people::{Excluded, Person, TakenRows};
+use super::receipts::Receipt;
 use super::record::{BatchRecord, Progress, RefusedRow, Sender};
 use super::refusal_counts::RefusalCounts;
 use super::row_conversion::{ConvertedRows, RowConverter};
 use super::row_notes::{RowNotes, RowWatch};
 use super::source::UploadRow;
 use super::wording::Wording;
-use super::{BatchError, BatchHandle, BatchPorts, BatchShared, Batches, store};
+use super::{BatchError, BatchHandle, BatchPorts, BatchShared, Batches, DeclinedRow, store};
+use withdraw::MessageIndex;
 
 /// Maximum number of rows in a block, which is stored as a whole.
 pub const BLOCK_ROWS: usize = 1_000;
@@ -51,6 +54,7 @@ pub(super) struct UploadCache {
     /// The repeated audience brings them at other row numbers, where their part would add another.
     uncounted: FxHashSet<Address>,
     excluded: Excluded,
+    index: MessageIndex,
     watch: RowWatch,
     /// Content of the progress row, as last read or written.
     progress_row: Version,
@@ -61,6 +65,7 @@ impl UploadCache {
     pub(super) fn forget(&mut self) {
         self.taken = None;
         self.excluded = Excluded::default();
+        self.index = MessageIndex::default();
         self.watch = RowWatch::default();
     }
 }
@@ -173,8 +178,8 @@ impl LocalUpload {
     /// numbers below `rows_received` are skipped, because they were processed before.
     ///
     /// # Errors
-    /// `TakesNoRows` if the batch was sealed or cancelled meanwhile. After an error of the store,
-    /// the same rows can be added again.
+    /// `TakesNoRows` if the batch was sealed or cancelled meanwhile, `NotPossible` if it has other
+    /// rows at these positions. After an error of the store, the same rows can be added again.
     pub(super) async fn append_rows(
         &mut self,
         rows: Vec<UploadRow>,
@@ -188,12 +193,25 @@ impl LocalUpload {
             return Err(BatchError::TakesNoRows);
         }
         self.read_excluded().await?;
-        let (block, before) = self.begin_block().await?;
+        // Only this upload changes the progress, so a pause need not wait for the next steps.
+        let before = self.begin_block().await?.1;
         let (from, count) = (self.next, rows.len() as u64);
         if from > before.rows_received {
             return Err(row_gap(&self.shared));
         }
-        let converted = self.convert(before, from, rows).await?;
+        let (id, first) = (self.record.id, before.rows_received);
+        let (repeated, new) = rows.split_at((first - from).min(count) as usize);
+        if !repeated.is_empty() {
+            Box::pin(self.batches.check_repeated(id, from, repeated, first)).await?;
+        }
+        let mut declined = DeclinedRow::among(first, new);
+        let people = Box::pin(self.batches.declining(&self.record, &declined)).await?;
+        let withdrawn = Box::pin(self.withdraw(&people, &mut declined, first)).await?;
+        let receipt = Receipt::new(new, declined).to_write(id, first);
+        let (block, _) = self.begin_block().await?;
+        let mut converted = self.convert(before, from, rows, &people).await?;
+        converted.progress.withdrawn += withdrawn;
+        converted.receipt = Some(receipt);
         self.end_block(converted, &block).await?;
         self.next = from + count;
         Ok(self.progress())
@@ -261,6 +279,7 @@ impl LocalUpload {
         before: Progress,
         from: u64,
         rows: Vec<UploadRow>,
+        declining: &[(u64, Person)],
     ) -> Result<ConvertedRows, BatchError> {
         let suppressed = self
             .ports
@@ -283,6 +302,7 @@ impl LocalUpload {
             converter.check_columns(&rows)?;
         }
         let taken = cache.taken.get_or_insert_default();
+        taken.declined.add(declining);
         let mut converted = converter.convert(before, from, rows, people, taken);
         let checks_links = before.accepted < ROWS_WITH_CHECKED_LINKS;
         cache.watch.note(&converted, checks_links);

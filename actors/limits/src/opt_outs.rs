@@ -29,6 +29,7 @@ mod declared_later;
 pub mod earlier;
 mod early;
 mod follow;
+mod imported;
 mod list;
 mod load;
 mod missing_texts;
@@ -40,6 +41,7 @@ mod set;
 mod unconfirmed;
 mod without_erased;
 
+pub use imported::CONTACT_IMPORT;
 pub use list::{OptOutList, OptOutPage};
 pub use possible::PossibleOptOut;
 pub use record::Suppression;
@@ -114,7 +116,8 @@ impl OptOuts {
         let (consent, stored) = self.list.read(account, &entry.recipient).await?;
         let covers = |stored: &OptOutRequest| {
             let is_wide = matches!(stored.wish, Wish::Stop(scope) if scope >= entry.scope);
-            is_wide && !stored.is_by_person() && consent.rests_on(stored)
+            let is_lasting = !stored.is_by_person() && stored.source != CONTACT_IMPORT;
+            is_wide && is_lasting && consent.rests_on(stored)
         };
         // Clients that repeat their whole list add no rows. But they still get a barrier, because
         // the first request may not have finished it.

@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 use zajil_actors_runtime::ids::ShardClocks;
 use zajil_actors_runtime::rows::decode;
 use zajil_actors_runtime::shard_router::{OwnerError, ShardRouter};
-use zajil_model::id::AccountId;
+use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::idempotency::{KeyHash, RESPONSE_TTL};
 use zajil_storage::{Store, StoreError};
@@ -56,6 +56,15 @@ pub struct Scope<'a> {
     pub path: &'a str,
     /// Value of the `Idempotency-Key` header.
     pub key: &'a str,
+}
+
+/// Callers share their keys only if they are limited to the same instances.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Sharing<'a> {
+    /// In ascending order. Empty if the caller may use all.
+    pub instances: &'a [InstanceId],
+    /// Whether all nodes look for a response under these instances. Version 0.5 does not.
+    pub is_upgraded: bool,
 }
 
 #[derive(Debug)]
@@ -116,6 +125,9 @@ struct StoredResponse {
     /// if the request was completed before its response was stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     promise: Option<CheckReservation>,
+    /// False if any caller of the account may have stored the response, as in version 0.5.
+    #[serde(default)]
+    is_separate: bool,
     status: u16,
     /// JSON.
     body: String,
@@ -139,26 +151,62 @@ impl Idempotency {
         }))
     }
 
-    /// Starts a request. Waits up to 2 s for a running duplicate.
-    ///
-    /// # Errors
-    /// `Overloaded` if too many requests are running, `Owner` if the owner of the key is silent.
+    /// Like [`Self::begin_for`], for a key that the whole account shares.
     pub async fn begin(
         &self,
         scope: Scope<'_>,
         body: &[u8],
     ) -> Result<IdempotencyStatus, IdempotencyError> {
-        let (key, body) = (key_hash(scope), Sha256::digest(body).into());
+        self.begin_for(Sharing::default(), scope, body).await
+    }
+
+    /// Starts a request. Waits up to 2 s for a running duplicate.
+    ///
+    /// # Errors
+    /// `Overloaded` if too many requests are running, `Owner` if the owner of the key is silent.
+    pub async fn begin_for(
+        &self,
+        sharing: Sharing<'_>,
+        scope: Scope<'_>,
+        body: &[u8],
+    ) -> Result<IdempotencyStatus, IdempotencyError> {
+        let (shared, own) = (key_hash(scope, &[]), key_hash(scope, sharing.instances));
+        let (key, other) = if sharing.is_upgraded {
+            (own, shared)
+        } else {
+            (shared, own)
+        };
+        let body = Sha256::digest(body).into();
         let locked = tokio::time::timeout(DUPLICATE_WAIT, self.lock_key(key, body)).await;
         let lock_result = match locked {
             Ok(lock_result) => lock_result?,
             Err(_) => return Ok(IdempotencyStatus::InFlight),
         };
-        match lock_result {
-            LockResult::Acquired(key_lock) => self.check_stored(key_lock, body).await,
-            LockResult::BodyMismatch => Ok(IdempotencyStatus::Mismatch),
-            LockResult::Busy => Ok(IdempotencyStatus::InFlight),
+        let key_lock = match lock_result {
+            LockResult::Acquired(key_lock) => key_lock,
+            LockResult::BodyMismatch => return Ok(IdempotencyStatus::Mismatch),
+            LockResult::Busy => return Ok(IdempotencyStatus::InFlight),
+        };
+        let responses = self.read(key).await?;
+        if let Some((status, _)) = self.check_stored(&responses, body).await? {
+            return Ok(status);
         }
+        // The first request may have come on the other side of the upgrade. Only its body shows
+        // whether it was this caller's.
+        if other != key
+            && let Some((status, is_separate)) =
+                self.check_stored(&self.read(other).await?, body).await?
+            && (other == own || !(is_separate || matches!(status, IdempotencyStatus::Mismatch)))
+        {
+            return Ok(status);
+        }
+        Ok(IdempotencyStatus::Fresh(Ticket {
+            key_lock,
+            body,
+            before: responses.into_iter().next(),
+            promised: false,
+            is_separate: sharing.is_upgraded,
+        }))
     }
 
     /// Locks a key after all earlier requests with it have ended.
@@ -198,14 +246,14 @@ impl Idempotency {
         }
     }
 
-    /// Compares a request with the stored responses of its key.
+    /// Compares a request with the stored responses of a key. Also returns whether the one that
+    /// counts [is separate](StoredResponse::is_separate).
     async fn check_stored(
         &self,
-        key_lock: KeyLock,
+        responses: &[Vec<u8>],
         body: [u8; 32],
-    ) -> Result<IdempotencyStatus, IdempotencyError> {
+    ) -> Result<Option<(IdempotencyStatus, bool)>, IdempotencyError> {
         let now = self.0.clock.now();
-        let responses = self.read(key_lock.key).await?;
         for response in responses.iter().filter(|response| !response.is_empty()) {
             let response: StoredResponse = decode("idempotency key", response)?;
             if response.at + RESPONSE_TTL <= now {
@@ -215,7 +263,7 @@ impl Idempotency {
                 Some(promise) => self.reservation_outcome(promise).await?,
                 None => ReservationOutcome::Kept,
             };
-            return Ok(match outcome {
+            let status = match outcome {
                 // The messages of this response never existed. An earlier response may be valid.
                 ReservationOutcome::Void => continue,
                 ReservationOutcome::Kept | ReservationOutcome::Open
@@ -229,14 +277,10 @@ impl Idempotency {
                     at: response.at,
                     body: response.body.into_bytes(),
                 },
-            });
+            };
+            return Ok(Some((status, response.is_separate)));
         }
-        Ok(IdempotencyStatus::Fresh(Ticket {
-            key_lock,
-            body,
-            before: responses.into_iter().next(),
-            promised: false,
-        }))
+        Ok(None)
     }
 }
 
@@ -260,12 +304,15 @@ impl Drop for KeyLock {
     }
 }
 
-fn key_hash(scope: Scope<'_>) -> KeyHash {
+fn key_hash(scope: Scope<'_>, instances: &[InstanceId]) -> KeyHash {
     let mut hash = Sha256::new();
     hash.update(scope.account.get().to_be_bytes());
     for part in [scope.method, scope.path, scope.key] {
         hash.update((part.len() as u64).to_be_bytes());
         hash.update(part.as_bytes());
+    }
+    for instance in instances {
+        hash.update(instance.get().to_be_bytes());
     }
     hash.finalize().into()
 }

@@ -86,6 +86,7 @@ const RECORDS: &[Declaration] = &[
     batch::attempts::earlier::RETRY_LISTS.declaration,
     holders::HOLDERS.declaration,
     batch::cells::PIECES.declaration,
+    batch::receipts::RECEIPTS.declaration,
     batch::store::ACCOUNTS.declaration,
     batch::store::PARTS.declaration,
     batch::store::REFUSED.declaration,

@@ -33,7 +33,7 @@ pub const HIDDEN_ROWS: &[(&str, IncludesHiddenRows)] = &[
 pub struct UploadResult {
     /// Rows processed so far. Use this value as `from_row` to resume an upload.
     pub rows_received: u64,
-    /// Rows that became messages.
+    /// Rows that became messages, without those that a later no of their person has skipped.
     pub taken: u64,
     /// Rows that were skipped because their recipient has an earlier row.
     pub duplicates: u64,
@@ -47,8 +47,8 @@ pub struct UploadResult {
     /// Hidden or filtered rows that this upload left out. They are not among `rows_received`.
     #[schema(required = false)]
     pub hidden: u64,
-    /// Rows of this upload that a column of consent or `only` left out. They are among
-    /// `suppressed`.
+    /// Rows of this upload that a column of consent or `only` left out, and other rows of the
+    /// people who said no. They are among `suppressed`.
     #[serde(default)]
     pub left_out: u64,
     /// Columns that were read as consent.

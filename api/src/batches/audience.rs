@@ -59,7 +59,14 @@ pub(super) async fn try_audience(
         .await?;
     let mut rows = AudienceRows::open(caller, preview.record(), &audience)?;
     let (mut columns, mut is_partial) = (ListColumns::default(), false);
-    while let Some(block) = rows.next_block().await? {
+    loop {
+        let Some(block) = rows.next_block().await? else {
+            if !preview.begins_again() {
+                break;
+            }
+            rows = AudienceRows::open(caller, preview.record(), &audience)?;
+            continue;
+        };
         is_partial = extent.is_reached(&preview);
         if is_partial {
             break;
@@ -121,7 +128,7 @@ pub(super) async fn copy_rows(
         rows.reader.begin_with(kept);
     }
     let mut upload = continue_upload(call, record).await?;
-    let before = upload.progress().progress.rows_received;
+    let before = upload.progress().progress;
     let mut next = rows.next_block().await?;
     if next.is_none() && needs_contacts {
         return Err(ApiError::field(
@@ -130,7 +137,6 @@ pub(super) async fn copy_rows(
         ));
     }
     let batches = call.batches();
-    let taken = upload.progress().progress.accepted;
     batches
         .begin_copy(record, audience)
         .await
@@ -138,13 +144,14 @@ pub(super) async fn copy_rows(
     while let Some(block) = next {
         let (read, stored) = join(rows.next_block(), upload.append_rows(block)).await;
         let is_refused = matches!(stored, Err(BatchError::Field { .. }));
-        let is_as_before = upload.progress().progress.accepted == taken && record.copying.is_none();
+        let is_as_before =
+            upload.progress().progress.accepted == before.accepted && record.copying.is_none();
         // An audience that does not fit the text leaves the batch open for another.
         if is_refused && is_as_before {
             batches.undo_copy(record, audience).await?;
         }
         stored.map_err(|error| call.doubting(rows.explained(error)))?;
-        super::upload::report_rows(call, record.id, before, &upload);
+        super::upload::report_rows(call, record.id, before.rows_received, &upload);
         next = read?;
     }
     batches.end_copy(record, audience).await?;
@@ -152,11 +159,7 @@ pub(super) async fn copy_rows(
     call.set_message(upload_message(&uploaded));
     call.warn(rows.warnings());
     call.warn(uploaded.notes.warnings());
-    Ok(UploadResult {
-        left_out: rows.cells.consent.left_out,
-        consent_columns: rows.cells.consent.columns,
-        ..show_upload_result(uploaded, 0, rows.cells.empty_values)
-    })
+    Ok(show_upload_result(call, before, uploaded, 0, rows.cells))
 }
 
 /// Begins an upload behind the rows that the batch has.

@@ -17,7 +17,7 @@ pub(super) async fn get_batch_content(call: &Call<GetBatchContent>) -> Answer<Ba
         call.warn(Box::pin(at_start(call, &view)).await);
         let charges = call
             .batches()
-            .expected_charges(&record, view.progress.accepted);
+            .expected_charges(&record, view.progress.without_withdrawn().accepted);
         expected_cost = Some(estimate_cost(call, call.account, charges.await?).await);
     }
     let provenance = call.batches().provenance(record.id).await?;

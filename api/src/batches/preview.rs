@@ -132,7 +132,7 @@ fn show_preview(
         recipient_column: list.recipient_column,
         rows: rows_received,
         hidden: list.hidden,
-        left_out: consent.left_out,
+        left_out: consent.left_out + preview.progress.overruled,
         capped: preview.capped,
         answer_columns: consent.answer_columns(),
         consent_columns: consent.columns,
@@ -192,6 +192,7 @@ impl Trial {
         let (people, rows) = (&preview.people, preview.progress.accepted);
         warnings.extend(closed_windows(call, preview.record(), people, rows).await);
         warnings.extend(preview.notes().warnings());
+        warnings.extend((preview.progress.overruled > 0).then(problem::rows_overruled));
         warnings.extend(used_daily_limit(call, preview.record(), Some(rows)).await);
         let zones = preview.zones(call.now());
         warnings.extend(clocks::of_rows(
@@ -227,45 +228,52 @@ async fn try_out(
     permit: ReadPermit,
     mut preview: BatchPreview,
     file: impl Deref<Target = [u8]> + Send + 'static,
-    reading: Reading,
+    mut reading: Reading,
 ) -> Answer<Trial> {
     let client = CancellationToken::new();
     let disconnected = client.clone();
     let _present = client.drop_guard();
     let converting = zajil_tasks::spawn_blocking(move || {
-        let (mut block, batch) = (RowBlock::default(), preview.record());
-        let mut reader = RowReader::for_batch(batch.country, &batch.text);
-        reader.origin = reading.origin;
-        let mut add = |rows: Vec<Row>| {
-            let rows = rows.into_iter().map(|row| reader.read(row)).collect();
-            reader.check_only().map_err(BatchError::from)?;
-            let added = Handle::current().block_on(preview.add_rows(rows));
-            added.map(|()| reading.extent.is_reached(&preview))
-        };
-        let mut has_enough = Ok(false);
-        let list = permit.read_list(&file, &reading.options, |row| {
-            if let Some(rows) = block.push(row) {
-                has_enough = add(rows);
+        loop {
+            let (mut block, batch) = (RowBlock::default(), preview.record());
+            let mut reader = RowReader::for_batch(batch.country, &batch.text);
+            reader.origin = reading.origin.take();
+            let mut add = |rows: Vec<Row>| {
+                let rows = rows.into_iter().map(|row| reader.read(row)).collect();
+                reader.check_only().map_err(BatchError::from)?;
+                let added = Handle::current().block_on(preview.add_rows(rows));
+                added.map(|()| reading.extent.is_reached(&preview))
+            };
+            let mut has_enough = Ok(false);
+            let list = permit.read_list(&file, &reading.options, |row| {
+                if let Some(rows) = block.push(row) {
+                    has_enough = add(rows);
+                }
+                if !matches!(has_enough, Ok(false)) || disconnected.is_cancelled() {
+                    ControlFlow::Break(())
+                } else {
+                    ControlFlow::Continue(())
+                }
+            });
+            let list = list.map_err(|error| refused_list(&error))?;
+            let is_partial = has_enough?;
+            block.finish().map_or(Ok(false), add)?;
+            if preview.begins_again() {
+                reading.origin = reader.origin;
+                continue;
             }
-            if !matches!(has_enough, Ok(false)) || disconnected.is_cancelled() {
-                ControlFlow::Break(())
-            } else {
-                ControlFlow::Continue(())
-            }
-        });
-        let list = list.map_err(|error| refused_list(&error))?;
-        let is_partial = has_enough?;
-        block.finish().map_or(Ok(false), add)?;
-        let (mut warnings, batch) = (Vec::from_iter(list.warnings()), preview.record());
-        warnings.extend(reader.warnings());
-        warnings.extend(list.language_warning(batch.text.list_language.as_deref(), batch.country));
-        Ok(Trial {
-            list: list.into(),
-            consent: reader.consent,
-            preview,
-            warnings,
-            is_partial,
-        })
+            let (mut warnings, batch) = (Vec::from_iter(list.warnings()), preview.record());
+            warnings.extend(reader.warnings());
+            warnings
+                .extend(list.language_warning(batch.text.list_language.as_deref(), batch.country));
+            return Ok(Trial {
+                list: list.into(),
+                consent: reader.consent,
+                preview,
+                warnings,
+                is_partial,
+            });
+        }
     });
     converting.await.map_err(|error| {
         tracing::error!(%error, "a list could not be read");

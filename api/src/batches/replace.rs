@@ -8,6 +8,7 @@ use zajil_contract::validate::ValidationReport;
 use zajil_contract::validate::values::IdOrName;
 use zajil_model::batch::audience::Audience;
 use zajil_model::batch::{BatchCommand, MAX_BATCH_AGE};
+use zajil_model::message::Purpose;
 use zajil_model::problem;
 
 use super::audience::copy_rows;
@@ -67,7 +68,10 @@ async fn replace(
     call.changed(old.record.id, Some(new.id.to_string()));
     note_author(call, new.id).await;
     call.set_message("Batch replaced successfully");
-    let (before, after) = (old.progress.accepted, view.progress.accepted);
+    let (before, after) = (
+        old.progress.without_withdrawn().accepted,
+        view.progress.accepted,
+    );
     call.warn((before != after).then(|| problem::people_changed(before, after)));
     call.warn(warnings_of_audience(&view));
     Ok(show_batch_detail(call, &view, barrier.missing).await)
@@ -180,6 +184,15 @@ async fn fill(
     let copied = Box::pin(copy_rows(call, new, audience, kept)).await?;
     if copied.taken == 0 && old.progress.accepted > 0 {
         return Err(problem::nobody_left().into());
+    }
+    let is_marketing = |batch: &BatchRecord| batch.text.purpose() == Purpose::Marketing;
+    if people != People::NewAudience && is_marketing(&old.record) && !is_marketing(new) {
+        let uploads = call.batches().uploads_of(&old.record).await?;
+        let rows: u64 = uploads
+            .iter()
+            .map(|(_, progress)| progress.without_withdrawn().suppressed)
+            .sum();
+        call.warn((rows > 0).then(|| problem::marketing_rows_stay_out(rows)));
     }
     Ok(())
 }

@@ -19,8 +19,10 @@ use crate::call::{Call, Reply};
 use crate::error::Answer;
 use crate::lists::csv_text::{CsvText, broken};
 use crate::response::{StreamError, streamed};
+use declined::DeclinedLines;
 use outcomes::{LAST_BUTTON, OutcomeColumns, REPORT_HEADER};
 
+mod declined;
 mod outcomes;
 
 pub(super) async fn get_batch_report(call: &Call<GetBatchReport>) -> Answer<Reply<File>> {
@@ -41,6 +43,8 @@ pub(super) async fn get_batch_report(call: &Call<GetBatchReport>) -> Answer<Repl
 
 struct Report {
     messages: Messages,
+    has_all_messages: bool,
+    declined: DeclinedLines,
     /// With a campaign, each line has the best message among the attempts of its row.
     campaign: Option<Campaign>,
     status: Option<Status>,
@@ -92,6 +96,8 @@ impl Report {
             .or((csv.is_excel() && has_list_order).then(Zone::utc));
         Ok(Self {
             messages,
+            has_all_messages: false,
+            declined: DeclinedLines::open(batches, batch).await?,
             outcomes: OutcomeColumns::new(members.unwrap_or(std::slice::from_ref(batch)), zone),
             campaign,
             status: query.status,
@@ -117,12 +123,19 @@ impl Report {
             self.csv
                 .write(line.chain([self.outcomes.last_button(&best)]))?;
         }
+        if self.has_all_messages && self.status.is_none_or(|own| own == declined::STATUS) {
+            for line in self.declined.next_lines().await? {
+                let cells = self.columns.arrange(Vec::new());
+                self.csv
+                    .write(line.into_iter().chain(cells).chain([String::new()]))?;
+            }
+        }
         self.csv.take()
     }
 
     /// Returns rows, each with the message that counts for it, and none only at the end.
     async fn next_rows(&mut self) -> Result<Vec<(MessageRecord, MessageRecord)>, StreamError> {
-        loop {
+        while !self.has_all_messages {
             let rows = match &mut self.messages {
                 Messages::NewestFirst(stream) => stream.next_step().await?,
                 Messages::AsListed(order) => order.next_rows(STEP).await.map_err(broken)?,
@@ -131,13 +144,14 @@ impl Report {
                 Some(campaign) => campaign.best_of(&rows).await.map_err(broken)?,
                 None => rows.clone(),
             };
-            let has_ended = rows.is_empty();
+            self.has_all_messages = rows.is_empty();
             let mut wanted = Vec::from_iter(rows.into_iter().zip(best));
             wanted.retain(|(_, best)| self.status.is_none_or(|own| own == best.state.status));
-            if has_ended || !wanted.is_empty() {
+            if !wanted.is_empty() {
                 return Ok(wanted);
             }
         }
+        Ok(Vec::new())
     }
 
     async fn write_header(&mut self) -> Result<(), StreamError> {

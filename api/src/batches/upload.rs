@@ -4,10 +4,8 @@
 //! one is read. A workbook must be in memory as a whole, because the directory of its contents is
 //! at the end of the file.
 
-use std::collections::BTreeMap;
-
 use axum::extract::Request;
-use zajil_actors::batch::{BatchRecord, Upload, UploadProgress};
+use zajil_actors::batch::{BatchRecord, Progress, Upload, UploadProgress};
 use zajil_contract::batches::UploadRecipients;
 use zajil_contract::lists::{RowNumber, UploadResult};
 use zajil_lists::{Language, ListOptions};
@@ -24,10 +22,13 @@ use crate::lists::rows::{ListOrigin, RowReader};
 use crate::lists::source::ListSource;
 use crate::lists::{list_options, show_refusals, show_refused_row};
 
+/// `before` is the progress at the beginning of the request.
 pub(super) fn show_upload_result(
+    call: &Context,
+    before: Progress,
     upload: UploadProgress,
     hidden: u64,
-    empty_values: BTreeMap<String, u64>,
+    reader: RowReader,
 ) -> UploadResult {
     let UploadProgress {
         progress,
@@ -35,6 +36,11 @@ pub(super) fn show_upload_result(
         refusals,
         ..
     } = upload;
+    let progress = progress.without_withdrawn();
+    let overruled = progress
+        .overruled
+        .saturating_sub(before.without_withdrawn().overruled);
+    call.warn((overruled > 0).then(problem::rows_overruled));
     UploadResult {
         rows_received: progress.rows_received,
         taken: progress.accepted,
@@ -43,9 +49,9 @@ pub(super) fn show_upload_result(
         suppressed: progress.suppressed,
         refused: progress.refused,
         hidden,
-        left_out: 0,
-        consent_columns: Vec::new(),
-        empty_values,
+        left_out: reader.consent.left_out + overruled,
+        consent_columns: reader.consent.columns,
+        empty_values: reader.empty_values,
         first_refusals: first_refusals.into_iter().map(show_refused_row).collect(),
         refusals: show_refusals(refusals),
     }
@@ -103,7 +109,8 @@ pub(super) async fn store_rows(
     let mut list = ListSource::open(call, request, query.options).await?;
     let batches = call.batches();
     let mut upload = batches.upload(call.account, id, from_row).await?;
-    let (stored, mut rows) = (upload.progress().progress.rows_received, 0);
+    let before = upload.progress().progress;
+    let (stored, mut rows) = (before.rows_received, 0);
     call.unchanged();
     // Each block is stored durably before the next one is read.
     while let Some(block) = list.next_block().await? {
@@ -131,11 +138,13 @@ pub(super) async fn store_rows(
         (skipped > 0).then(|| problem::rows_skipped(skipped, uploaded.progress.rows_received)),
     );
     call.set_message(upload_message(&uploaded));
-    Ok(UploadResult {
-        left_out: reader.consent.left_out,
-        consent_columns: reader.consent.columns,
-        ..show_upload_result(uploaded, list.hidden(), reader.empty_values)
-    })
+    Ok(show_upload_result(
+        call,
+        before,
+        uploaded,
+        list.hidden(),
+        reader,
+    ))
 }
 
 /// Reports the rows that an upload has added to the number that the batch had `before`.

@@ -4,13 +4,14 @@ use axum::body::{Body, to_bytes};
 use axum::response::{IntoResponse, Response};
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use zajil_actors::accept::KeyedError;
-use zajil_actors::idempotency::{IdempotencyError, IdempotencyStatus, Scope, Ticket};
+use zajil_actors::idempotency::{IdempotencyError, IdempotencyStatus, Scope, Sharing, Ticket};
 use zajil_contract::route::BodyKind;
 use zajil_model::problem;
 
 use super::body::{ReceivedBody, RequestBody};
 use super::replay::without_erased;
 use super::{Answer, Context, IntoReply, Reply};
+use crate::auth::Identity;
 use crate::error::ApiError;
 use crate::response;
 
@@ -71,7 +72,19 @@ impl Context {
             path: self.head.uri.path(),
             key,
         };
-        match self.idempotency().begin(scope, &body.bytes).await? {
+        let instances = match &self.identity {
+            Identity::Key(key, _) => Vec::from_iter(key.allowed_instances.iter().copied()),
+            Identity::User(..) | Identity::Operator => Vec::new(),
+        };
+        let sharing = Sharing {
+            instances: &instances,
+            is_upgraded: self.is_upgraded().await,
+        };
+        match self
+            .idempotency()
+            .begin_for(sharing, scope, &body.bytes)
+            .await?
+        {
             IdempotencyStatus::Fresh(ticket) => Ok(IdempotencyCheck::New(Some(ticket))),
             IdempotencyStatus::Replay { status, body, at } => {
                 self.unchanged();

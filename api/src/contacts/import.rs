@@ -4,9 +4,9 @@ use zajil_actors::directory::{ContactImport, ImportOptions, ImportOutcome, NewCo
 use zajil_contract::contacts::{ImportContacts, ImportedContacts, PreviewContactImport};
 use zajil_contract::lists::{Conditions, Imported};
 use zajil_lists::ListOptions;
-use zajil_model::column::ContactColumn;
+use zajil_model::address::Address;
+use zajil_model::column::{ContactColumn, are_same};
 use zajil_model::phone::Country;
-use zajil_model::problem;
 
 use super::group_column::{self, GroupIds};
 use super::row::{ContactReader, group_names};
@@ -24,6 +24,7 @@ pub(super) async fn import_contacts(call: &Call<ImportContacts>) -> Answer<Impor
         query.worksheet.as_deref(),
         query.hidden_rows.is_some_and(|included| included.0),
     );
+    let now = call.now().to_string();
     let imported = run(
         call,
         reading,
@@ -31,7 +32,7 @@ pub(super) async fn import_contacts(call: &Call<ImportContacts>) -> Answer<Impor
         query.only.as_ref(),
         query.group_id,
         query.update_names,
-        Mode::Store,
+        Some(query.import_id.as_deref().unwrap_or(&now)),
     )
     .await?;
     call.changed(format!("{} contacts", imported.added), None);
@@ -52,11 +53,12 @@ pub(super) async fn preview_contact_import(call: &Call<PreviewContactImport>) ->
         query.only.as_ref(),
         query.group_id,
         query.update_names,
-        Mode::Preview,
+        None,
     )
     .await
 }
 
+/// A preview has no `import_id`.
 async fn run(
     call: &Context,
     reading: ListOptions,
@@ -64,22 +66,40 @@ async fn run(
     only: Option<&Conditions>,
     group: Option<i64>,
     update_names: Option<bool>,
-    mode: Mode,
+    import_id: Option<&str>,
 ) -> Answer<Imported> {
+    let mode = import_id.map_or(Mode::Preview, |_| Mode::Store);
     let country = country.or(default_country(call).await?);
     let options = ImportOptions {
         updates_names: update_names == Some(true),
     };
     let mut list = ListSource::open(call, call.upload(), reading).await?;
-    let reads = |name: &str| ContactColumn::named(name).is_some() || name == group_column::NAME;
+    let reads =
+        |name: &str| ContactColumn::named(name).is_some() || are_same(name, group_column::NAME);
     let mut import = Import::new(Subject::Contacts, country, only, reads);
     let mut contacts = call.directory().import_contacts(call.account, options);
     let (mut reader, mut counts) = (ContactReader::default(), ImportedContacts::default());
     let mut group_ids = GroupIds::new(mode);
     while let Some(block) = list.next_block().await? {
-        let read = |row| import.read(row, |row| Ok((reader.read(&row)?, group_names(&row)?)));
-        let read: Vec<_> = block.into_iter().filter_map(read).collect();
+        let (mut read, mut agreed) = (Vec::new(), Vec::new());
+        for row in block {
+            if let Some((contact, groups)) =
+                import.read(row, |row| Ok((reader.read(&row)?, group_names(&row)?)))
+            {
+                agreed.extend(
+                    import
+                        .reader
+                        .consent
+                        .has_agreed
+                        .then(|| Address::from(contact.phone)),
+                );
+                read.push((contact, groups));
+            }
+        }
         import.reader.check_only()?;
+        let declined = std::mem::take(&mut import.declined);
+        counts.declined += declined.len() as u64;
+        counts.agreed_again += apply_answers(call, import_id, &declined, &agreed).await?;
         // Each further group of a row is imported like a row of its own, after the contact exists.
         let (mut rows, mut memberships) = (Vec::new(), Vec::new());
         for (mut row, names) in read {
@@ -110,7 +130,13 @@ async fn run(
                 .filter(|outcome| outcome.cannot_join)
                 .count() as u64;
         }
-        if import.result.added + counts.joined + counts.renamed > 0 {
+        if import.result.added
+            + counts.joined
+            + counts.renamed
+            + counts.declined
+            + counts.agreed_again
+            > 0
+        {
             call.changed(format!("{} contacts", import.result.added), None);
         }
     }
@@ -118,9 +144,35 @@ async fn run(
     import.result.ignored_columns = reader.passed_over;
     let (imported, warnings) = import.finish(&list)?;
     call.warn(warnings);
-    call.warn((imported.left_out > 0).then(problem::left_out_contacts_stay));
     call.warn(counts.warnings());
     Ok(imported)
+}
+
+/// Returns the number of people who get marketing again.
+async fn apply_answers(
+    call: &Context,
+    import_id: Option<&str>,
+    declined: &[Address],
+    agreed: &[Address],
+) -> Answer<u64> {
+    let (opt_outs, account) = (call.opt_outs(), call.account);
+    if let Some(id) = import_id.filter(|_| !declined.is_empty()) {
+        opt_outs
+            .import_declined(account, id, declined)
+            .await
+            .inspect_err(|_| call.may_have_changed())?;
+    }
+    let lifts = opt_outs
+        .lifts_by_import(account, import_id.unwrap_or_default(), agreed)
+        .await?;
+    let people = lifts.len() as u64;
+    if import_id.is_some() && people > 0 {
+        opt_outs
+            .enter(account, lifts)
+            .await
+            .inspect_err(|_| call.may_have_changed())?;
+    }
+    Ok(people)
 }
 
 async fn apply(

@@ -3,7 +3,7 @@
 use zajil_actors::batch::{NewRow, RowErrors};
 use zajil_actors::directory::NewContact;
 use zajil_contract::contacts::MAX_WORDS;
-use zajil_model::column::{ContactColumn, person_name};
+use zajil_model::column::{ContactColumn, are_same, person_name};
 use zajil_model::problem::{self, Problem};
 
 use super::group_column;
@@ -59,7 +59,7 @@ pub(super) fn group_names(row: &NewRow) -> Result<Vec<String>, RowErrors> {
     let cell = row
         .variables
         .iter()
-        .find(|cell| cell.0 == group_column::NAME);
+        .find(|cell| are_same(&cell.0, group_column::NAME));
     let names = cell
         .map(|cell| group_column::names(&cell.1))
         .unwrap_or_default();

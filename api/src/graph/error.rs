@@ -135,6 +135,7 @@ pub(super) fn code_of(reason: Reason, channel_code: u32) -> u32 {
         | Reason::NotAllowed
         | Reason::AlreadySent
         | Reason::ContactDeleted
+        | Reason::NoConsent
         | Reason::LeftGroup
         | Reason::Excluded
         | Reason::OutcomeChanged => UNDELIVERABLE,

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use zajil_actors::batch::Wording;
 use zajil_lists::limits::MAX_COLUMNS;
 use zajil_lists::{CallingCodeName, RowContent};
-use zajil_model::column::{ConsentColumn, ContactColumn};
+use zajil_model::column::{ConsentColumn, ContactColumn, are_same};
 use zajil_model::phone::Phone;
 use zajil_model::problem::{self, Problem};
 use zajil_model::template::ColumnUse;
@@ -16,6 +16,9 @@ use super::recipient::CodeCell;
 /// The column of an export that has the names of a contact's groups. Other programs use the plain
 /// word `groups` for their own purposes, so an import ignores that one.
 pub(crate) const CONTACT_GROUPS: &str = "contact_groups";
+
+/// Only an export of opt-outs has a column of this name.
+pub(crate) const OPT_OUT_SCOPE: &str = "zajil_scope";
 
 #[derive(Debug)]
 pub(super) struct Column {
@@ -32,7 +35,7 @@ impl Column {
     fn new(name: &str, usage: ColumnUse) -> Self {
         let calling_code = CallingCodeName::of(name);
         let unknown = || {
-            let is_name_or_group = name == CONTACT_GROUPS
+            let is_name_or_group = are_same(name, CONTACT_GROUPS)
                 || ContactColumn::named(name).is_some_and(|column| column != ContactColumn::Label);
             (calling_code.is_none() && !is_name_or_group).then(|| ConsentColumn::unknown(name))
         };
@@ -79,6 +82,8 @@ impl Column {
 pub(crate) struct Columns {
     columns: Vec<Column>,
     pub(super) has_rows: bool,
+    /// Whether one of Zajil's own exports is being imported.
+    pub(super) is_export: bool,
     /// Placeholders with a default, for which no row has had a column so far.
     pub(super) unfilled: BTreeSet<String>,
 }
@@ -100,6 +105,12 @@ impl Columns {
         }
         let column = |(name, usage): (&&str, ColumnUse)| Column::new(name, usage);
         self.columns = names.iter().zip(uses).map(column).collect();
+        let has = |own| names.iter().any(|name| are_same(name, own));
+        self.is_export = wording.is_none() && (has(CONTACT_GROUPS) || has(OPT_OUT_SCOPE));
+        for column in self.columns.iter_mut().filter(|_| self.is_export) {
+            // A contact with the label `Blocked` must come back from an export, too.
+            column.consent.take_if(|_| are_same(&column.name, "label"));
+        }
         only.mark(&names, &mut self.columns);
         if let Some(wording) = wording.filter(|_| !self.unfilled.is_empty()) {
             self.unfilled = &self.unfilled & &wording.defaults_without_column(&names);

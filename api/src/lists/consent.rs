@@ -7,7 +7,9 @@ use zajil_actors::batch::RowErrors;
 use zajil_contract::batches::AnswerColumn;
 use zajil_lists::{CellFault, left_out_warning};
 use zajil_model::address::Address;
-use zajil_model::column::{Consent, ConsentColumn, Medium, is_question, says_stop, says_yes};
+use zajil_model::column::{
+    Consent, ConsentColumn, Medium, is_date_of_consent, is_question, says_no, says_stop, says_yes,
+};
 use zajil_model::problem::{self, Problem};
 use zajil_model::suppression::OptOutScope;
 use zajil_model::template::ColumnUse;
@@ -16,7 +18,7 @@ use super::columns::{Column, note_name};
 use super::only::Only;
 use super::survey::{Survey, SurveyedColumn};
 
-/// Number of people with consent, and of those without, whom a request remembers: about 10 MB.
+/// Number of people whom a request remembers for its warning about `only`: about 5 MB.
 const MAX_PEOPLE: usize = 200_000;
 
 /// The people whom a list is meant to have.
@@ -25,6 +27,7 @@ pub(super) enum Wanted {
     #[default]
     ForMarketing,
     ForService,
+    Contacts,
     OptedOut(OptOutScope),
 }
 
@@ -38,7 +41,7 @@ pub(super) struct Objection {
 enum Ground {
     /// A cell is unclear, so the row is refused.
     Unclear,
-    /// The person is not wanted, so their later rows are left out, too.
+    /// The person is not wanted, so their other rows are left out, too.
     Person,
     /// The row does not meet a condition of `only`. Another row of the person may.
     Condition,
@@ -62,27 +65,61 @@ pub(crate) struct ConsentCheck {
     /// Columns in which a cell was obeyed.
     pub(crate) columns: Vec<String>,
     pub(super) survey: Survey,
-    taken: HashSet<Address>,
-    denied: HashSet<Address>,
-    /// The warning about the first person who had a row left out after another was taken.
-    late_refusal: Option<Problem>,
+    /// Whether the last row of an import of contacts says yes.
+    pub(crate) has_agreed: bool,
+    selected: HashSet<Address>,
+    /// The first person who had a row left out by `only` after another was selected.
+    unmet_late: Option<Address>,
     has_widened_scope: bool,
-    has_dated_opt_ins: bool,
 }
 
 impl ConsentCheck {
+    /// Also returns the messages to which the row says no, whether or not this list is for those.
     pub(super) fn check<'r>(
         &mut self,
         cells: impl Iterator<Item = (&'r Column, &'r str)> + Clone,
         only: &mut Only,
-    ) -> Option<Objection> {
+        recipient: Option<&Address>,
+    ) -> (Option<Objection>, Option<OptOutScope>) {
         let unmet = only.unmet(&cells);
         for name in only.columns() {
             note_name(&mut self.columns, name);
         }
         let only = &*only;
-        let undecided = cells.filter(|(column, text)| !only.decides(column, text));
-        let mut objection = self.check_answers(undecided, unmet.is_none());
+        let undecided = cells
+            .clone()
+            .filter(|(column, text)| !only.decides(column, text));
+        let ignores_sms = undecided.clone().any(is_answer_for_whatsapp);
+        let answers =
+            undecided.filter(|(column, _)| !ignores_sms || medium(column) != Some(Medium::Sms));
+        let has_other_answer = || {
+            cells.clone().any(|(column, text)| {
+                suggests_opt_out((column, text))
+                    || (only.decides(column, text)
+                        && (says_no(text) || refusal((column, text)).is_some()))
+            })
+        };
+        let mut objection = self.check_answers(answers.clone(), unmet.is_none(), &has_other_answer);
+        // Most rows of a list for marketing have no objection, and need not be read twice.
+        let may_say_no = objection.is_some() || self.wanted == Wanted::ForService;
+        let mut no = answers.filter(|_| may_say_no).filter_map(refusal).max();
+        if self.wanted == Wanted::Contacts {
+            self.has_agreed = cells.clone().any(is_agreement);
+        } else if unmet.is_some()
+            && cells
+                .clone()
+                .any(|(column, text)| only.is_declined(column, text))
+        {
+            no = no.or(Some(OptOutScope::Marketing));
+        }
+        if let Some(recipient) = recipient
+            && only.columns().next().is_some()
+            && objection.is_none()
+            && (no.is_none() || self.wanted == Wanted::ForService)
+            && !self.wants_opt_outs()
+        {
+            self.note_selection(recipient, unmet.is_none());
+        }
         if let Some(name) = unmet
             && !objection.as_ref().is_some_and(Objection::is_left_out)
         {
@@ -90,42 +127,7 @@ impl ConsentCheck {
             objection = Some(Objection::new(Ground::Condition, problem, &name));
         }
         self.left_out += u64::from(objection.as_ref().is_some_and(Objection::is_left_out));
-        objection
-    }
-
-    /// Remembers the person of a row that is not taken.
-    pub(super) fn remember(&mut self, recipient: &Address, objection: &Objection) {
-        let person = recipient.consent_key();
-        if self.late_refusal.is_none() && self.taken.contains(&person) {
-            self.late_refusal = match objection.ground {
-                Ground::Unclear => None,
-                Ground::Person => Some(problem::consent_refused_late(recipient)),
-                Ground::Condition => Some(problem::condition_unmet_late(recipient)),
-            };
-        }
-        if objection.ground == Ground::Person && self.denied.len() < MAX_PEOPLE {
-            self.denied.insert(person);
-        }
-    }
-
-    /// Leaves out a row without a fault of its own if an earlier row of the person denied consent.
-    pub(super) fn check_person(&mut self, recipient: &Address) -> Option<Objection> {
-        let may_deny = !self.columns.is_empty() || !self.survey.0.is_empty();
-        if !may_deny || self.wants_opt_outs() {
-            return None;
-        }
-        let person = recipient.consent_key();
-        if self.denied.contains(&person) {
-            self.left_out += 1;
-            return Some(Objection {
-                errors: vec![problem::consent_refused_earlier().at("recipient")],
-                ground: Ground::Person,
-            });
-        }
-        if self.taken.len() < MAX_PEOPLE {
-            self.taken.insert(person);
-        }
-        None
+        (objection, no)
     }
 
     /// Returns the columns about which the sender may want to decide with `only`.
@@ -146,32 +148,37 @@ impl ConsentCheck {
         // The names are not shortened, because the sender copies them into `only`.
         let ignored = Vec::from_iter(ignored.map(|column| format!("`{}`", column.name)));
         let all = [
-            left_out_warning(self.left_out, &self.columns),
+            left_out_warning(self.left_out, &self.columns, self.wants_opt_outs()),
             (!ignored.is_empty()).then(|| problem::answers_ignored(ignored.join(", "))),
-            self.late_refusal.clone(),
+            self.unmet_late.as_ref().map(problem::condition_unmet_late),
             self.has_widened_scope.then(problem::opt_outs_too_wide),
-            self.has_dated_opt_ins.then(problem::opt_ins_as_opt_outs),
         ];
         all.into_iter().flatten()
+    }
+
+    fn note_selection(&mut self, recipient: &Address, is_selected: bool) {
+        let person = recipient.consent_key();
+        if !is_selected && self.selected.contains(&person) {
+            self.unmet_late.get_or_insert_with(|| recipient.clone());
+        } else if is_selected && self.selected.len() < MAX_PEOPLE {
+            self.selected.insert(person);
+        }
     }
 
     /// `is_selected` is false for a row that `only` leaves out. Such a row creates no opt-out, so
     /// it must cause no warning about one.
     fn check_answers<'r>(
         &mut self,
-        cells: impl Iterator<Item = (&'r Column, &'r str)> + Clone,
+        mut cells: impl Iterator<Item = (&'r Column, &'r str)> + Clone,
         is_selected: bool,
+        has_other_answer: &dyn Fn() -> bool,
     ) -> Option<Objection> {
-        let ignores_sms = cells.clone().any(is_answer_for_whatsapp);
-        let mut cells =
-            cells.filter(|(column, _)| !ignores_sms || medium(column) != Some(Medium::Sms));
         let answers = cells.clone().filter_map(|(column, text)| {
             let is_for_all = !column.consent?.is_for_marketing;
             Some((self.read(column, text)?, is_for_all, &column.name))
         });
         let (consent, is_for_all, name) = answers.max()?;
         let wants_opt_outs = self.wants_opt_outs();
-        self.has_dated_opt_ins |= is_selected && wants_opt_outs && consent == Consent::Dated;
         self.has_widened_scope |= is_selected
             && self.wanted == Wanted::OptedOut(OptOutScope::All)
             && consent == Consent::Denied
@@ -190,6 +197,9 @@ impl ConsentCheck {
             (Consent::Unclear, _) | (Consent::Probable, true) => {
                 (Ground::Unclear, problem::consent_unclear(name))
             }
+            (Consent::Dated, true) if !has_other_answer() => {
+                (Ground::Unclear, problem::only_date_of_consent(name))
+            }
             _ => return None,
         };
         Some(Objection::new(ground, problem, name))
@@ -206,6 +216,9 @@ impl ConsentCheck {
             None if self.wants_opt_outs() && is_question(&column.name) && says_yes(text) => {
                 Consent::Unclear
             }
+            None if self.wants_opt_outs() && is_date_of_consent(&column.name, text) => {
+                Consent::Dated
+            }
             effect => effect?,
         };
         // In a list of opt-outs, a mark such as `STOP` changes nothing.
@@ -218,7 +231,7 @@ impl ConsentCheck {
     /// Returns what a cell means for the people whom this list is meant to have.
     fn effect(&self, kind: ConsentColumn, text: &str) -> Option<Consent> {
         match (kind.read(text)?, self.wanted) {
-            (Consent::Stopped, Wanted::ForMarketing) => Some(Consent::Denied),
+            (Consent::Stopped, Wanted::ForMarketing | Wanted::Contacts) => Some(Consent::Denied),
             (Consent::Stopped, Wanted::ForService) => None,
             (consent, _) => Some(consent),
         }
@@ -228,9 +241,25 @@ impl ConsentCheck {
         column.is_ignored(|kind, text| self.effect(kind, text))
     }
 
-    const fn wants_opt_outs(&self) -> bool {
+    pub(super) const fn wants_opt_outs(&self) -> bool {
         matches!(self.wanted, Wanted::OptedOut(_))
     }
+}
+
+/// Returns the messages to which a cell says no.
+fn refusal((column, text): (&Column, &str)) -> Option<OptOutScope> {
+    let kind = column.consent?;
+    match kind.read(text)? {
+        Consent::Denied if !kind.is_for_marketing => Some(OptOutScope::All),
+        Consent::Denied | Consent::Stopped => Some(OptOutScope::Marketing),
+        _ => None,
+    }
+}
+
+/// An empty cell under `Unsubscribed` lets a row pass, but does not take back a no.
+fn is_agreement((column, text): (&Column, &str)) -> bool {
+    let consent = column.consent.and_then(|kind| kind.read(text));
+    !text.is_empty() && matches!(consent, Some(Consent::Given | Consent::Dated))
 }
 
 fn medium(column: &Column) -> Option<Medium> {

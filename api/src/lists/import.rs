@@ -4,6 +4,7 @@
 use zajil_actors::batch::{NewRow, RefusedRow, RowErrors};
 use zajil_contract::lists::{Conditions, Imported};
 use zajil_lists::{ListError, Row, ignored_columns_warning};
+use zajil_model::address::Address;
 use zajil_model::phone::Country;
 use zajil_model::problem::{self, Problem};
 use zajil_model::suppression::OptOutScope;
@@ -36,6 +37,8 @@ pub(crate) struct Import {
     pub(crate) reader: RowReader,
     pub(crate) reads: fn(&str) -> bool,
     columns: Vec<String>,
+    /// The people for whom rows of contacts have said no, until the caller takes them.
+    pub(crate) declined: Vec<Address>,
 }
 
 impl Import {
@@ -48,7 +51,7 @@ impl Import {
     ) -> Self {
         let mut reader = RowReader::new(country, only.map_or(&[], |only| &only.0[..]));
         reader.consent.wanted = match subject {
-            Subject::Contacts => Wanted::ForMarketing,
+            Subject::Contacts => Wanted::Contacts,
             Subject::OptOuts(scope) => Wanted::OptedOut(scope),
         };
         Self {
@@ -56,6 +59,7 @@ impl Import {
             reader,
             reads,
             columns: Vec::new(),
+            declined: Vec::new(),
         }
     }
 
@@ -73,6 +77,11 @@ impl Import {
         }
         let (number, read) = (row.number, self.reader.read(row));
         self.result.rows += 1;
+        if let Some((person, _)) = &read.source.says_no
+            && self.reader.consent.wanted == Wanted::Contacts
+        {
+            self.declined.push(person.clone());
+        }
         let errors = match read.row.and_then(convert) {
             Ok(row) => return Some(row),
             Err(_) if read.source.is_left_out => return None,
@@ -104,6 +113,7 @@ impl Import {
             reader,
             reads,
             mut columns,
+            ..
         } = self;
         let used = [&reader.code_columns, &reader.consent.columns];
         let is_read = |name: &String| reads(name) && !result.ignored_columns.contains(name);

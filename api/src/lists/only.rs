@@ -1,6 +1,6 @@
 //! Applies the option `only` to the rows of a list, and notices conditions that fit no row.
 
-use zajil_model::column::Condition;
+use zajil_model::column::{Condition, declines_offers};
 use zajil_model::problem::{self, Problem};
 
 use super::columns::Column;
@@ -72,6 +72,16 @@ impl Only {
         column.conditions.is_some_and(|index| {
             let mut conditions = self.0[index].conditions.iter();
             conditions.any(|(condition, _)| condition.decides(text))
+        })
+    }
+
+    /// Returns whether a cell says no to offers where the sender has asked for a yes.
+    pub(super) fn is_declined(&self, column: &Column, text: &str) -> bool {
+        column.conditions.is_some_and(|index| {
+            let mut conditions = self.0[index].conditions.iter();
+            !self.decides(column, text)
+                && declines_offers(&column.name, text)
+                && conditions.any(|(condition, _)| condition.asks_for_yes())
         })
     }
 

@@ -1,8 +1,7 @@
 //! Reads the recipient of a row, with the calling code that another column may have.
 
-use zajil_contract::validate::field;
 use zajil_model::address::Address;
-use zajil_model::phone::{Country, Phone};
+use zajil_model::phone::Phone;
 use zajil_model::problem::{self, Problem};
 
 /// A cell that has a calling code, or may have one.
@@ -13,17 +12,16 @@ pub(crate) struct CodeCell<'r> {
     pub(super) text: &'r str,
 }
 
-/// `country` is for numbers that have no calling code in any column. The error completes the
+/// `alone` reads the text without the calling code of any column. The error completes the
 /// sentence "The recipient field …".
 pub(super) fn read(
     text: &str,
     codes: &[CodeCell<'_>],
-    country: Option<Country>,
+    alone: &dyn Fn() -> Result<Address, Problem>,
 ) -> Result<Address, Problem> {
     if text.is_empty() {
         return Err(problem::required());
     }
-    let alone = || field::read_address(text, country);
     if codes.is_empty() || !Phone::is_national(text) {
         return alone();
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use zajil_actors::batch::{BatchText, NewRow, RowErrors, RowSource, UploadRow, Wording};
 use zajil_actors::opt_outs::SuppressionSet;
+use zajil_contract::validate::field;
 use zajil_lists::limits::MAX_COLUMNS;
 use zajil_lists::{CellFault, FIELD_COLUMNS, ListError, Row, RowContent, is_time_of_sending};
 use zajil_model::address::Address;
@@ -161,8 +162,7 @@ impl RowReader {
         self.columns
             .adopt(row, self.wording.as_ref(), &mut self.only);
         let (mut errors, recipient) = (self.faulty_cells(row), self.recipient(row));
-        if let Some(objection) = self.check_consent(row, recipient.as_ref().ok()) {
-            source.is_left_out = objection.is_left_out();
+        if let Some(objection) = self.check_consent(row, recipient.as_ref().ok(), source) {
             errors.extend(objection.errors);
         }
         errors.extend(self.ignored_instruction(row));
@@ -172,12 +172,7 @@ impl RowReader {
             errors.push(problem::row_has_time().in_raw_field("send_at"));
         }
         match recipient {
-            Ok(recipient) if errors.is_empty() => {
-                let Some(objection) = self.consent.check_person(&recipient) else {
-                    return Ok(recipient);
-                };
-                (source.is_left_out, errors) = (objection.is_left_out(), objection.errors);
-            }
+            Ok(recipient) if errors.is_empty() => return Ok(recipient),
             Ok(_) => {}
             Err(error) => errors.push(error.in_field("recipient")),
         }
@@ -189,17 +184,17 @@ impl RowReader {
         &mut self,
         row: &RowContent,
         recipient: Option<&Address>,
+        source: &mut RowSource,
     ) -> Option<Objection> {
         // A preview shows the surveyed values, so those of an erased person stay out.
         if !recipient.is_some_and(|recipient| self.is_erased(recipient)) {
             self.consent.survey.add(self.columns.with_cells(row));
         }
         let cells = self.columns.with_cells(row);
-        let objection = self.consent.check(cells, &mut self.only)?;
-        if let Some(recipient) = recipient {
-            self.consent.remember(recipient, &objection);
-        }
-        Some(objection)
+        let (objection, no) = self.consent.check(cells, &mut self.only, recipient);
+        source.says_no = no.and_then(|scope| Some((recipient?.clone(), scope)));
+        source.is_left_out = objection.as_ref().is_some_and(Objection::is_left_out);
+        objection
     }
 
     fn is_erased(&self, address: &Address) -> bool {
@@ -211,6 +206,7 @@ impl RowReader {
         if let Some(fault) = CellFault::of(&row.recipient) {
             return Err(problem::with_stop(fault.reason()));
         }
+        let text = row.recipient.trim();
         let codes = self
             .columns
             .with_cells(row)
@@ -222,7 +218,7 @@ impl RowReader {
             let named = named.filter(|_| Phone::is_national(&row.recipient));
             self.ignored_countries = named.map(|code| code.column.to_owned());
         }
-        let address = recipient::read(row.recipient.trim(), &codes, self.country)?;
+        let address = recipient::read(text, &codes, &|| self.address(text))?;
         match (codes.iter().find(|code| code.is_certain), address.phone()) {
             (Some(code), _) => note_name(&mut self.code_columns, code.column),
             (None, Some(phone)) if self.two_readings.is_none() => {
@@ -234,6 +230,19 @@ impl RowReader {
             _ => {}
         }
         Ok(address)
+    }
+
+    /// People also opt out under addresses that a list of recipients may not have.
+    fn address(&self, text: &str) -> Result<Address, Problem> {
+        if !self.consent.wants_opt_outs() {
+            return field::read_address(text, self.country);
+        }
+        field::read_chat(text, self.country).or_else(|error| {
+            Address::parse(text)
+                .ok()
+                .filter(|_| self.columns.is_export)
+                .ok_or(error)
+        })
     }
 
     fn faulty_cells(&self, row: &RowContent) -> RowErrors {
@@ -281,12 +290,12 @@ impl RowReader {
         };
         self.columns
             .adopt(&content, self.wording.as_ref(), &mut self.only);
-        let objection = self.check_consent(&content, Some(&row.recipient));
-        if let Some(objection) = objection.or_else(|| self.consent.check_person(&row.recipient)) {
+        if let Some(objection) =
+            self.check_consent(&content, Some(&row.recipient), &mut copy.source)
+        {
             (content.recipient, content.client_ref) =
                 (row.recipient.to_string(), row.client_ref.take());
             (copy.source.fields, copy.source.cells) = cells(content);
-            copy.source.is_left_out = objection.is_left_out();
             copy.row = Err(objection.errors);
         } else {
             self.count_empty_values(&content);

@@ -3,28 +3,32 @@
 use futures_util::stream;
 use zajil_actors::batch::{NewRow, RowErrors};
 use zajil_actors::directory::PageRequest;
-use zajil_actors::opt_outs::{Suppression, SuppressionSet};
+use zajil_actors::opt_outs::{CONTACT_IMPORT, Suppression, SuppressionSet};
 use zajil_contract::batches::ForExcel;
 use zajil_contract::opt_outs::{ExportSuppressions, MAX_REASON};
 use zajil_contract::route::File;
 use zajil_contract::time::ApiTime;
-use zajil_contract::words::OptOutSource;
 use zajil_model::address::Address;
+use zajil_model::column::are_same;
+use zajil_model::id::AccountId;
 use zajil_model::message::Purpose;
 use zajil_model::problem;
-use zajil_model::suppression::OptOutScope;
+use zajil_model::suppression::{CHANNEL, OptOutScope, REPLY};
 
 use crate::call::{Call, Reply};
 use crate::error::Answer;
+use crate::lists::columns::OPT_OUT_SCOPE as SCOPE;
 use crate::lists::csv_text::{CsvText, broken};
 use crate::response::{StreamError, streamed};
+use crate::state::ApiState;
 
-/// Only an export has a column of this name, so an import recognises an export by it.
-const SCOPE: &str = "zajil_scope";
 const REASON: &str = "reason";
 const SOURCE: &str = "source";
 
 pub(super) const COLUMNS: [&str; 5] = ["recipient", SCOPE, REASON, SOURCE, "created_at"];
+
+/// The source of a possible opt-out that stops marketing while it waits for a decision.
+const POSSIBLE: &str = "possible";
 
 /// Number of recipients that are read at a time.
 const STEP: usize = 500;
@@ -33,46 +37,83 @@ const STEP: usize = 500;
 pub(super) struct ExportedRow {
     pub(super) scope: OptOutScope,
     pub(super) reason: Option<String>,
-    /// Whether the person opted out themselves, so that their START lifts the opt-out.
-    is_own: bool,
+    source: String,
+}
+
+struct Export {
+    api: ApiState,
+    account: AccountId,
+    csv: CsvText,
+    /// Whether the opt-outs are written, so that the possible ones follow.
+    is_at_possible: bool,
+    below: Option<Address>,
 }
 
 pub(super) async fn export_suppressions(call: &Call<ExportSuppressions>) -> Answer<Reply<File>> {
     call.changed("opt-outs.csv", None);
-    let account = call.account;
-    let begin = (
-        call.api.clone(),
-        CsvText::new(Some(ForExcel)),
-        None::<Address>,
-    );
-    let parts = stream::try_unfold(Some(begin), move |rest| async move {
-        let Some((api, mut csv, below)) = rest else {
+    let export = Export {
+        api: call.api.clone(),
+        account: call.account,
+        csv: CsvText::new(Some(ForExcel)),
+        is_at_possible: false,
+        below: None,
+    };
+    let parts = stream::try_unfold(Some(export), |rest| async move {
+        let Some(mut export) = rest else {
             return Ok::<_, StreamError>(None);
         };
-        if below.is_none() {
-            csv.write(COLUMNS)?;
-        }
+        let has_more = export.write_next().await?;
+        Ok(Some((export.csv.take()?, has_more.then_some(export))))
+    });
+    let response = streamed("text/csv; charset=utf-8", Some("opt-outs.csv"), parts);
+    Ok(Reply::unchecked(response))
+}
+
+impl Export {
+    /// Returns whether more rows may follow.
+    async fn write_next(&mut self) -> Result<bool, StreamError> {
+        let (opt_outs, below) = (self.api.opt_outs(), self.below.take());
         let request = PageRequest {
             skip: 0,
             limit: STEP,
         };
-        let page = api.opt_outs().list().page(account, below.as_ref(), request);
-        let page = page.await.map_err(broken)?;
-        for entry in page.entries {
-            csv.write(cells(entry))?;
+        if !self.is_at_possible {
+            if below.is_none() {
+                self.csv.write(COLUMNS)?;
+            }
+            let page = opt_outs.list().page(self.account, below.as_ref(), request);
+            let page = page.await.map_err(broken)?;
+            for entry in page.entries {
+                self.csv.write(cells(entry))?;
+            }
+            (self.is_at_possible, self.below) = (page.next.is_none(), page.next);
+            return Ok(true);
         }
-        let text = csv.take()?;
-        Ok(Some((text, page.next.map(|next| (api, csv, Some(next))))))
-    });
-    let response = streamed("text/csv; charset=utf-8", Some("opt-outs.csv"), parts);
-    Ok(Reply::unchecked(response))
+        let page = opt_outs.possible_page(self.account, below.as_ref(), request);
+        let page = page.await.map_err(broken)?;
+        for possible in page
+            .entries
+            .into_iter()
+            .filter(|possible| possible.stops_marketing)
+        {
+            self.csv.write(cells(Suppression {
+                recipient: possible.recipient,
+                scope: OptOutScope::Marketing,
+                reason: None,
+                source: POSSIBLE.to_owned(),
+                created_at: possible.written_at,
+            }))?;
+        }
+        self.below = page.next;
+        Ok(self.below.is_some())
+    }
 }
 
 impl ExportedRow {
     /// Returns `None` for a row that does not come from an export.
     pub(super) fn read(row: &NewRow) -> Result<Option<Self>, RowErrors> {
         let cell = |name: &str| {
-            let found = row.variables.iter().find(|cell| cell.0 == name);
+            let found = row.variables.iter().find(|cell| are_same(&cell.0, name));
             found
                 .map(|cell| cell.1.trim())
                 .filter(|text| !text.is_empty())
@@ -83,11 +124,10 @@ impl ExportedRow {
         let mut scopes = [OptOutScope::All, OptOutScope::Marketing].into_iter();
         let scope = scopes.find(|scope| scope.label().eq_ignore_ascii_case(written));
         let unknown = || vec![problem::not_a_choice("all, marketing").in_raw_field(SCOPE)];
-        let source = OptOutSource::from(cell(SOURCE).unwrap_or_default());
         Ok(Some(Self {
             scope: scope.ok_or_else(unknown)?,
             reason: cell(REASON).map(|text| text.chars().take(MAX_REASON).collect()),
-            is_own: matches!(source, OptOutSource::Reply | OptOutSource::Channel),
+            source: cell(SOURCE).unwrap_or_default().to_lowercase(),
         }))
     }
 
@@ -97,7 +137,16 @@ impl ExportedRow {
             OptOutScope::All => Purpose::Service,
             OptOutScope::Marketing => Purpose::Marketing,
         };
-        self.is_own && opt_outs.has_opted_out(recipient, purpose)
+        match self.source.as_str() {
+            REPLY | CHANNEL => opt_outs.has_opted_out(recipient, purpose),
+            POSSIBLE => opt_outs.consent(recipient).undecided_since().is_some(),
+            _ => false,
+        }
+    }
+
+    /// The no of an import of contacts stays one that a later yes lifts.
+    pub(super) fn kept_source(&self) -> Option<&'static str> {
+        (self.source == CONTACT_IMPORT).then_some(CONTACT_IMPORT)
     }
 }
 

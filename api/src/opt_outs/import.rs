@@ -8,10 +8,12 @@ use zajil_actors::opt_outs::Suppression;
 use zajil_contract::lists::{Conditions, Imported};
 use zajil_contract::opt_outs::{ImportSuppressions, PreviewSuppressionImport};
 use zajil_lists::ListOptions;
+use zajil_model::column::are_same;
 use zajil_model::phone::Country;
 use zajil_model::suppression::OptOutScope;
 
 use super::export::{self, ExportedRow};
+use super::storable;
 use crate::accounts::country::default_country;
 use crate::auth::Caller;
 use crate::call::{Call, Context};
@@ -86,7 +88,12 @@ async fn run(
     let mut is_export = false;
     while let Some(block) = list.next_block().await? {
         for row in block {
-            let read = |row: NewRow| Ok((ExportedRow::read(&row)?, row.recipient));
+            let read = |row: NewRow| {
+                let exported = ExportedRow::read(&row)?;
+                let recipient =
+                    storable(row.recipient).map_err(|rule| vec![rule.in_field("recipient")])?;
+                Ok((exported, recipient))
+            };
             let Some((exported, recipient)) = import.read(row, read) else {
                 continue;
             };
@@ -99,12 +106,13 @@ async fn run(
                 import.result.existing += 1;
                 continue;
             }
+            let source = exported.as_ref().and_then(ExportedRow::kept_source);
             let (own_scope, own_reason) = exported.map(|row| (row.scope, row.reason)).unzip();
             group.push(Suppression {
                 recipient,
                 scope: own_scope.unwrap_or(scope),
                 reason: own_reason.flatten().or_else(|| reason.map(str::to_owned)),
-                source: call.source().to_owned(),
+                source: source.unwrap_or(call.source()).to_owned(),
                 created_at: call.now(),
             });
         }
@@ -115,7 +123,7 @@ async fn run(
         }
     }
     if is_export {
-        import.reads = |name| export::COLUMNS.contains(&name);
+        import.reads = |name| export::COLUMNS.iter().any(|own| are_same(name, own));
     }
     let (mut imported, warnings) = import.finish(&list)?;
     take(call, &group, mode, &mut seen, &mut imported).await?;
@@ -134,6 +142,7 @@ async fn take(
     let opt_outs = caller.opt_outs();
     let added = match mode {
         Mode::Store => {
+            opt_outs.replace_imported(caller.account, group).await?;
             let (added, barrier) = opt_outs.suppress_many(caller.account, group).await?;
             imported.missing.extend(barrier.missing);
             imported.missing.sort_unstable();

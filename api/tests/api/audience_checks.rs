@@ -11,7 +11,6 @@ use zajil_transport::TransportEvent;
 use crate::audiences::{
     batch, campaign, cancel_and_retry, create, filled, join_group, messages, rows_of, take,
 };
-use crate::batches::upload;
 use crate::support::{TestResponse, TestServer};
 
 pub(crate) const CLUB: i64 = 5;
@@ -350,18 +349,4 @@ async fn audience_that_does_not_fit_the_text_is_not_kept() {
     );
 
     assert_eq!(shown(&server, id).await["audience"], Value::Null);
-}
-
-#[tokio::test]
-async fn import_says_that_people_without_consent_stay_in_groups() {
-    let server = with_club(1).await;
-    let list = format!("phone,opt_in\n{},no\n", number(1));
-
-    let imported = upload(&server, "/contacts/import", "text/csv", &list).await;
-
-    assert!(
-        imported.has_cause("left_out_contacts_stay"),
-        "{}",
-        imported.text
-    );
 }

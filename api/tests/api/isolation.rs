@@ -187,3 +187,29 @@ async fn key_for_one_instance_cannot_use_others() {
         (403, 403)
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn keys_of_different_instances_share_no_idempotency_keys() {
+    let server = TestServer::new().await;
+    server
+        .dashboard("POST", "/instances", json!({"instance_name": "second"}))
+        .await;
+    let mut ids = Vec::new();
+
+    for (name, instance) in [("a", "my-instance"), ("b", "second"), ("c", "my-instance")] {
+        let new = json!({ "name": name, "allowed_instances": [instance], "permissions": ["send_message"] });
+        let made = server.dashboard("POST", "/api-keys", new).await.data();
+        let mut body = text("Hello");
+        body["instance"] = json!(instance);
+        let request = http::Request::post("/integration/v1/messages/send")
+            .header("x-api-key", made["key"].as_str().unwrap())
+            .header("content-type", "application/json")
+            .header("idempotency-key", "order-1001")
+            .body(body.to_string().into());
+        let sent = server.send(request.unwrap()).await;
+        ids.push(sent.data()["message_id"].as_u64().expect(&sent.text));
+    }
+
+    assert_ne!(ids[0], ids[1]);
+    assert_eq!(ids[0], ids[2]);
+}

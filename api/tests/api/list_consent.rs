@@ -5,6 +5,10 @@ use serde_json::{Value, json};
 use crate::lists::{batch, preview, send, texts, upload};
 use crate::support::{TestResponse, TestServer};
 
+mod cuts;
+mod imports;
+mod stored;
+
 const EXPORT: &str = "Phone,Name,WhatsApp Opted\n+966501110021,Sara,TRUE\n\
                       +966501110022,Omar,FALSE\n+966501110023,Noor,maybe\n+966501110024,Ali\n";
 
@@ -217,7 +221,13 @@ async fn opt_outs_are_read_from_exports_of_gateways() {
             [2, 0, 0],
         ),
         ("966501110055@c.us\n", [1, 0, 0]),
-        ("phone,Opt-in\n+966501110058,2023-01-01\n", [1, 0, 0]),
+        ("phone,Opt-in\n+966501110058,2023-01-01\n", [0, 0, 1]),
+        ("phone,Consent date\n+966501110058,2023-01-01\n", [0, 0, 1]),
+        (
+            "phone,Opt-in,Tags\n+966501110058,2023-01-01,STOP\n",
+            [1, 0, 0],
+        ),
+        ("phone\n+22507123456\n", [1, 0, 0]),
         (
             "phone,status,opt_in\n+966501110059,blocked,yes\n",
             [0, 0, 1],
@@ -247,21 +257,29 @@ async fn refusal_of_marketing_warns_of_a_wider_scope() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn dated_opt_in_warns_only_if_it_is_imported() {
+async fn date_of_consent_is_refused_unless_a_condition_decides() {
     let server = TestServer::new().await;
     let list = "phone,Opt-in\n+966501110001,no\n+966501110002,2023-01-01\n";
-    for (query, warns) in [("?only=Opt-in%3Dno", false), ("", true)] {
+    for (query, expected) in [
+        ("", [1, 0, 1]),
+        ("?only=Opt-in%3Dno", [0, 1, 0]),
+        ("?only=Opt-in%3D*", [1, 0, 0]),
+    ] {
         let path = format!("/suppressions/import{query}");
 
         let imported = send(&server, &path, "text/csv", list).await;
 
-        assert_eq!(imported.data()["added"], 1);
-        assert_eq!(imported.has_cause("opt_ins_as_opt_outs"), warns);
+        assert_eq!(counts(&imported.data()), expected, "{query}");
+        assert_eq!(
+            imported.text.contains("opt_ins_as_opt_outs"),
+            query.is_empty()
+        );
+        assert!(!imported.text.contains("=*"), "{}", imported.text);
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn refusal_covers_later_rows_and_warns_of_earlier_ones() {
+async fn no_covers_earlier_and_later_rows() {
     let server = TestServer::new().await;
     let path = batch(&server, "{{Opted For}}").await;
     let list = "phone,opt_in,Opted For\n+966501110001,no,Tin\n+966501110001,yes,Iron\n\
@@ -269,10 +287,7 @@ async fn refusal_covers_later_rows_and_warns_of_earlier_ones() {
 
     let uploaded = send(&server, &format!("{path}/recipients"), "text/csv", list).await;
 
-    assert_eq!(uploaded.data()["left_out"], 3);
-    assert_eq!(
-        uploaded.cause("consent_refused_late")["values"]["person"],
-        "+966501110002"
-    );
-    assert_eq!(texts(&server, &path).await, ["Gold"]);
+    assert_eq!(uploaded.data()["left_out"], 4);
+    assert!(uploaded.has_cause("consent_refused_earlier"));
+    assert_eq!(texts(&server, &path).await, [""; 0]);
 }

@@ -81,10 +81,10 @@ async fn wrong_conditions_are_refused_or_pointed_out() {
 #[tokio::test(flavor = "multi_thread")]
 async fn condition_judges_each_row_of_a_person() {
     let server = TestServer::new().await;
-    let list = "phone,name,Offers\n+966501110001,Sara,No\n+966501110001,Sara,Yes\n\
+    let list = "phone,name,Paid\n+966501110001,Sara,No\n+966501110001,Sara,Yes\n\
                 +966501110002,Omar,Yes\n+966501110002,Omar,No\n";
 
-    let (uploaded, names) = upload(&server, &["Offers=Yes"], list).await;
+    let (uploaded, names) = upload(&server, &["Paid=Yes"], list).await;
 
     assert_eq!(names, "Sara Omar");
     let warning = uploaded.cause("condition_unmet_late");
@@ -136,6 +136,15 @@ async fn import_of_contacts_takes_several_conditions() {
     let unknown = send(&server, "/contacts/import?only=City%3D", "text/csv", FORM).await;
 
     assert_eq!(imported.data()["added"], 2);
-    assert!(imported.has_cause("left_out_contacts_stay"));
+    assert_eq!(imported.data()["contacts"]["declined"], 1);
     assert_eq!(unknown.field_causes(), ["only: condition_column_unknown"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_to_a_selected_question_covers_the_person() {
+    let server = TestServer::new().await;
+    let list = "phone,name,Want offers?\n+966501110001,Sara,Yes\n+966501110001,Sara,\n\
+                +966501110002,Omar,Yes\n+966501110002,Omar,No\n";
+
+    assert_eq!(upload(&server, &["Want offers?=Yes"], list).await.1, "Sara");
 }

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 from fake_zajil import CUT, LOST, UPLOADED, FakeZajil, failure
 
-from zajil import Client, uploads
+from zajil import Client, ZajilWarning, uploads
 from zajil.uploads import Upload
 
 
@@ -60,3 +60,23 @@ def test_stream_has_an_upper_bound(monkeypatch):
     assert Upload(pipe(b"1234")).open().read() == b"1234"
     with pytest.raises(ValueError, match="more than 4 bytes"):
         Upload(pipe(b"12345"))
+
+
+def test_upload_issues_its_warnings():
+    with FakeZajil((200, {**UPLOADED, "warnings": ["Look."]})) as zajil:
+        client = Client(zajil.url, "sk_live_test")
+        with pytest.warns(ZajilWarning, match="Look"):
+            assert client.upload_list(7, b"a,b").taken == 2
+
+
+@pytest.mark.parametrize("method", ["import_contacts", "import_suppressions"])
+@pytest.mark.parametrize(
+    ("only", "query"),
+    [("A&B=No", "only=A%26B%3DNo"), (["A=1", "B="], "only=A%3D1&only=B%3D")],
+)
+def test_import_sends_each_condition(method, only, query):
+    data = {"rows": 1, "added": 1, "existing": 0, "refused": 0, "first_refusals": []}
+    with FakeZajil((200, {"success": True, "data": data})) as zajil:
+        getattr(Client(zajil.url, "sk_live_test"), method)(b"a,b", only=only)
+
+    assert zajil.requests[0].path.endswith(f"?{query}")

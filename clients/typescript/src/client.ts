@@ -18,6 +18,11 @@ import { type FileSource, nameOf, open, openList } from "./uploads.js";
 /** Maximum number of changes that one request reads. */
 const MAX_CHANGES = 1000;
 
+export interface ClientOptions extends RetryOptions {
+	/** Gets each warning about an upload or an import. By default, `console.warn` prints it. */
+	onWarning?: (warning: string) => void;
+}
+
 export interface UploadOptions {
 	/** For a second list of the same batch: the `rows_received` of the first one. */
 	fromRow?: number;
@@ -53,12 +58,15 @@ export class Client {
 	readonly suppressions: resources.SuppressionsResource;
 	readonly templates: resources.TemplatesResource;
 	readonly webhooks: resources.WebhooksResource;
+	readonly #onWarning: (warning: string) => void;
 
 	/**
 	 * @param url address of the node, such as `https://zajil.example.com`
 	 * @param apiKey begins with `sk_live_`
 	 */
-	constructor(url: string, apiKey: string, options: RetryOptions = {}) {
+	constructor(url: string, apiKey: string, options: ClientOptions = {}) {
+		this.#onWarning =
+			options.onWarning ?? ((warning) => console.warn(`Zajil: ${warning}`));
 		const configuration = new Configuration({
 			basePath: `${url.replace(/(\/integration\/v1)?\/*$/, "")}/integration/v1`,
 			apiKey,
@@ -84,7 +92,8 @@ export class Client {
 	 */
 	async uploadMedia(file: FileSource, filename = nameOf(file)): Promise<Media> {
 		const body = await open(file);
-		return (await this.media.uploadMedia({ body, filename })).data;
+		const reply = await this.media.uploadMedia({ body, filename });
+		return this.#dataOf(reply);
 	}
 
 	/**
@@ -108,7 +117,8 @@ export class Client {
 		const waits = [1, 2, 4, 8, 15, 30, 30, 30];
 		for (;;) {
 			try {
-				return (await this.batches.uploadRecipients(request, setType)).data;
+				const reply = await this.batches.uploadRecipients(request, setType);
+				return this.#dataOf(reply);
 			} catch (error) {
 				const wait = waits.shift();
 				if (!wait || !isStillReading(error, fromRow)) {
@@ -126,7 +136,8 @@ export class Client {
 	): Promise<Imported> {
 		const [body, setType] = await openList(file);
 		const request = { ...options, body };
-		return (await this.contacts.importContacts(request, setType)).data;
+		const reply = await this.contacts.importContacts(request, setType);
+		return this.#dataOf(reply);
 	}
 
 	/** Creates opt-outs from a list: CSV, JSON or a workbook, at most 64 MiB. */
@@ -136,7 +147,8 @@ export class Client {
 	): Promise<Imported> {
 		const [body, setType] = await openList(file);
 		const request = { ...options, body };
-		return (await this.suppressions.importSuppressions(request, setType)).data;
+		const reply = await this.suppressions.importSuppressions(request, setType);
+		return this.#dataOf(reply);
 	}
 
 	/**
@@ -164,6 +176,13 @@ export class Client {
 				await sleep(interval);
 			}
 		}
+	}
+
+	#dataOf<T>(reply: { data: T; warnings?: string[] | null }): T {
+		for (const warning of reply.warnings ?? []) {
+			this.#onWarning(warning);
+		}
+		return reply.data;
 	}
 }
 

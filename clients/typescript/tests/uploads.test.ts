@@ -68,3 +68,21 @@ test("stream has an upper bound", async () => {
 
 	assert.equal(zajil.requests.length, 0);
 });
+
+test("uploads and imports report their warnings", async (t) => {
+	const warned: Answer = [200, { data: { added: 1 }, warnings: ["Look."] }];
+	await using zajil = await FakeZajil.start(warned, warned, warned);
+	const printed = t.mock.method(console, "warn", () => {});
+	const seen: string[] = [];
+	const onWarning = (warning: string) => seen.push(warning);
+	const client = new Client(zajil.url, "sk_live_test", { onWarning });
+
+	await client.importSuppressions(BYTES, { only: ["A=1", "B="] });
+	const { added } = await client.importContacts(BYTES);
+	await clientOf(zajil).uploadList(7, BYTES);
+
+	assert.equal(added, 1);
+	assert.deepEqual(seen, ["Look.", "Look."]);
+	assert.deepEqual(printed.mock.calls[0]?.arguments, ["Zajil: Look."]);
+	assert.ok(zajil.requests[0]?.url.endsWith("?only=A%3D1&only=B%3D"));
+});

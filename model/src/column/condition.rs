@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{are_same, items, plain};
+use super::{are_same, items, plain, says_yes};
 use crate::invisible::is_invisible;
 use crate::problem::{self, Problem};
 
@@ -47,6 +47,10 @@ impl Condition {
     pub fn is_about(&self, column: &str) -> bool {
         // Names without letters or digits, such as `#` and `%`, would all be the same.
         column == self.column || (are_same(column, &self.column) && !are_same(column, ""))
+    }
+
+    pub fn asks_for_yes(&self) -> bool {
+        says_yes(&self.value)
     }
 
     /// Returns whether a cell has the value, alone or as one of several tags.

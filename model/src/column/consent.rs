@@ -5,7 +5,7 @@ use super::consent_words::{
     QUALIFIERS, STATUS, STOP_MARKS, SUBSCRIBED, TIMES, WHATSAPP, YES,
 };
 use super::date::{is_date, is_null};
-use super::{items, key};
+use super::{is_question, items, key};
 
 /// A longer name is no label or question of a form. Each JSON row can have new names to search.
 const MAX_NAME_BYTES: usize = 512;
@@ -156,8 +156,31 @@ pub fn says_stop(cell: &str) -> bool {
 
 /// Returns whether a cell begins with yes, as the answer `Yes, please` does.
 pub fn says_yes(cell: &str) -> bool {
+    first_answer(cell) == Some(true)
+}
+
+/// Returns whether a cell begins with no, as the answer `No, thanks` does.
+pub fn says_no(cell: &str) -> bool {
+    first_answer(cell) == Some(false)
+}
+
+/// Returns whether a cell is a no to marketing, given that the sender takes only those who say yes
+/// in its column. In a column such as `Paid`, the no is only about its row.
+pub fn declines_offers(column: &str, cell: &str) -> bool {
+    says_no(cell) && (is_question(column) || MARKETING.occurs_in(&key(column)))
+}
+
+/// Returns whether a cell is a date in a column such as `Opted in at`. A batch does not obey such a
+/// column, because its empty cells say nothing.
+pub fn is_date_of_consent(column: &str, cell: &str) -> bool {
+    column.len() <= MAX_NAME_BYTES
+        && is_date(cell)
+        && OPT_IN.stands_among(&key(column), &[&MARKETING, &QUALIFIERS, &TIMES])
+}
+
+fn first_answer(cell: &str) -> Option<bool> {
     let first_word = cell.split([' ', ',', '،']).next().unwrap_or_default();
-    yes_or_no(first_word, &key(first_word)) == Some(true)
+    yes_or_no(first_word, &key(first_word))
 }
 
 /// `word` is the key of the cell.

@@ -101,7 +101,7 @@ pub(super) static BLOCKED: LazyLock<Words> = LazyLock::new(|| {
 pub(super) static STOP_MARKS: LazyLock<Words> = LazyLock::new(|| {
     Words::new(
         "stop, stopped, no WhatsApp, no SMS, no messages, no promotions, no offers, descadastrar, \
-         blocked, غير مشترك, إيقاف الرسائل",
+         no consent, blocked, غير مشترك, إيقاف الرسائل",
     )
 });
 

@@ -144,6 +144,13 @@ fn interrupted_upload_with_blank_lines_sends_every_row_once() {
         "--resume",
         &id,
     ];
+    let other = ["batch", "send", "-", "--no-follow", "--resume", &id];
+    let refused = run_with(folder.path(), &other, &b"phone\n+966509990001\n"[..]);
+    assert!(
+        stderr(&refused).contains("from_row="),
+        "{}",
+        stderr(&refused)
+    );
     let batch = result(folder.path(), &resume);
 
     assert_eq!(counts(&batch), [3_000, 3_000, 0, 0], "{batch}");

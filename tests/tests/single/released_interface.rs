@@ -95,12 +95,14 @@ const WORDS_AFTER_0_4: &[&str] = &[
 ];
 
 /// Version 0.5 sends an edited template or gives a wrong reason, and is silent about a number that
-/// cannot hear STOP or whose token ends.
+/// cannot hear STOP or whose token ends. It also sends to people for whom a list says no.
 const WORDS_AFTER_0_5: &[&str] = &[
     "audience_gone",
     "template_edited",
     "callbacks_missing",
     "token_ends",
+    "no_consent",
+    "contact_import",
 ];
 
 /// Prefix of the files, and path, of each OpenAPI document.

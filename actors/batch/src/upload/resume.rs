@@ -10,7 +10,7 @@ use crate::record::{Duplicates, Progress};
 use crate::{BatchError, store};
 
 /// Number of recipients that are read at a time to detect duplicates.
-const RECIPIENT_PAGE_SIZE: usize = 10_000;
+pub(super) const RECIPIENT_PAGE_SIZE: usize = 10_000;
 
 /// Messages with their recipients.
 type Recipients = Vec<(MessageId, Address)>;
@@ -50,6 +50,12 @@ impl LocalUpload {
             taken
                 .people
                 .add(self.batches.people(account, &counted).await?);
+        }
+        let mut declined = self.batches.declined_rows(&self.record).await?;
+        while let Some(rows) = declined.next_page().await? {
+            taken
+                .declined
+                .add(&self.batches.declining(&self.record, &rows).await?);
         }
         *self.shared.progress.lock() = progress;
         self.cache.taken = Some(taken);

@@ -28,11 +28,13 @@ impl LocalUpload {
             refused,
             zones,
             cells,
+            receipt,
             ..
         } = converted;
         // The cache is invalid until the outcome of the write is known.
         let taken = self.cache.taken.take();
-        let cells = cells.into_writes(self.record.id);
+        let mut cells = cells.into_writes(self.record.id);
+        cells.extend(receipt);
         let partition = self
             .record
             .refused_partition(progress.refused - refused.len() as u64);
@@ -49,7 +51,7 @@ impl LocalUpload {
             self.append_block(messages, &zones, &progress, list_rows, block)
                 .await?;
         } else {
-            // Cells come first, so that every message has them.
+            // Cells and the receipt come first, so that every counted row has them.
             if !cells.is_empty() {
                 self.ports.rows.write(cells).await?;
             }

@@ -44,8 +44,14 @@ impl Instances {
     pub(crate) async fn skip(
         &self,
         instance: InstanceId,
-        rows: Vec<(MessageId, Reason)>,
+        mut rows: Vec<(MessageId, Reason)>,
     ) -> Result<(), Problem> {
+        // Version 0.5 cannot read the more exact reason.
+        if !self.node.is_upgraded().await {
+            for (_, reason) in rows.iter_mut().filter(|row| row.1 == Reason::NoConsent) {
+                *reason = Reason::Excluded;
+            }
+        }
         let skipped = self.ask_owner(instance, SkipRows { instance, rows }).await;
         Ok(skipped.map_err(EngineError::from)??)
     }

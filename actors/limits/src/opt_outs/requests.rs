@@ -1,4 +1,5 @@
-//! Stored requests to stop and resume messages: one row for each, which never changes or expires.
+//! Stored requests to stop and resume messages: one row for each, which never expires. Only the
+//! reason of an [imported](super::CONTACT_IMPORT) one can change.
 
 use std::collections::BTreeSet;
 

@@ -20,6 +20,7 @@ pub struct Ticket {
     /// stored it.
     pub(super) before: Option<Vec<u8>>,
     pub(super) promised: bool,
+    pub(super) is_separate: bool,
 }
 
 impl Ticket {
@@ -75,6 +76,7 @@ impl Ticket {
             body_hash: self.body,
             at: self.key_lock.inner.clock.now(),
             promise,
+            is_separate: self.is_separate,
             status,
             body: body.to_owned(),
         });

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use tokio::sync::oneshot;
-use zajil_actors::idempotency::{Idempotency, IdempotencyStatus, Scope, Ticket};
+use zajil_actors::idempotency::{Idempotency, IdempotencyStatus, Scope, Sharing, Ticket};
 use zajil_actors::runtime::ids::ReservedIds;
 use zajil_actors::runtime::shard_router::{ClusterAccess, ShardRouter};
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, RequestId};
@@ -289,4 +289,42 @@ async fn pending_append_blocks_its_key_for_30_seconds() {
     ));
     node.clock.pass(seconds(30));
     drop(fresh(&keys, "order-1").await);
+}
+
+#[tokio::test]
+async fn limited_caller_gets_its_responses_across_the_upgrade() {
+    let node = Node::new();
+    let (keys, instances) = (keys(&node), [InstanceId::new(4_242).unwrap()]);
+    let limited = |is_upgraded| Sharing {
+        instances: &instances,
+        is_upgraded,
+    };
+    let unlimited = Sharing {
+        instances: &[],
+        is_upgraded: true,
+    };
+    for (key, first, second, body, replays) in [
+        ("stored before", limited(false), limited(true), BODY, true),
+        ("node that lags", limited(true), limited(false), BODY, true),
+        (
+            "other body",
+            limited(false),
+            limited(true),
+            &b"{}"[..],
+            false,
+        ),
+        ("other caller", unlimited, limited(true), BODY, false),
+    ] {
+        let Ok(IdempotencyStatus::Fresh(ticket)) = keys.begin_for(first, scope(key), BODY).await
+        else {
+            panic!("not the first: {key}")
+        };
+        ticket.complete(201, b"{}").await.unwrap();
+
+        match keys.begin_for(second, scope(key), body).await.unwrap() {
+            IdempotencyStatus::Replay { status: 201, .. } if replays => {}
+            IdempotencyStatus::Fresh(_) if !replays => {}
+            other => panic!("{key}: {other:?}"),
+        }
+    }
 }

@@ -338,7 +338,8 @@ routes! {
 
     /// Downloads a report of a batch as CSV.
     ///
-    /// It has one row for each message.
+    /// It has one row for each message. The people who have none because the list says no for them
+    /// follow, with the error `no_consent` and without a `message_id`.
     GetBatchReport {
         get_batch_report: GET "/batches/{id}/report.csv",
         access: KeyOrUser(Grant::SEND, Viewer),

@@ -61,6 +61,12 @@ pub struct ImportedContacts {
     pub renamed: u64,
     /// Rows that would have changed a name with `update_names`.
     pub not_renamed: u64,
+    /// Rows that say no. Their people get no marketing until a later import says yes.
+    #[serde(default)]
+    pub declined: u64,
+    /// People whose yes lifts the no of an earlier import.
+    #[serde(default)]
+    pub agreed_again: u64,
 }
 
 impl ImportedContacts {
@@ -70,6 +76,8 @@ impl ImportedContacts {
         self.other_group += other.other_group;
         self.renamed += other.renamed;
         self.not_renamed += other.not_renamed;
+        self.declined += other.declined;
+        self.agreed_again += other.agreed_again;
     }
 
     pub fn warnings(self) -> impl Iterator<Item = Problem> {
@@ -78,6 +86,8 @@ impl ImportedContacts {
             warning(self.not_joined, problem::rows_not_grouped),
             warning(self.other_group, problem::rows_with_own_group),
             warning(self.not_renamed, problem::names_kept),
+            warning(self.declined, problem::contacts_declined),
+            warning(self.agreed_again, problem::contacts_agreed_again),
         ];
         warnings.into_iter().flatten()
     }

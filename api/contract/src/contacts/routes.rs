@@ -215,7 +215,7 @@ routes! {
     /// The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent
     /// are used, and `label`, `group_id` and `contact_groups`. The response names the others. An
     /// existing contact joins the group, and stays in its others. An interrupted import can be
-    /// repeated.
+    /// repeated. A row that says no opts its person out of marketing, until a later import says yes.
     ImportContacts {
         import_contacts: POST "/contacts/import",
         access: KeyOrUser(Grant::CONTACTS, Sender),
@@ -233,6 +233,9 @@ routes! {
                 a workbook. Default: skip",
             update_names: bool = "Whether existing contacts get the names of the list. \
                 Default: false",
+            import_id: ListName = "For a list that is sent in several requests: a text that is \
+                the same in all of them, and new for each import. A yes does not lift a no with \
+                the same text",
         ],
         upload: [
             Content::file("application/x-ndjson")

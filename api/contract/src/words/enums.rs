@@ -39,7 +39,7 @@ words! {
         Throttled, Temporary, NoSuchRecipient, InvalidContent, NotAllowed, Session,
         AttemptsExhausted, Poison, NoOpenWindow, TemplateUnavailable, Restricted, InvalidToken,
         MissingPermission, PaymentRequired, Dropped, MarketingCap, AlreadySent, ContactDeleted,
-        LeftGroup, Excluded, OutcomeChanged, TemplateEdited,
+        LeftGroup, Excluded, OutcomeChanged, TemplateEdited, NoConsent,
     }
     /// What is wrong with the delivery of an instance.
     FaultCause: fault::FaultCause { Outage, TemplateHeld, CallbacksStopped, NoCallbacks, Failing }
@@ -169,7 +169,7 @@ words! {
     }
     OptOutSource {
         Api = "api", Dashboard = "dashboard", Operator = "operator", Reply = "reply",
-        Channel = "channel",
+        Channel = "channel", ContactImport = "contact_import",
     }
     PairingStatus {
         Starting = "starting", Waiting = "waiting", Paired = "paired", Expired = "expired",

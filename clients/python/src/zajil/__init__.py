@@ -6,6 +6,7 @@ from zajil.async_client import AsyncClient as AsyncClient
 from zajil.client import Client as Client
 from zajil.errors import NoResponseError as NoResponseError
 from zajil.errors import ZajilError as ZajilError
+from zajil.errors import ZajilWarning as ZajilWarning
 from zajil.generated import *
 from zajil.generated.dictionaries import *
 from zajil.webhooks import WebhookEvent as WebhookEvent

@@ -1,7 +1,7 @@
 """Client of Zajil's Integration API that repeats requests safely."""
 
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any, Literal
 
 from zajil import generated as api
@@ -17,7 +17,7 @@ class Client(Transport):
     """Client of the Integration API.
 
     Each POST gets an `Idempotency-Key`, so Zajil carries out a repeated request only once. A request
-    that fails raises a `ZajilError`.
+    that fails raises a `ZajilError`. Uploads and imports issue each warning as a `ZajilWarning`.
 
     :param url: address of the node, such as `https://zajil.example.com`
     :param api_key: begins with `sk_live_`
@@ -74,6 +74,7 @@ class Client(Transport):
         """Uploads a list of recipients to a batch.
 
         If this fails, call it again with the whole list: Zajil skips rows that it already has.
+        To select rows, create the batch with `only`.
 
         :param file: CSV, JSON or a workbook, at most 64 MiB
         :param from_row: for a second list of the same batch, the `rows_received` of the first one
@@ -110,6 +111,7 @@ class Client(Transport):
         country: str | None = None,
         hidden_rows: Literal["skip", "include"] | None = None,
         update_names: bool | None = None,
+        only: str | Sequence[str] | None = None,
     ) -> api.Imported:
         """Creates contacts from a list. `contacts.import_contacts` describes the options."""
         return self._import(
@@ -121,6 +123,7 @@ class Client(Transport):
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
+            only=[only] if isinstance(only, str) else only,
         )
 
     def import_suppressions(
@@ -133,6 +136,7 @@ class Client(Transport):
         worksheet: str | None = None,
         country: str | None = None,
         hidden_rows: Literal["skip", "include"] | None = None,
+        only: str | Sequence[str] | None = None,
     ) -> api.Imported:
         """Creates opt-outs from a list. `suppressions.import_suppressions` describes the options."""
         return self._import(
@@ -144,6 +148,7 @@ class Client(Transport):
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
+            only=[only] if isinstance(only, str) else only,
         )
 
     def follow_changes(

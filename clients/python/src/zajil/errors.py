@@ -7,6 +7,10 @@ from typing import Any
 from urllib3.exceptions import HTTPError
 
 
+class ZajilWarning(UserWarning):
+    """Zajil has carried out an upload or an import, and points out something about the file."""
+
+
 class ZajilError(Exception):
     """A request failed: Zajil or a proxy refused it, or no response arrived."""
 

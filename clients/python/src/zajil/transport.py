@@ -2,12 +2,13 @@
 
 import os
 import uuid
+import warnings
 from typing import Any
 
 import urllib3
 
 from zajil import generated as api
-from zajil.errors import connection_errors
+from zajil.errors import ZajilWarning, connection_errors
 from zajil.generated.rest import RESTResponse
 from zajil.uploads import Upload
 
@@ -122,13 +123,18 @@ class Transport(api.ApiClient):
         content_type: str,
         response_type: str,
     ) -> Any:
-        """Uploads a file, and returns the `data` of the response."""
+        """Uploads a file, issues its warnings, and returns the `data` of the response."""
         method, url, headers, *_ = self.param_serialize(
             "POST",
             path,
             query_params=[it for it in query.items() if it[1] is not None],
             header_params={"Content-Type": content_type},
+            collection_formats={"only": "multi"},
             auth_settings=["api_key"],
         )
         response = self.call_api(method, url, headers, upload)
-        return self.response_deserialize(response, {"2XX": response_type}).data.data
+        body = self.response_deserialize(response, {"2XX": response_type}).data
+        for text in body.warnings or []:
+            # `warnings.warn` would hide the same warning about the next list.
+            warnings.warn_explicit(text, ZajilWarning, path, 0, module="zajil")
+        return body.data

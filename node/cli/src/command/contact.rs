@@ -177,6 +177,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
                     .await;
             }
             let call = ImportContacts::call()
+                .import_id(jiff::Timestamp::now().to_string())
                 .only(&list.only)
                 .group_id(group)
                 .country(country);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use zajil_contract::batches::{BatchDetail, GetBatch, UploadRecipients};
 use zajil_lists::{Language, ListOptions, left_out_warning};
 use zajil_model::problem;
@@ -24,7 +24,8 @@ pub(super) struct ListUpload {
 }
 
 impl ListUpload {
-    /// Opens the list, and skips the rows that the batch already has.
+    /// Opens the list. The rows that the batch already has are sent again, so that the node notices
+    /// another file. A batch that takes no more rows would refuse them.
     pub(super) async fn open(
         file: &Path,
         args: &SendArgs,
@@ -39,17 +40,20 @@ impl ListUpload {
         };
         let recipient_column = options.recipient_column.as_ref().map(|_| "recipient");
         let stored_rows = batch.map_or(0, |detail| detail.rows_received);
-        let rows = RecipientFile::open(file, options, stored_rows).await?;
+        let is_closed = batch.is_some_and(|detail| detail.batch.sealed);
+        let skipped = if is_closed { stored_rows } else { 0 };
+        let rows = RecipientFile::open(file, options, skipped).await?;
         Ok(Self {
             rows,
             recipient_column,
         })
     }
 
-    /// Uploads the remaining rows. Returns the refused ones, counted by their cause.
+    /// Uploads the rows. Returns the refused ones, counted by their cause.
     pub(super) async fn upload(mut self, client: &NodeClient, id: u64) -> Result<Refusals> {
         // The list is opened before the batch exists, which gets its language from the account.
-        let batch = client.call(GetBatch::call(id)).await?.data.batch;
+        let detail = client.call(GetBatch::call(id)).await?.data;
+        let (batch, mut end) = (detail.batch, None);
         self.rows
             .set_language(Language::stored(batch.list_language.as_deref()))?;
         let call = UploadRecipients::call(id).recipient_column(self.recipient_column);
@@ -69,11 +73,16 @@ impl ListUpload {
             for (column, count) in uploaded.data.empty_values {
                 *empty_values.entry(column).or_default() += count;
             }
+            end = Some(block.first + block.rows);
             progress.set(block.first + block.rows, "");
         }
         progress.finish();
+        ensure!(
+            end.is_none_or(|end| end >= detail.rows_received),
+            "the file has fewer rows than the campaign: use the same file as before"
+        );
         self.rows.print_warnings();
-        let left_out = left_out_warning(left_out, &consent_columns);
+        let left_out = left_out_warning(left_out, &consent_columns, false);
         let language = self.rows.summary.as_ref().and_then(|summary| {
             let country = batch.country.as_deref()?.parse().ok();
             summary.language_warning(batch.list_language.as_deref(), country)

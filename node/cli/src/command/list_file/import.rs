@@ -93,7 +93,11 @@ impl ImportFile {
         }
         progress.finish();
         rows.print_warnings();
-        let left_out = left_out_warning(total.left_out, &total.consent_columns);
+        let left_out = left_out_warning(
+            total.left_out,
+            &total.consent_columns,
+            total.contacts.is_none(),
+        );
         warnings.print();
         let of_contacts = total.contacts.unwrap_or_default();
         for warning in left_out.into_iter().chain(of_contacts.warnings()) {
@@ -113,8 +117,8 @@ impl ImportFile {
         );
         ensure!(
             total.contacts.is_some() || total.left_out < total.rows,
-            "no opt-out was imported, because every row is left out. If these people have opted \
-             out, take all rows with --only 'COLUMN=*'"
+            "no opt-out was imported, because every row is left out. Select the people who said no \
+             with --only 'COLUMN=VALUE'"
         );
         Ok(())
     }

@@ -5,15 +5,14 @@ use zajil_contract::causes::{Cause, code};
 use crate::output;
 
 /// Warnings that hold for the list if any block has them. They name the first case.
-const OF_ANY_BLOCK: [&str; 8] = [
+const OF_ANY_BLOCK: [&str; 7] = [
     code::COUNTRY_COLUMN_IGNORED,
     code::NUMBERS_ALSO_ABROAD,
     code::CONSENT_DOUBTED,
     code::CONSENT_REFUSED_LATE,
     code::CONDITION_UNMET_LATE,
-    code::LEFT_OUT_CONTACTS_STAY,
+    code::CONSENT_REFUSED_EARLIER,
     code::OPT_OUTS_TOO_WIDE,
-    code::OPT_INS_AS_OPT_OUTS,
 ];
 
 /// Warnings that no row has something. They hold only if every block has them.

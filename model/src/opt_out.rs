@@ -16,9 +16,9 @@
 //! A sentence that mentions offers or advertising stops only marketing. The new text of an edited
 //! message counts as a new reply. A tap on a button or a row of a list can opt out only if it was
 //! part of a template. There, the label "Sair", "Baja" or "Basta" stops marketing, and "Cancel" or
-//! "End" has no effect.
+//! "End" has no effect. A place, a contact card and the data of a Flow are not read.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
 use std::sync::LazyLock;
 
@@ -64,8 +64,8 @@ pub struct StopWords {
     ignores_doubtful: bool,
     /// What taps on declared buttons mean, by the channel's ids of these replies.
     pub declared_taps: BTreeMap<Box<str>, Wish>,
-    /// The same for replies with a [keyword] that an earlier message has offered.
-    pub keyword_replies: BTreeMap<Box<str>, Wish>,
+    /// The channel's ids of the replies with a [keyword] that an earlier message has offered.
+    pub keyword_replies: BTreeSet<Box<str>>,
 }
 
 impl StopWords {
@@ -76,7 +76,7 @@ impl StopWords {
         widest_button: OptOutScope::Marketing,
         ignores_doubtful: true,
         declared_taps: BTreeMap::new(),
-        keyword_replies: BTreeMap::new(),
+        keyword_replies: BTreeSet::new(),
     };
 
     /// `ambiguous` is what words such as "cancel" stop. With `Marketing`, they are possible
@@ -99,11 +99,9 @@ impl StopWords {
             return self.read_doubtful();
         }
         let Some(label) = message.template_button() else {
-            let text = typed_text(message)?;
-            return match self.keyword_replies.get(&message.channel_id) {
-                Some(stop @ Wish::Stop(_)) => Some(*stop),
-                unsure => self.read_text(text).or(unsure.copied()),
-            };
+            let is_keyword = self.keyword_replies.contains(&message.channel_id);
+            let wish = self.read_text(typed_text(message)?);
+            return wish.or(is_keyword.then_some(Wish::PossibleStop(None)));
         };
         match self.declared_taps.get(&message.channel_id) {
             Some(stop @ Wish::Stop(_)) => Some(*stop),
@@ -113,12 +111,7 @@ impl StopWords {
 
     /// Whether a message is a word such as "cancel", which may be meant for an order or a menu.
     pub fn is_ambiguous(&self, message: &InboundMessage) -> bool {
-        let is_offered = matches!(
-            self.keyword_replies.get(&message.channel_id),
-            Some(Wish::Stop(_))
-        );
-        let meaning = typed_text(message).and_then(|text| self.read_phrase(text));
-        meaning == Some(Meaning::Ambiguous) && !is_offered
+        typed_text(message).and_then(|text| self.read_phrase(text)) == Some(Meaning::Ambiguous)
     }
 
     /// Whether a reply could be a keyword that a message has offered. A clear stop word or a start
@@ -197,7 +190,10 @@ impl StopWords {
                 || typo::has_mistyped(&self.added, phrase, typo::LONG_CHOSEN)
                 || typo::has_mistyped(&BUILT_IN.stop, phrase, typo::LONG_BUILT_IN)
         };
-        normalized(text).is_some_and(|reply| without_polite_words(&reply).any(is_mistyped))
+        normalized(text).is_some_and(|reply| {
+            let is_please = |phrase| phrase == "stp" && typo::has_french_please(words_of(&reply));
+            without_polite_words(&reply).any(|phrase| is_mistyped(phrase) && !is_please(phrase))
+        })
     }
 
     fn read_doubtful(&self) -> Option<Wish> {
@@ -302,9 +298,17 @@ fn is_reply(message: &InboundMessage) -> bool {
     message.group.is_none() && !message.is_echo() && !others.contains(&&*message.kind)
 }
 
-/// Returns the text of a reply, unless the person has only chosen a button or a row of a list.
+/// Returns the text of a reply, if the person has typed it.
 fn typed_text(message: &InboundMessage) -> Option<&str> {
-    let is_typed = is_reply(message) && message.selected.is_none();
+    // Their text is a name or data, such as "Stop & Shop" or `{"opt_out":false}`.
+    let generated = [
+        "location",
+        "contacts",
+        "interactive",
+        InboundMessage::NOTICE,
+    ];
+    let is_typed =
+        is_reply(message) && message.selected.is_none() && !generated.contains(&&*message.kind);
     message.text.as_deref().filter(|_| is_typed)
 }
 
@@ -354,7 +358,7 @@ fn is_short(text: &str) -> bool {
     text.chars().nth(MAX_REPLY).is_none()
 }
 
-fn words_of(text: &str) -> impl Iterator<Item = &str> {
+fn words_of(text: &str) -> impl Iterator<Item = &str> + Clone {
     let parts =
         text.split(|character: char| !character.is_alphanumeric() && !is_combining_mark(character));
     parts.filter(|part| part.contains(char::is_alphanumeric))

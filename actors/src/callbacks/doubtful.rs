@@ -1,5 +1,6 @@
 //! Doubtful opt-outs: those that only a word such as "Cancel" has caused, which the account may lift.
 //! The same holds if a mistaken declaration was applied to an earlier reply, and is removed again.
+//! It also holds for a keyword that a message had offered, which version 0.5 took for a clear stop.
 //!
 //! An opt-out does not store its cause. So these are found by reading the stored replies again, and
 //! an opt-out whose reply is deleted counts as a clear one.
@@ -15,10 +16,8 @@ use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
 use super::Callbacks;
-use super::keywords::Answer;
 use crate::inbound::{self, InboundRecord};
 use crate::opt_outs::SuppressionSet;
-use crate::rows::read_all;
 use crate::runtime::{Barrier, EngineError};
 
 /// Number of replies that are read for one page: about a second with a database.
@@ -66,13 +65,12 @@ impl Callbacks {
         };
         records.retain(|record| has_stopped_sender(&record.message, &set));
         let words = self.words_for_stored(account, &records).await?;
-        let mut reads = Vec::new();
-        for record in &records {
-            reads.push(self.sender_to_review(account, &record.message, &words));
-        }
+        records.retain(|record| !is_clear(&record.message, &words));
         let mut looked_up = 0;
-        for (record, sender) in records.iter().zip(read_all(reads).await?) {
-            let Some(sender) = sender else { continue };
+        for record in &records {
+            let Some(sender) = record.message.sender.main_address() else {
+                continue;
+            };
             let found = self.doubtful_opt_out(account, &sender).await?;
             page.entries
                 .extend(found.filter(|found| found.reply.id == record.id));
@@ -110,14 +108,21 @@ impl Callbacks {
             inbound::of_person(store, (account, None), &addresses, None, MESSAGES_OF_PERSON)
                 .await?;
         replies.retain(|reply| history.iter().any(|request| request.at == reply.message.at));
-        let words = Box::pin(self.words_with_keywords(account, &replies)).await?;
+        let words = Box::pin(self.words_for_stored(account, &replies)).await?;
+        let mut guessed = Vec::new();
+        for reply in &replies {
+            if words.is_ambiguous(&reply.message)
+                || (words.may_be_keyword(&reply.message)
+                    && Box::pin(self.may_have_been_offered(account, reply, &addresses)).await?)
+            {
+                guessed.push(reply.id);
+            }
+        }
         let is_guess = |stop: &OptOutRequest| {
             // Channels give whole seconds, so a clear STOP may have the same time.
-            let all = replies.iter().map(|reply| &reply.message);
-            let of_time = Vec::from_iter(all.filter(|message| message.at == stop.at));
-            let is_cause =
-                |message: &&InboundMessage| stop.is_declared_later() || words.is_ambiguous(message);
-            of_time.iter().any(is_cause) && !of_time.iter().any(|message| is_clear(message, &words))
+            let of_time = || replies.iter().filter(|reply| reply.message.at == stop.at);
+            of_time().any(|reply| stop.is_declared_later() || guessed.contains(&reply.id))
+                && !of_time().any(|reply| is_clear(&reply.message, &words))
         };
         let Some(lift) = PersonRequests(&history).lift(is_guess) else {
             return Ok(None);
@@ -125,7 +130,7 @@ impl Callbacks {
         let causes = replies
             .into_iter()
             .filter(|reply| reply.message.at == lift.written_at);
-        let reply = causes.max_by_key(|reply| words.is_ambiguous(&reply.message));
+        let reply = causes.max_by_key(|reply| guessed.contains(&reply.id));
         Ok(reply.map(|reply| DoubtfulOptOut {
             scope: lift.scope,
             reply,
@@ -142,51 +147,6 @@ impl Callbacks {
         opt_out: DoubtfulOptOut,
     ) -> Result<Barrier, EngineError> {
         self.opt_outs.enter(account, opt_out.lift).await
-    }
-
-    /// Returns the sender of a reply that may be the cause of a doubtful opt-out.
-    async fn sender_to_review(
-        &self,
-        account: AccountId,
-        message: &InboundMessage,
-        words: &StopWords,
-    ) -> Result<Option<Address>, StoreError> {
-        let sender = message
-            .sender
-            .main_address()
-            .filter(|_| !is_clear(message, words));
-        match &sender {
-            Some(address) if !words.is_ambiguous(message) => {
-                let (_, history) = self.opt_outs.list().read(account, address).await?;
-                Ok(sender.filter(|_| history.iter().any(OptOutRequest::is_declared_later)))
-            }
-            _ => Ok(sender),
-        }
-    }
-
-    /// A doubtful word is a clear stop if the message before it has offered it for unsubscribing.
-    async fn words_with_keywords(
-        &self,
-        account: AccountId,
-        replies: &[InboundRecord],
-    ) -> Result<StopWords, StoreError> {
-        let mut words = self.words_for_stored(account, replies).await?;
-        for reply in replies {
-            let answer = Answer {
-                account,
-                instance: reply.instance,
-                message: &reply.message,
-                quoted: reply.reply_to,
-            };
-            if words.may_be_keyword(&reply.message)
-                && let Some(wish) = self.read_keyword(answer).await?
-            {
-                words
-                    .keyword_replies
-                    .insert(reply.message.channel_id.clone(), wish);
-            }
-        }
-        Ok(words)
     }
 }
 

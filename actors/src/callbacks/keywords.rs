@@ -1,4 +1,6 @@
 //! Finds out whether a reply is a keyword that an earlier message has offered for unsubscribing.
+//!
+//! A very short keyword counts only if it quotes the offer, or if nobody has written since the offer.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -11,8 +13,7 @@ use zajil_model::instance::Instance;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::{Payload, Purpose};
 use zajil_model::opt_out::StopWords;
-use zajil_model::opt_out::keyword::OfferedKeywords;
-use zajil_model::suppression::Wish;
+use zajil_model::opt_out::keyword::{OfferedKeywords, is_very_short};
 use zajil_model::time::Timestamp;
 use zajil_storage::{ListFilter, ListRequest, MessageRecord, StoreError};
 use zajil_transport::wamid::Wamid;
@@ -20,7 +21,7 @@ use zajil_transport::wamid::Wamid;
 use super::Callbacks;
 use super::reply::Reply;
 use crate::channel::ids;
-use crate::inbound;
+use crate::inbound::{self, InboundRecord};
 use crate::rows::read_all;
 
 /// Number of the latest messages to a person in which an offer is searched: a campaign and the
@@ -35,14 +36,31 @@ const CLOCK_SLACK: Duration = Duration::from_secs(5);
 
 /// A reply, and the message that it quotes.
 #[derive(Clone, Copy)]
-pub(super) struct Answer<'a> {
-    pub(super) account: AccountId,
-    pub(super) instance: InstanceId,
-    pub(super) message: &'a InboundMessage,
-    pub(super) quoted: Option<MessageId>,
+struct Answer<'a> {
+    account: AccountId,
+    instance: InstanceId,
+    message: &'a InboundMessage,
+    quoted: Option<MessageId>,
 }
 
 impl Answer<'_> {
+    /// An edit names the person's own message, which is no quote.
+    fn is_quote(&self) -> bool {
+        self.message.reply_to.is_some() && *self.message.kind != *InboundMessage::EDIT
+    }
+
+    /// Whether the person or the staff wrote another message before this one.
+    fn follows(&self, other: &InboundMessage) -> bool {
+        let own_ids = [
+            Some(&self.message.channel_id),
+            self.message.reply_to.as_ref(),
+        ];
+        other.at <= self.message.at
+            && other.group.is_none()
+            && !own_ids.contains(&Some(&other.channel_id))
+            && !["reaction", InboundMessage::NOTICE].contains(&&*other.kind)
+    }
+
     /// Whether the quote is unknown, and may name a message whose id at Meta is no longer stored.
     fn may_quote(&self, sent: &MessageRecord) -> bool {
         let named = self.message.reply_to.as_deref().and_then(Wamid::parse);
@@ -70,63 +88,46 @@ impl Callbacks {
         }
     }
 
-    /// Interprets a reply by the messages that the person had got.
-    pub(super) async fn read_keyword(
+    /// Whether version 0.5 may have taken a stored reply for a keyword, and so for a clear stop.
+    pub(super) async fn may_have_been_offered(
         &self,
-        answer: Answer<'_>,
-    ) -> Result<Option<Wish>, StoreError> {
-        let sender = &answer.message.sender;
-        let identity = &self.opt_outs.identity;
-        let addresses = identity.of_sender(answer.account, sender).await?;
-        let sent = self.sent_before(answer, &addresses).await?;
-        let mut sent = sent.into_iter().peekable();
-        // An edit names the person's own message, which is no quote.
-        let is_edit = *answer.message.kind == *InboundMessage::EDIT;
-        let answered = if answer.message.reply_to.is_some() && !is_edit {
-            // Without a record, Zajil did not send the quoted message, or has forgotten its id.
-            match answer.quoted {
-                Some(id) => self.node.store.message(id).await?,
-                None => None,
-            }
-        } else {
-            let echoed_at = self.last_echo(answer, &addresses).await?;
-            sent.next_if(|latest| left_at(latest) > echoed_at)
+        account: AccountId,
+        reply: &InboundRecord,
+        addresses: &[Address],
+    ) -> Result<bool, StoreError> {
+        let answer = Answer {
+            account,
+            instance: reply.instance,
+            message: &reply.message,
+            quoted: reply.reply_to,
         };
-        if let Some(answered) = answered {
-            let keywords = self.keywords_of(answer.instance, &answered).await?;
-            if let Some(wish) = keywords.read_answer(answer.message) {
-                return Ok(Some(wish));
+        for sent in self.sent_before(answer, addresses).await? {
+            // A template may have been reworded or deleted since.
+            let is_template = matches!(sent.message().payload, Payload::Template(_));
+            let keywords = self.keywords_of(reply.instance, &sent).await?;
+            if keywords.is_none_or(|keywords| keywords.include(&reply.message))
+                || (is_template && is_very_short(&reply.message))
+            {
+                return Ok(true);
             }
         }
-        for earlier in sent {
-            let keywords = self.keywords_of(answer.instance, &earlier).await?;
-            let wish = if !is_edit && answer.may_quote(&earlier) {
-                let wish = keywords.read_answer(answer.message);
-                wish.map(|_| Wish::PossibleStop(None))
-            } else {
-                keywords.read_late_answer(answer.message)
-            };
-            if wish.is_some() {
-                return Ok(wish);
-            }
-        }
-        Ok(None)
+        Ok(false)
     }
 
     /// Most short replies are "yes" or "thanks". So a person's messages are read only if their reply
-    /// is a possible opt-out anyway, or a keyword of any template of the instance.
+    /// is a keyword of any template of the instance.
     async fn read_keywords(
         &self,
         instance: &Instance,
         replies: &[Reply],
         words: &StopWords,
-    ) -> Result<Vec<(Box<str>, Wish)>, StoreError> {
+    ) -> Result<Vec<Box<str>>, StoreError> {
         let mut short = Vec::new();
-        for reply in replies {
+        for (at, reply) in replies.iter().enumerate() {
             if let Reply::Message(message) = reply
                 && words.may_be_keyword(message)
             {
-                short.push(&**message);
+                short.push((&**message, &replies[..at]));
             }
         }
         if short.is_empty() {
@@ -134,19 +135,21 @@ impl Callbacks {
         }
         let offered = self.directory.offered_keywords(instance.id).await?;
         let mut reads = Vec::new();
-        for message in short {
-            if words.read_message(message).is_some() || offered.read_answer(message).is_some() {
-                reads.push(self.read_new_keyword(instance, message));
+        for (message, unstored) in short {
+            if offered.include(message) {
+                reads.push(self.read_keyword(instance, message, unstored));
             }
         }
         Ok(read_all(reads).await?.into_iter().flatten().collect())
     }
 
-    async fn read_new_keyword(
+    /// Returns the id of a reply that is a keyword. `unstored` came before it in the same group.
+    async fn read_keyword(
         &self,
         instance: &Instance,
         message: &InboundMessage,
-    ) -> Result<Option<(Box<str>, Wish)>, StoreError> {
+        unstored: &[Reply],
+    ) -> Result<Option<Box<str>>, StoreError> {
         let mut reply = Reply::Message(Box::new(message.clone()));
         let answer = Answer {
             account: instance.account,
@@ -156,11 +159,29 @@ impl Callbacks {
                 .answered((instance.account, instance.id), &mut reply)
                 .await?,
         };
-        let wish = self.read_keyword(answer).await?;
-        Ok(wish.map(|wish| (message.channel_id.clone(), wish)))
+        let identity = &self.opt_outs.identity;
+        let addresses = identity.of_sender(answer.account, &message.sender).await?;
+        let mut offers = self.sent_before(answer, &addresses).await?;
+        if is_very_short(message) {
+            if answer.is_quote() {
+                offers.retain(|sent| answer.quoted == Some(sent.id()) || answer.may_quote(sent));
+            } else {
+                let written_at = self.last_written(answer, &addresses, unstored).await?;
+                offers.truncate(1);
+                offers.retain(|latest| left_at(latest) > written_at);
+            }
+        }
+        for sent in offers {
+            let keywords = self.keywords_of(instance.id, &sent).await?;
+            if keywords.is_some_and(|keywords| keywords.include(message)) {
+                return Ok(Some(message.channel_id.clone()));
+            }
+        }
+        Ok(None)
     }
 
-    /// Returns the messages that had left for the person when they wrote, the latest first.
+    /// Returns the messages that had left for the person when they wrote, the latest first, and
+    /// then the quoted one.
     async fn sent_before(
         &self,
         answer: Answer<'_>,
@@ -182,43 +203,58 @@ impl Callbacks {
                 && record.message().purpose != Some(Purpose::OptOutConfirmation)
         });
         sent.sort_by_key(|record| Reverse(left_at(record)));
+        if let Some(quoted) = answer.quoted.filter(|_| answer.is_quote()) {
+            sent.extend(self.node.store.message(quoted).await?);
+        }
         Ok(sent)
     }
 
-    /// Returns when staff last wrote to the person outside Zajil, before the reply. A "No" after that
-    /// answers the staff, and not a campaign that said "Reply NO to opt out".
-    async fn last_echo(
+    /// Returns when the person, or staff outside Zajil, last wrote before the reply. A "No" after
+    /// that belongs to their conversation, and not to a campaign that said "Reply NO to opt out".
+    async fn last_written(
         &self,
         answer: Answer<'_>,
         addresses: &[Address],
+        unstored: &[Reply],
     ) -> Result<Option<Timestamp>, StoreError> {
         let (store, instances) = (&*self.node.store, BTreeSet::from([answer.instance]));
         let of_number = (answer.account, Some(&instances));
         let latest = inbound::of_person(store, of_number, addresses, None, SEARCHED_MESSAGES);
-        let messages = latest.await?.into_iter().map(|record| record.message);
-        let echoes = messages.filter(|echo| echo.is_echo() && echo.at <= answer.message.at);
-        // The channel cuts its times to whole seconds.
-        Ok(echoes.map(|echo| echo.at + Duration::from_secs(1)).max())
+        let (stored, now) = (latest.await?, self.node.clock.now());
+        let mut all = Vec::from_iter(stored.iter().map(|one| (&one.message, one.received_at)));
+        for reply in unstored {
+            if let Reply::Message(other) = reply
+                && other.sender.addresses().any(|own| addresses.contains(&own))
+            {
+                all.push((other, now));
+            }
+        }
+        let earlier = all.into_iter().filter(|(other, _)| answer.follows(other));
+        // The channel cuts its times to whole seconds, and a bot may answer within the same one.
+        let times =
+            earlier.map(|(other, received_at)| received_at.min(other.at + Duration::from_secs(1)));
+        Ok(times.max())
     }
 
+    /// Returns `None` if the template of the message no longer exists.
     async fn keywords_of(
         &self,
         instance: InstanceId,
         sent: &MessageRecord,
-    ) -> Result<OfferedKeywords, StoreError> {
+    ) -> Result<Option<OfferedKeywords>, StoreError> {
         let payload = &sent.message().payload;
         let Payload::Template(used) = payload else {
-            return Ok(OfferedKeywords::of_payload(payload));
+            return Ok(Some(OfferedKeywords::of_payload(payload)));
         };
         let mut templates = self
             .directory
             .channel_templates(instance, Some(&*used.name))
             .await?;
         templates.retain(|template| template.language == used.language);
-        Ok(OfferedKeywords::of_templates(&templates))
+        Ok((!templates.is_empty()).then(|| OfferedKeywords::of_templates(&templates)))
     }
 }
 
 fn left_at(record: &MessageRecord) -> Option<Timestamp> {
-    record.state.sent_at.or(record.state.first_attempt_at)
+    record.state.sent_at.max(record.state.first_attempt_at)
 }

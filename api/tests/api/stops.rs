@@ -10,6 +10,8 @@ use zajil_transport::TransportEvent;
 use crate::lists::preview;
 use crate::support::{TestResponse, TestServer, text};
 
+mod keywords;
+
 pub(crate) const SARA: &str = "+966501234567";
 pub(crate) const OMAR: &str = "+966501234568";
 
@@ -332,69 +334,6 @@ async fn mistaken_stop_word_can_be_undone_for_earlier_replies() {
     assert_eq!(statuses(&server, SARA).await, [201, 201]);
 }
 
-/// Sends a text that offers "SAIR" for a purpose, and waits until it has left.
-async fn offer_sair(server: &TestServer, phone: &str, purpose: &str) {
-    offer_keyword(server, phone, "SAIR", purpose).await;
-}
-
-async fn offer_keyword(server: &TestServer, phone: &str, keyword: &str, purpose: &str) {
-    let mut message = text(&format!("Responda {keyword} para {purpose}."));
-    message["recipient"] = json!(phone);
-    let id = server.post("/messages/send", message).await.data()["message_id"].take();
-    let path = format!("/messages/{id}/status");
-    let sent = async {
-        while server.get(&path).await.data()["sent_at"].is_null() {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    };
-    tokio::time::timeout(Duration::from_secs(60), sent)
-        .await
-        .unwrap();
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn keyword_that_quotes_a_forgotten_id_is_a_possible_opt_out() {
-    let server = TestServer::new().await;
-    let mut offer = template("sale", "Thanks");
-    offer["components"][0]["text"] = json!("Responda 9 para não receber mais mensagens.");
-    server.post("/channel-templates", offer).await;
-    let instances = server.engine.directory().instances(server.account, None, 1);
-    let instance = instances.await.unwrap().remove(0);
-
-    for (phone, days_later, is_stopped) in [(SARA, 10, true), (OMAR, 1, false)] {
-        offer_keyword(&server, phone, "9", "não receber mais mensagens").await;
-        let reply = json!({
-            "channel_id": phone, "sender": { "phone": phone.parse::<u64>().unwrap() },
-            "at": server.engine.clock().now() + Duration::from_secs(days_later * 86_400),
-            "kind": "text", "text": "9",
-            "reply_to": "wamid.HBgMOTY2NTAxMjM0NTY3FQIAERgSMEExQjJDM0Q0RTVGNjA3MTgyAA==",
-        });
-        let event = TransportEvent::Inbound(serde_json::from_value(reply).unwrap());
-        let stored = server.engine.callbacks().store(&instance, vec![event]);
-        stored.await.unwrap();
-
-        assert_eq!(stored_as_stopped(&server, phone).await, [is_stopped, false]);
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn answer_to_staff_is_no_answer_to_an_earlier_offer() {
-    let server = TestServer::new().await;
-    for phone in [SARA, OMAR] {
-        offer_sair(&server, phone, "não receber mais mensagens").await;
-    }
-    let question = json!({ "kind": "text", "text": "Ficar ou sair?", "origin": "echo" });
-    let quoting = json!({ "kind": "text", "text": "Sair", "reply_to": "wamid.of.staff" });
-
-    receive(&server, SARA, 0, question).await;
-    write(&server, SARA, "Sair", 0).await;
-    receive(&server, OMAR, 0, quoting).await;
-
-    for phone in [SARA, OMAR] {
-        assert_eq!(statuses(&server, phone).await, [403, 201], "{phone}");
-    }
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn doubtful_opt_out_is_lifted_under_the_new_notation() {
     let server = TestServer::new().await;
@@ -404,23 +343,6 @@ async fn doubtful_opt_out_is_lifted_under_the_new_notation() {
     assert_eq!(lift(&server, "+2250707123457").await, 200);
 
     assert_eq!(statuses(&server, "+2250707123457").await, [201, 201]);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn doubtful_word_is_clear_if_it_was_offered_for_unsubscribing() {
-    let server = TestServer::new().await;
-    for (phone, purpose) in [
-        (SARA, "não receber mais mensagens"),
-        (OMAR, "voltar ao menu"),
-    ] {
-        offer_sair(&server, phone, purpose).await;
-
-        write(&server, phone, "Sair", 0).await;
-    }
-
-    assert_eq!(statuses(&server, SARA).await, [403, 403]);
-    assert_eq!(lift(&server, SARA).await, 409);
-    assert_eq!(statuses(&server, OMAR).await, [403, 201]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -47,10 +47,12 @@ struct Answer {
 }
 
 pub(super) fn has_request(clauses: &[Clause]) -> bool {
+    let is_french =
+        typo::has_french_please(clauses.iter().flat_map(|clause| words_of(&clause.text)));
     is_beside_question(clauses)
         || clauses.iter().any(|clause| {
             let words = Vec::from_iter(words_of(&clause.text));
-            is_after_no(&words) || is_before_no(&words) || is_mistyped(&words)
+            is_after_no(&words) || is_before_no(&words) || is_mistyped(&words, is_french)
         })
 }
 
@@ -107,13 +109,14 @@ fn is_before_no(words: &[&str]) -> bool {
 }
 
 /// "Stip texting me".
-fn is_mistyped(words: &[&str]) -> bool {
+fn is_mistyped(words: &[&str], is_french: bool) -> bool {
     let corrected = words.iter().enumerate().map(|(at, word)| {
         // Before other words, "sto" is Italian for "I am".
         let is_italian =
             *word == "sto" && words.get(at + 1).is_some_and(|next| !next.ends_with("ing"));
+        let is_please = is_french && *word == "stp";
         typo::corrected(word)
-            .filter(|_| !is_italian)
+            .filter(|_| !is_italian && !is_please)
             .unwrap_or(word)
     });
     let corrected = Vec::from_iter(corrected);

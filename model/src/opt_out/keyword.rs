@@ -1,14 +1,8 @@
 //! Keywords that a message offers for unsubscribing, as in "Reply LEAVE to unsubscribe".
 //!
-//! A reply with such a keyword is a clear stop, which only the person can lift. So an offer counts
-//! only if its purpose has a form in `purposes.txt`. "Reply CANCEL to cancel your visit" is none.
-//! If the purpose goes on, as in "to opt out of the insurance", the reply is only a possible opt-out.
-//!
-//! A keyword is a clear stop only if it was offered in the message that the person answers: the one
-//! that the reply quotes, or else the number's latest message to the person. If staff wrote that
-//! message in the WhatsApp Business app, it is not searched. An offer in an earlier message gives
-//! only a possible opt-out. The fixed text of a template can offer any word. Other messages can
-//! offer only a word that is already known as a possible request to stop.
+//! Such a keyword is a guess: "Reply NO to opt out" may be about a school trip. So a reply with it is
+//! only a possible opt-out. An offer counts if its purpose has a form in `purposes.txt`, which
+//! "Reply CANCEL to cancel your visit" has not.
 
 use std::sync::LazyLock;
 
@@ -18,10 +12,13 @@ use crate::channel_template::ChannelTemplate;
 use crate::fold::folded;
 use crate::inbound::InboundMessage;
 use crate::message::Payload;
-use crate::suppression::{OptOutScope, Wish};
 
 /// A keyword with fewer letters, such as "no" or "2", may as well answer any later message.
 const DISTINCT_KEYWORD: usize = 4;
+
+/// Longer words for "no", which are just as common as answers.
+static LONG_NO: LazyLock<Phrases> =
+    LazyLock::new(|| Phrases::of(&["nein", "hayır", "tidak", "nahi", "nahin", "नहीं", "نہیں"]));
 
 /// The forms of purposes, in the notation of [demands](super::demands). A full stop is the end of
 /// the clause. Other forms need only begin it.
@@ -49,31 +46,15 @@ static LINKS: LazyLock<String> = LazyLock::new(|| {
 static ALTERNATIVES: LazyLock<String> =
     LazyLock::new(|| folded("or|ou|oder|oppure|atau|veya|или|أو"));
 
-/// Words that limit a purpose to marketing.
-static OFFERS: LazyLock<String> = LazyLock::new(|| {
-    folded(
-        "offer*|promo*|marketing|ads|deals|newsletter*|ofert*|publici*|propaganda*|offres|werbung|\
-         angebote|реклам*|العروض|عروض*|الإعلانات|الترويجية|التسويقية",
-    )
-});
-
-/// Words that may follow a form, because they only name the messages or say when.
-static ABOUT_MESSAGES: LazyLock<String> = LazyLock::new(|| {
-    folded(
-        ".|at|any|time|anytime|from|of|our|these|this|the|all|future|further|us|message*|msgs|texts|\
-         sms|whatsapp|updates|notifications|alerts|mailing|list|please|de|da|do|a|as|nossa*|esta*|\
-         essa*|estos|lista|mensage*|qualquer|momento|en|cualquier|nuestr*|mensajes|tout|moment|nos|\
-         ces|jederzeit|dari|pesan|ini|kami|от|рассылки|من|هذه|الرسائل|في|أي|وقت",
-    )
-});
-
-/// The keywords of one or several messages, by what they stop.
+/// The keywords of one or several messages.
 #[derive(Clone, Debug, Default)]
-pub struct OfferedKeywords {
-    all: Phrases,
-    marketing: Phrases,
-    /// These may end something else than the messages, such as a course or a waiting list.
-    unsure: Phrases,
+pub struct OfferedKeywords(Phrases);
+
+/// Whether a reply is a word such as "2" or "No", which counts only as the first answer to an offer.
+pub fn is_very_short(reply: &InboundMessage) -> bool {
+    let is_short = |phrase: &str| phrase.chars().count() < DISTINCT_KEYWORD || LONG_NO.has(phrase);
+    let reply = typed_text(reply).and_then(normalized);
+    reply.is_some_and(|reply| without_polite_words(&reply).any(is_short))
 }
 
 impl OfferedKeywords {
@@ -102,28 +83,12 @@ impl OfferedKeywords {
         keywords
     }
 
-    /// Interprets a reply to the message that offers these keywords.
-    pub fn read_answer(&self, reply: &InboundMessage) -> Option<Wish> {
-        let reply = normalized(typed_text(reply)?)?;
-        let is_in = |list: &Phrases| without_polite_words(&reply).any(|phrase| list.has(phrase));
-        let is_mistyped = |list: &Phrases| typo::has_mistyped(list, &reply, typo::LONG_CHOSEN);
-        if is_in(&self.marketing) {
-            Some(Wish::Stop(OptOutScope::Marketing))
-        } else if is_in(&self.all) {
-            Some(Wish::Stop(OptOutScope::All))
-        } else {
-            let is_near = is_mistyped(&self.marketing) || is_mistyped(&self.all);
-            (is_near || is_in(&self.unsure)).then_some(Wish::PossibleStop(None))
-        }
-    }
-
-    /// Interprets a reply if the person has got other messages since the offer.
-    pub fn read_late_answer(&self, reply: &InboundMessage) -> Option<Wish> {
-        let letters = typed_text(reply)?
-            .chars()
-            .filter(|letter| letter.is_alphanumeric());
-        let is_keyword = letters.count() >= DISTINCT_KEYWORD && self.read_answer(reply).is_some();
-        is_keyword.then_some(Wish::PossibleStop(None))
+    /// Whether a reply is one of the keywords, with at most one typing error.
+    pub fn include(&self, reply: &InboundMessage) -> bool {
+        typed_text(reply).and_then(normalized).is_some_and(|reply| {
+            without_polite_words(&reply).any(|phrase| self.0.has(phrase))
+                || typo::has_mistyped(&self.0, &reply, typo::LONG_CHOSEN)
+        })
     }
 
     fn add(&mut self, text: &str) {
@@ -164,16 +129,10 @@ impl OfferedKeywords {
                 .chain(others.filter(|_| is_bare_instruction(clause)));
             let keyword = joined(run);
             // "Stop2End" states its own purpose.
-            let own = fits("stop2*|stopto*", &keyword.replace(' ', ""))
-                .then_some(Wish::Stop(OptOutScope::All));
-            let list = match purposes.find_map(wish_of_purpose).or(own) {
-                Some(Wish::Stop(OptOutScope::All)) => &mut self.all,
-                Some(Wish::Stop(OptOutScope::Marketing)) => &mut self.marketing,
-                Some(_) => &mut self.unsure,
-                None => continue,
-            };
-            if !list.has(&keyword) {
-                list.0.push(keyword);
+            let is_offer = purposes.any(is_about_unsubscribing)
+                || fits("stop2*|stopto*", &keyword.replace(' ', ""));
+            if is_offer && !self.0.has(&keyword) {
+                self.0.0.push(keyword);
             }
         }
     }
@@ -236,24 +195,15 @@ fn is_bare_instruction(clause: &[Word]) -> bool {
     has(Role::Instruction) && !has(Role::Other)
 }
 
-/// Returns what a reply with the keyword means, if the words say that the keyword unsubscribes.
-fn wish_of_purpose(words: &[Word]) -> Option<Wish> {
+fn is_about_unsubscribing(words: &[Word]) -> bool {
     let purpose = format!("{} .", joined(words));
     let ends = purpose.match_indices(' ').map(|(at, _)| at);
-    let is_form = |end: &usize| {
+    let is_form = |end: usize| {
         PURPOSES
             .lines()
-            .any(|form| demands::has_form(&purpose[..*end], form))
+            .any(|form| demands::has_form(&purpose[..end], form))
     };
-    let longest = ends.chain([purpose.len()]).rfind(is_form)?;
-    let mut rest = purpose[longest..].split_whitespace();
-    Some(if words.iter().any(|word| fits(&OFFERS, &word.folded)) {
-        Wish::Stop(OptOutScope::Marketing)
-    } else if rest.all(|word| fits(&ABOUT_MESSAGES, word)) {
-        Wish::Stop(OptOutScope::All)
-    } else {
-        Wish::PossibleStop(None)
-    })
+    ends.chain([purpose.len()]).any(is_form)
 }
 
 fn joined(words: &[Word]) -> String {
@@ -264,16 +214,30 @@ fn joined(words: &[Word]) -> String {
 mod tests {
     use super::*;
 
-    fn read(offer: &str, reply: &str) -> Option<Wish> {
-        let reply = InboundMessage {
-            text: Some(reply.into()),
+    fn typed(text: &str) -> InboundMessage {
+        InboundMessage {
+            text: Some(text.into()),
             ..InboundMessage::default()
-        };
-        OfferedKeywords::of_payload(&Payload::Text(offer.into())).read_answer(&reply)
+        }
+    }
+
+    fn is_offered(offer: &str, reply: &str) -> bool {
+        OfferedKeywords::of_payload(&Payload::Text(offer.into())).include(&typed(reply))
     }
 
     #[test]
-    fn keyword_for_unsubscribing_is_a_clear_stop() {
+    fn polite_words_do_not_lengthen_a_short_answer() {
+        let is_short = |text| is_very_short(&typed(text));
+
+        assert_eq!(
+            ["2 por favor", "No thanks", "Nein"].map(is_short),
+            [true; 3]
+        );
+        assert_eq!(["Leave pls", "no more"].map(is_short), [false; 2]);
+    }
+
+    #[test]
+    fn keyword_for_unsubscribing_is_found() {
         for (offer, reply) in [
             ("Sale today! Reply LEAVE to unsubscribe.", "leave please"),
             ("Reply YES to join or END to opt out", "End"),
@@ -301,24 +265,7 @@ mod tests {
             ("SMS almamak için RET yazın", "ret"),
             ("अनसब्सक्राइब करने के लिए END भेजें", "end"),
             ("ان سبسکرائب کرنے کے لیے END لکھیں", "end"),
-        ] {
-            assert_eq!(
-                read(offer, reply),
-                Some(Wish::Stop(OptOutScope::All)),
-                "{offer}"
-            );
-        }
-        let offer = "Reply LEAVE to stop our offers";
-        assert_eq!(
-            read(offer, "leave"),
-            Some(Wish::Stop(OptOutScope::Marketing))
-        );
-        assert_eq!(read(offer, "leav"), Some(Wish::PossibleStop(None)));
-    }
-
-    #[test]
-    fn keyword_that_may_end_something_else_is_only_possible() {
-        for (offer, reply) in [
+            ("Reply LEAVE to stop our offers", "leav"),
             (
                 "Responda 1 para confirmar ou 2 para sair da lista de espera",
                 "2",
@@ -331,11 +278,7 @@ mod tests {
             ),
             ("لإلغاء الاشتراك في الباقة أرسل إلغاء", "الغاء"),
         ] {
-            assert_eq!(
-                read(offer, reply),
-                Some(Wish::PossibleStop(None)),
-                "{offer}"
-            );
+            assert!(is_offered(offer, reply), "{offer}");
         }
     }
 
@@ -357,7 +300,7 @@ mod tests {
             ("Digite SAIR para voltar ao início", "sair"),
             ("Reply LEAVE to unsubscribe", "I leave tomorrow"),
         ] {
-            assert_eq!(read(offer, reply), None, "{offer}");
+            assert!(!is_offered(offer, reply), "{offer}");
         }
     }
 }

@@ -253,6 +253,12 @@ fn question_no_or_typing_error_hides_no_request() {
         "لا اوقفوا العروض",
         "Sto",
         "Dtop",
+        "Stp",
+        "pls stp",
+        "stp texting me",
+        "Who is this? Stp",
+        "Stip stp",
+        "Ya cancelé, no me escriban más",
         "Stpp please",
         "Srop sending me this",
         "Who is it? Stol",
@@ -290,6 +296,13 @@ fn negated_request_and_similar_word_are_ordinary() {
         "Is it open? I will stop by",
         "Where is my order? Don't send it yet",
         "How much is it? Send me more",
+        "Oui stp",
+        "Merci, stp",
+        "demain stp",
+        "stp envoie le message",
+        "واقف",
+        "Ya cancelé",
+        "Ya lo cancelé, gracias",
         "Shop",
         "Top",
         "step",
@@ -319,6 +332,23 @@ fn request_is_heard_at_the_end_of_a_long_text() {
         assert_eq!(words.read_text(&text), POSSIBLE, "{request}");
         assert_eq!(StopWords::NARROWEST.read_text(&text), None, "{request}");
     }
+}
+
+#[test]
+fn only_what_a_person_typed_is_read() {
+    let read = |kind: &str| {
+        StopWords::default().read_message(&InboundMessage {
+            kind: kind.into(),
+            text: Some("Stop".into()),
+            ..InboundMessage::default()
+        })
+    };
+
+    assert_eq!(["text", "image", "edit"].map(read), [ALL; 3]);
+    assert_eq!(
+        ["location", "contacts", "interactive", "system"].map(read),
+        [None; 4]
+    );
 }
 
 #[test]

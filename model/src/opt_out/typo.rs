@@ -6,6 +6,7 @@
 use std::sync::LazyLock;
 
 use super::Phrases;
+use super::lexicon::fits;
 
 /// Number of letters from which any error counts in a built-in phrase. "Stoppen" has one less, and
 /// is a letter away from "shoppen".
@@ -27,6 +28,7 @@ static ORDINARY: LazyLock<Phrases> = LazyLock::new(|| {
         ston stos stoy stoi swop skop siop quiz quite quiet suit quilt quid quip quint qui quis quin \
         quot quat nuit huit cuit duit uit cut fuit luit ouït quia quío quoit qubit quito \
         cancer cárcel chancel apre parra parée aufhoben aufholen إيقاع إيقاظ أوقاف إيقاد إيلاف \
+        واقف cancelé \
         сто топ стол стон сток стог стой стою стоя стопа стоит сноп степ";
     Phrases::of(&Vec::from_iter(words.split(' ')))
 });
@@ -66,6 +68,17 @@ pub(super) fn corrected(word: &str) -> Option<&'static str> {
     };
     let keyword = ["stop", "unsubscribe"].into_iter().find(is_near)?;
     (!ORDINARY.has(word)).then_some(keyword)
+}
+
+/// Whether a reply has "stp" for "s'il te plaît". It means "stop" only alone, or in English.
+pub(super) fn has_french_please<'a>(words: impl Iterator<Item = &'a str> + Clone) -> bool {
+    const ENGLISH: &str = "it|this|that|these|all|now|just|said|already|with|i|u|you|ur|your|pls|\
+        plz|please|thanks|thx|texts|txt*|msgs|spam*|sending|texting|messaging|msging|calling|\
+        contacting|bothering|writing";
+    let mut others = words.clone().filter(|word| *word != "stp").peekable();
+    words.into_iter().any(|word| word == "stp")
+        && others.peek().is_some()
+        && !others.any(|word| fits(ENGLISH, word))
 }
 
 enum TypingError {

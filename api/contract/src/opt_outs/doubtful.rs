@@ -19,9 +19,10 @@ use crate::words;
 routes! {
     /// Lists opt-outs that only a word such as "Cancel" has caused.
     ///
-    /// It also has the earlier replies to which a stop word or stop button was applied, once you
-    /// have removed that again. The latest reply comes first. A page may be short or empty: read on
-    /// until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.
+    /// It also has those that version 0.5 made of a keyword that a message offered, and the earlier
+    /// replies to which a stop word or stop button was applied, once you have removed that again.
+    /// The latest reply comes first. A page may be short or empty: read on until `next_cursor` is
+    /// `null`. An API key needs `manage_contacts` and `read_messages`.
     ListDoubtfulOptOuts {
         list_doubtful_opt_outs: GET "/doubtful-opt-outs",
         access: KeyOrUser(Grant::CONTACTS.and(Permission::ReadMessages), Viewer),

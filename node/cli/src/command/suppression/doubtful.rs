@@ -19,8 +19,8 @@ const COLUMNS: &[Column<DoubtfulOptOut>] = &[
 
 #[derive(Debug, Subcommand)]
 pub enum DoubtfulAction {
-    /// List unclear opt-outs, newest first. These were caused by a word such as "Cancel", which
-    /// may have meant something else.
+    /// List unclear opt-outs, newest first. These were caused by a word such as "Cancel" or "No",
+    /// which may have meant something else.
     Doubtful {
         /// Maximum number of people.
         #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]

@@ -8,7 +8,6 @@ use zajil_actors::runtime::ids::ReservedIds;
 use zajil_contract::validate::ValidationReport;
 use zajil_contract::words::Status;
 use zajil_model::address::Address;
-use zajil_model::hold::HeldContent;
 use zajil_model::id::{AccountId, ContactId, RequestId, TemplateId};
 use zajil_model::instance::Instance;
 use zajil_model::message::{
@@ -23,6 +22,7 @@ use crate::auth::Caller;
 use crate::call::{Context, Json, Reply};
 use crate::error::Answer;
 use crate::instances::lookup::find_optional;
+use crate::instances::waits::explain_obstacle;
 use crate::response;
 use crate::state::ApiState;
 
@@ -52,6 +52,7 @@ pub(crate) struct DeliveryOptions {
     pub(crate) reply_to: Option<Box<str>>,
     pub(crate) link_preview: bool,
     pub(crate) extra_fields: Option<Box<ExtraFields>>,
+    pub(crate) is_login_code: bool,
 }
 
 impl DeliveryOptions {
@@ -221,22 +222,15 @@ pub(crate) fn message(
         origin_at: None,
         copy_of: None,
         extra_fields: delivery.extra_fields,
-        is_login_code: false,
+        is_login_code: delivery.is_login_code,
     }
 }
 
-/// Warns if a hold that needs a person will keep the message back.
-pub(crate) async fn warn_of_hold(call: &Context, instance: &Arc<Instance>, message: &Message) {
-    let content = HeldContent::of(message, message.purpose.unwrap_or(Purpose::Service));
-    if let Some(hold) = call.instances().lasting_hold(instance, content).await {
-        let remedy = call
-            .channels()
-            .advice(instance.transport, hold.failure)
-            .remedy;
-        call.warn([problem::queued_behind_hold(
-            hold.failure.reason.message(),
-            remedy,
-        )]);
+/// Warns if the message will wait for a person, or is a login code that will expire in the queue.
+pub(crate) async fn warn_of_obstacle(call: &Context, instance: &Arc<Instance>, message: &Message) {
+    if let Some(wait) = call.instances().obstacle(instance, message).await {
+        let (reason, remedy) = explain_obstacle(call, instance, &wait);
+        call.warn([problem::queued_behind_hold(reason.to_string(), remedy)]);
     }
 }
 

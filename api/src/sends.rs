@@ -12,6 +12,7 @@ use zajil_model::address::Address;
 use zajil_model::instance::Instance;
 use zajil_model::message::{Lane, Payload, Purpose};
 use zajil_model::problem;
+use zajil_model::wait::WaitStatus;
 
 use crate::call::{Context, IdempotencyCheck, Json, Reply};
 use crate::error::{Answer, ApiError};
@@ -24,6 +25,7 @@ use crate::outgoing::{
     find_instance, first_status,
 };
 use crate::router::Router;
+use crate::state::ApiState;
 
 mod bulk;
 mod corrections;
@@ -76,6 +78,8 @@ pub(crate) struct SendDraft {
     pub(crate) client_ref: Option<Box<str>>,
     /// See [`ChannelRules::is_relayed`].
     pub(crate) is_relayed: bool,
+    /// Meta's format has no place for warnings, so it refuses a login code that cannot leave.
+    pub(crate) refuse_code: Option<fn(&ApiState, &Instance, &WaitStatus) -> ApiError>,
 }
 
 #[derive(Debug)]
@@ -151,9 +155,14 @@ pub(crate) async fn send<T>(
         return Err(problem::no_open_window().into());
     }
     call.warn(rules.warning(&message));
-    // Meta's format has no place for warnings.
-    if !draft.is_relayed {
-        outgoing::warn_of_hold(call, &instance, &message).await;
+    match draft.refuse_code {
+        None => outgoing::warn_of_obstacle(call, &instance, &message).await,
+        Some(refuse) if message.is_login_code => {
+            if let Some(wait) = call.instances().obstacle(&instance, &message).await {
+                return Err(refuse(call, &instance, &wait));
+            }
+        }
+        Some(_) => {}
     }
     let sender = Arc::clone(&instance);
     let plan = SendPlan {

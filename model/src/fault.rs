@@ -98,7 +98,7 @@ impl FaultWatch {
             return None;
         }
         if let Some(gap) = downtime.filter(|gap| self.silence.was_idle_at(gap.since)) {
-            self.repeats.skip(gap.since + repeats::MIN_GAP);
+            self.repeats.skip(gap.noticed_at());
         }
         self.repeats.until(downtime, now)
     }

@@ -52,6 +52,8 @@ pub struct WindowEntry<T> {
     /// Whether a row keeps its order only within its batch. A batch with a rate of its own would
     /// otherwise hold up all later batches to the same people.
     pub is_paced: bool,
+    /// Whether the message neither waits for others to its recipient, nor makes them wait.
+    pub is_unordered: bool,
     /// Earliest time of the next attempt.
     pub not_before: Timestamp,
     /// Time from which the message must not be sent.
@@ -231,11 +233,11 @@ impl<T> SendWindow<T> {
             return self.push(entry, now);
         };
         let first = self.recipients.release(*lane, recipient);
+        let steps_aside = entry.is_unordered || self.queues.is_paused(entry.queue);
         let order = self.orders.1;
         self.orders.1 -= 1;
-        let paused = self.queues.is_paused(entry.queue);
         self.add(entry, order, true);
-        if let (Some(first), true) = (first, paused) {
+        if let (Some(first), true) = (first, steps_aside) {
             self.mark_ready(first);
         }
         true

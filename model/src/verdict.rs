@@ -14,9 +14,11 @@ use crate::wait::STALLED_AFTER;
 
 mod explain;
 mod facts;
+mod obstacle;
 
 pub use explain::explain;
 pub use facts::{Count, Delays, MessageFacts, NodeFacts, NumberFacts, Place, Position};
+pub use obstacle::Deadline;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {

@@ -95,6 +95,7 @@ mod inbox;
 mod links;
 mod message;
 mod message_window;
+mod obstacle;
 mod opt_outs;
 mod outage;
 mod outbox;

@@ -19,6 +19,7 @@ pub mod apply;
 pub mod cancel;
 pub mod device_call;
 pub mod erase_in_device;
+pub mod obstacle;
 pub mod pairing;
 pub mod parts;
 pub mod purge;

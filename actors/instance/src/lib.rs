@@ -33,7 +33,6 @@ pub mod devices;
 mod fault_watches;
 mod figures;
 mod gauges;
-mod lasting_holds;
 mod opt_out_barrier;
 mod particulars;
 mod phone;
@@ -70,7 +69,7 @@ pub struct Instances {
     /// Running actors of this node.
     registry: InstanceRegistry,
     management: ChannelManagement,
-    remote_holds: Arc<lasting_holds::RemoteHolds>,
+    remote_obstacles: Arc<commands::obstacle::RemoteObstacles>,
 }
 
 impl Instances {
@@ -78,7 +77,7 @@ impl Instances {
         let (node, context) = (context.node.clone(), Arc::new(context));
         Self {
             registry: InstanceRegistry::start(&context),
-            remote_holds: Arc::new(lasting_holds::remote_holds(&node)),
+            remote_obstacles: Arc::new(commands::obstacle::remote_obstacles(&node)),
             node,
             context,
             management,

@@ -5,6 +5,7 @@
 //! idle node writes nothing.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 use zajil_actors_runtime::duties::{DutyError, Round};
@@ -27,17 +28,27 @@ pub const UPTIME: TypedTable<(), (), Uptime> = TypedTable::new(
 
 /// The row as this node last read or wrote it.
 #[derive(Debug, Default)]
-pub(crate) struct KnownUptime(Mutex<Option<Uptime>>);
+pub(crate) struct KnownUptime {
+    row: Mutex<Option<Uptime>>,
+    /// Whether the row is from the last run of a single node, so that nobody has taken callbacks since.
+    is_of_last_run: AtomicBool,
+}
 
 impl KnownUptime {
     /// Has the row created, unless it exists.
     pub(crate) fn begin(&self, now: Timestamp) {
-        self.0.lock().get_or_insert(Uptime::new(now));
+        self.row.lock().get_or_insert(Uptime::new(now));
     }
 
     /// Returns the time in which no node took callbacks, while its repeats are outstanding.
     pub(crate) fn gap(&self, now: Timestamp) -> Option<Gap> {
-        self.0.lock().and_then(|uptime| uptime.gap(now))
+        self.at(now)?.gap(now)
+    }
+
+    fn at(&self, now: Timestamp) -> Option<Uptime> {
+        let is_starting = self.is_of_last_run.load(Ordering::Acquire);
+        let row = (*self.row.lock())?;
+        Some(if is_starting { row.restarted(now) } else { row })
     }
 }
 
@@ -45,7 +56,10 @@ impl Instances {
     /// Reads the record of the last run. Call this before any instance starts.
     #[boxed]
     pub async fn read_uptime(&self) -> Result<(), StoreError> {
-        read(&self.context).await.map(drop)
+        let is_restart = read(&self.context).await?.is_some() && self.node.ownership.is_alone();
+        let uptime = &self.context.uptime;
+        uptime.is_of_last_run.store(is_restart, Ordering::Release);
+        Ok(())
     }
 
     /// Renews the record until the node stops. Call this when the node is about to take callbacks.
@@ -63,21 +77,25 @@ async fn read(context: &InstanceContext) -> Result<Version, StoreError> {
     let row = UPTIME.row((), ());
     let version = row.get_bytes(&*context.node.store).await?;
     if let Ok(stored @ Some(_)) = row.decode(&version) {
-        *context.uptime.0.lock() = stored;
+        *context.uptime.row.lock() = stored;
     }
     Ok(version)
 }
 
 async fn renew(context: Arc<InstanceContext>) -> Result<Round, DutyError> {
     let (node, version) = (&context.node, read(&context).await?);
-    let known = *context.uptime.0.lock();
+    let known = context.uptime.at(node.clock.now());
     // A node without shards is still joining its cluster, or has left it.
     if let Some(uptime) = known.filter(|_| node.ownership.owned() > 0) {
         let renewed = uptime.renewed(node.clock.now());
         let write = UPTIME.row((), ()).replace(version, &renewed);
         // After a conflict, another node has just renewed the record.
         if matches!(node.store.write(vec![write]).await?, WriteResult::Applied) {
-            *context.uptime.0.lock() = Some(renewed);
+            *context.uptime.row.lock() = Some(renewed);
+            context
+                .uptime
+                .is_of_last_run
+                .store(false, Ordering::Release);
         }
     }
     Ok(Round::Done)

@@ -23,6 +23,7 @@ use zajil_actors_runtime::group_queues::{GroupQueues, Request};
 use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
 use zajil_actors_runtime::shard_router::READ_TIMEOUT;
 use zajil_model::first_contacts::{FirstContactUsage, UNLIMITED};
+use zajil_model::hold::Hold;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::Instance;
 use zajil_storage::StoreError;
@@ -103,6 +104,18 @@ impl DailyLimits {
             .ok()?
             .ok()?
             .usage
+    }
+
+    /// Returns a hold if the count is known to have no place for a single message to a person.
+    #[boxed]
+    pub async fn hold_of(&self, instance: &Instance, person: u64) -> Option<Hold> {
+        let request = CountPeople {
+            looks_up: Some(person),
+            ..CountPeople::of(Business::of(&self.directory, instance))
+        };
+        let counted = self.send(request).await.ok()?;
+        let usage = counted.usage?;
+        (counted.lacks_place && usage.is_full(0)).then(|| Hold::own_limit(usage.frees.0))
     }
 
     /// Groups instances by their business, and leaves out the businesses that have no limit. If a

@@ -108,6 +108,7 @@ requests! {
     callbacks::standby::HoldReplies,
     batch::review::ReviewTemplate,
     batch::check::CheckAgain,
+    instance::commands::obstacle::GetObstacle,
 }
 
 fn execute_as<'a, Q: OwnerRequest + 'a>(engine: &'a Engine, body: &[u8]) -> BoxFuture<'a, Reply>

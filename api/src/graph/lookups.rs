@@ -2,7 +2,7 @@
 //!
 //! `status` and `health_status` of a number describe its state in Zajil. Under a hold that somebody
 //! has to fix, the health is `BLOCKED` if all messages wait, and `LIMITED` if only marketing or
-//! only templates do.
+//! only templates do. A pause and the daily cap are `BLOCKED` too, and the daily limit is `LIMITED`.
 
 use std::sync::Arc;
 
@@ -12,6 +12,7 @@ use zajil_contract::graph::{GraphNumbers, GraphRead};
 use zajil_contract::route::File;
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::instance::{Instance, SessionState};
+use zajil_model::wait::WaitReason;
 use zajil_tasks::join_all;
 
 use super::error::{code_of, not_offered};
@@ -81,9 +82,13 @@ async fn show_number(api: &ApiState, instance: &Arc<Instance>, query: &GraphQuer
         SessionState::Connecting => "PENDING",
         SessionState::Closed { .. } => "DISCONNECTED",
     };
-    let can_send = if is_blocked || status == "DISCONNECTED" {
+    let is_stopped = view
+        .waiting
+        .is_some_and(|wait| matches!(wait.reason, WaitReason::Paused | WaitReason::Cap));
+    let is_at_limit = view.first_contacts.is_some_and(|usage| usage.is_full(0));
+    let can_send = if is_blocked || is_stopped || status == "DISCONNECTED" {
         "BLOCKED"
-    } else if holds.is_empty() {
+    } else if holds.is_empty() && !is_at_limit {
         "AVAILABLE"
     } else {
         "LIMITED"

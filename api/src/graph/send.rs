@@ -10,17 +10,19 @@ use zajil_contract::graph::{GraphPost, GraphSend, GraphSendMarketing, MessageBod
 use zajil_contract::route::File;
 use zajil_contract::validate::ValidationReport;
 use zajil_model::address::{Address, UserId};
-use zajil_model::hold::HeldContent;
 use zajil_model::instance::Instance;
 use zajil_model::message::limits::check_emoji;
-use zajil_model::message::{Lane, MessageKey, Payload, Purpose, Reaction};
+use zajil_model::message::{Lane, MessageKey, Payload, Reaction};
 use zajil_model::problem;
+use zajil_model::refusal::Reason;
+use zajil_model::wait::{WaitReason, WaitStatus};
 
 use super::ids::{NamedMessage, message_id};
 use super::read_mark::send_read_mark;
 use super::{error, extra_fields, numbers, recipient};
 use crate::call::{Call, Context, Json, Reply};
 use crate::error::{Answer, ApiError};
+use crate::instances::waits::explain_obstacle;
 use crate::messages::view::jid;
 use crate::outgoing::{DeliveryOptions, RecipientRef, SendContext};
 use crate::sends::raw::Content;
@@ -123,7 +125,7 @@ async fn send_message(
         let is_direct_code =
             extra_fields::add(instance, fields, asks_marketing_api, &mut delivery)?;
         if has_code_template || is_direct_code {
-            refuse_held_code(call, instance, &payload, &delivery).await?;
+            delivery.is_login_code = true;
             // Meta's format has no priority, and a code must not expire behind other messages.
             lane = Lane::High;
         }
@@ -141,6 +143,7 @@ async fn send_message(
         delivery,
         client_ref: client_ref.map(Box::from),
         is_relayed,
+        refuse_code: Some(refuse_code),
     };
     let answer = |sent: PendingSend<'_>| show_accepted(&sent, &input, is_template);
     let report = ValidationReport::default();
@@ -148,22 +151,18 @@ async fn send_message(
 }
 
 /// Refuses a login code that would expire in the queue, so that the program can send it another way.
-async fn refuse_held_code(
-    api: &ApiState,
-    instance: &Arc<Instance>,
-    payload: &Payload,
-    delivery: &DeliveryOptions,
-) -> Answer<()> {
-    let purpose = delivery.purpose.unwrap_or(Purpose::Service);
-    let held = HeldContent::of_parts(payload, delivery.extra_fields.as_deref(), purpose);
-    let Some(hold) = api.instances().lasting_hold(instance, held).await else {
-        return Ok(());
+fn refuse_code(api: &ApiState, instance: &Instance, wait: &WaitStatus) -> ApiError {
+    let (sentence, remedy) = explain_obstacle(api, instance, wait);
+    let reason = match (wait.hold(), wait.reason) {
+        (Some(hold), _) if !hold.is_own_limit() => return error::of_hold(hold.failure, remedy),
+        (Some(_), _) | (None, WaitReason::Cap) => Reason::Throttled,
+        (None, WaitReason::Offline) => Reason::Session,
+        (None, _) => Reason::Temporary,
     };
-    let remedy = api
-        .channels()
-        .advice(instance.transport, hold.failure)
-        .remedy;
-    Err(error::of_hold(hold.failure, remedy))
+    ApiError::Meta(
+        error::code_of(reason, 0),
+        problem::followed_by(sentence, remedy),
+    )
 }
 
 async fn reaction(

@@ -5,10 +5,12 @@ use zajil_contract::time::optional_time;
 use zajil_contract::words::WaitCause;
 use zajil_model::advice::Advice;
 use zajil_model::hold::Hold;
-use zajil_model::instance::PauseCause;
+use zajil_model::instance::{Instance, PauseCause};
 use zajil_model::problem::{self, Problem};
 use zajil_model::refusal::{ChannelError, Failure};
 use zajil_model::wait::{NewerDetail, WaitDetail, WaitReason, WaitStatus};
+
+use crate::state::ApiState;
 
 pub(crate) fn show_wait(
     wait: &WaitStatus,
@@ -45,6 +47,20 @@ pub(crate) fn show_wait(
             Some(WaitDetail::Stalled | WaitDetail::DiskFull)
         ),
     }
+}
+
+/// Returns why a new message cannot leave, and the remedy.
+pub(crate) fn explain_obstacle(
+    api: &ApiState,
+    instance: &Instance,
+    wait: &WaitStatus,
+) -> (Problem, Problem) {
+    let advice = |failure| api.channels().advice(instance.transport, failure);
+    let remedy = match wait.reason {
+        WaitReason::Paused if !instance.paused => Some(problem::release_sending()),
+        _ => remedy(wait, advice),
+    };
+    (sentence(wait), remedy.unwrap_or_else(problem::raise_limit))
 }
 
 pub(super) fn cause(wait: &WaitStatus) -> WaitCause {

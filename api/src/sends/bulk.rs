@@ -85,7 +85,7 @@ pub(super) async fn send_bulk(call: &Call<SendBulk>) -> Answer<Reply<BulkSent>> 
             let text = text.filter(|_| report.is_clean());
             let shared = text.map_or(DefaultText::Faulty, |mut text| {
                 delivery.purpose = Some(template_purpose(delivery.purpose, text.purpose()));
-                code_ttl = text.code_ttl().filter(|_| delivery.ttl.is_none());
+                code_ttl = text.code_ttl();
                 text.media = file.clone().map(Box::new);
                 DefaultText::Channel(Wording::parse(&text))
             });
@@ -113,7 +113,8 @@ pub(super) async fn send_bulk(call: &Call<SendBulk>) -> Answer<Reply<BulkSent>> 
     let mut messages = Vec::with_capacity(bulk.items.len());
     for item in &mut bulk.items {
         if matches!(item.text, ItemText::Default(_)) {
-            item.delivery.ttl = item.delivery.ttl.or(code_ttl);
+            item.delivery.ttl = item.delivery.ttl.or(delivery.ttl).or(code_ttl);
+            item.delivery.is_login_code = code_ttl.is_some();
         }
         let message = validate_item(
             call,
@@ -136,7 +137,7 @@ pub(super) async fn send_bulk(call: &Call<SendBulk>) -> Answer<Reply<BulkSent>> 
     call.validate(report)?;
     let instance = instance.ok_or(ApiError::INTERNAL)?;
     if let Some(first) = messages.first() {
-        outgoing::warn_of_hold(call, &instance, first).await;
+        outgoing::warn_of_obstacle(call, &instance, first).await;
     }
     let bytes = call.body_size();
     let plan = SendPlan {
@@ -201,6 +202,7 @@ async fn validate_item(
         reply_to: own_delivery.reply_to.take(),
         link_preview: delivery.link_preview,
         extra_fields: None,
+        is_login_code: own_delivery.is_login_code,
     };
     let purpose = delivery.purpose.unwrap_or(Purpose::Service);
     if optouts.has_opted_out(&recipient, purpose) {

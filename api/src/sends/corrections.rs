@@ -85,6 +85,7 @@ fn draft(record: &MessageRecord, body: DraftBody, purpose: Purpose) -> SendDraft
         },
         client_ref: None,
         is_relayed: false,
+        refuse_code: None,
     }
 }
 

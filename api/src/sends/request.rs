@@ -57,6 +57,7 @@ pub(super) fn take_delivery(
         purpose: options.purpose,
         link_preview: false,
         extra_fields: None,
+        is_login_code: false,
         reply_to: options.reply_to.take().map(|id| id.0),
     };
     delivery.check_due(context, report);

@@ -80,6 +80,7 @@ impl<'a> TypedSend<'a> {
         };
         let mut delivery = request::take_delivery(&mut options, context, &mut report);
         delivery.ttl = delivery.ttl.or(self.code_ttl);
+        delivery.is_login_code = self.code_ttl.is_some();
         delivery.link_preview = self.link_preview;
         let draft = SendDraft {
             instance: options.instance.0,
@@ -90,6 +91,7 @@ impl<'a> TypedSend<'a> {
             delivery,
             client_ref: options.client_ref.map(|text| text.0),
             is_relayed: false,
+            refuse_code: None,
         };
         let call = self.call;
         send(call, draft, report, |sent| {

@@ -19,9 +19,9 @@ use crate::time::Timestamp;
 /// Interval at which nodes record that they take callbacks. A stop seems longer by up to this time.
 pub const UPTIME_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Shortest gap that makes marketing wait. A restart or a takeover takes less than 15 seconds, to
-/// which [`UPTIME_INTERVAL`] may be added.
-pub(super) const MIN_GAP: Duration = Duration::from_secs(20);
+/// Time after which a running node takes missing renewals or refused callbacks for a gap, and not for
+/// a slow write. A takeover needs less than 15 seconds, to which [`UPTIME_INTERVAL`] may be added.
+const OVERDUE_AFTER: Duration = Duration::from_secs(20);
 
 /// Length of the wait as a multiple of the gap. If the intervals double, the last repeat comes one
 /// length of the gap after its end. Meta does not publish its intervals, so half of that is added.
@@ -63,6 +63,19 @@ impl Uptime {
         Self {
             seen_at: now,
             gap: None,
+        }
+    }
+
+    /// Returns the record of a single node that is starting. Its gap is certain, however short.
+    #[must_use]
+    pub fn restarted(self, now: Timestamp) -> Self {
+        let gap = Gap {
+            repeated_by: now + wait_after(now.since(self.seen_at)),
+            since: self.seen_at,
+        };
+        Self {
+            gap: self.gap(now).max(Some(gap)),
+            ..self.renewed(now)
         }
     }
 
@@ -126,23 +139,31 @@ impl RepeatWait {
     pub(super) fn until(&self, of_all: Option<Gap>, now: Timestamp) -> Option<Timestamp> {
         let skipped_at = self.skipped_at.filter(|at| !is_ahead(*at, now));
         let gaps = self.gap.into_iter().chain(of_all);
-        gaps.filter(|gap| gap.is_awaited(now) && Some(gap.since + MIN_GAP) > skipped_at)
+        gaps.filter(|gap| gap.is_awaited(now) && Some(gap.noticed_at()) > skipped_at)
             .map(|gap| gap.repeated_by)
             .max()
     }
 }
 
 impl Gap {
+    /// Returns the end of a short gap, or the time at which a long one became overdue.
+    pub(super) fn noticed_at(self) -> Timestamp {
+        let length = self
+            .repeated_by
+            .since(self.since)
+            .div_f64(1.0 + WAIT_PER_GAP);
+        self.since + length.min(OVERDUE_AFTER)
+    }
+
     /// Returns the gap to wait for after callbacks were missing from `since` until now.
     fn add(earlier: Option<Self>, since: Timestamp, now: Timestamp) -> Option<Self> {
-        if now.since(since) < MIN_GAP {
+        if now.since(since) < OVERDUE_AFTER {
             return earlier.filter(|gap| gap.is_awaited(now));
         }
         // The repeats of the earlier gap may have failed again, and then come later still.
         let earlier = earlier.filter(|gap| gap.is_awaited(since));
         let first = earlier.map_or(since, |gap| gap.since.min(since));
-        let wait = now.since(first).mul_f64(WAIT_PER_GAP).min(MAX_REPEAT_WAIT);
-        let repeated_by = now + wait;
+        let repeated_by = now + wait_after(now.since(first));
         earlier.max(Some(Self { repeated_by, since }))
     }
 
@@ -150,6 +171,10 @@ impl Gap {
     fn is_awaited(self, now: Timestamp) -> bool {
         now < self.repeated_by && !is_ahead(self.repeated_by, now + MAX_REPEAT_WAIT)
     }
+}
+
+fn wait_after(gap: Duration) -> Duration {
+    gap.mul_f64(WAIT_PER_GAP).min(MAX_REPEAT_WAIT)
 }
 
 #[cfg(test)]
@@ -184,7 +209,17 @@ mod tests {
     }
 
     #[test]
-    fn short_stop_costs_nothing_and_a_long_one_is_bounded() {
+    fn short_restart_has_a_short_wait_that_can_be_skipped() {
+        let (uptime, mut wait) = (seen_at([]).restarted(at(10)), RepeatWait::default());
+        assert_eq!(waits_until(uptime, 11), Some(at(25)));
+
+        wait.skip(at(11));
+
+        assert_eq!(wait.until(uptime.gap(at(11)), at(11)), None);
+    }
+
+    #[test]
+    fn late_renewal_costs_nothing_and_the_wait_is_bounded() {
         let after = |down_for| waits_until(seen_at([down_for]), down_for);
 
         assert_eq!([after(19), after(70)], [None, Some(at(175))]);

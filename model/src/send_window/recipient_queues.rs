@@ -14,15 +14,15 @@ use crate::message::{Lane, Queue};
 /// Index of a message in the slab.
 pub(super) type SlotIndex = u32;
 
-/// A recipient, with the batch of a [paced](WindowEntry::is_paced) row.
-pub(super) type RecipientKey = (Address, Option<BatchId>);
+/// A recipient, with the batch of a [paced](WindowEntry::is_paced) row or the id of an
+/// [unordered](WindowEntry::is_unordered) message. These two are never in the same lane.
+pub(super) type RecipientKey = (Address, Option<u64>);
 
 impl<T> WindowEntry<T> {
     pub(super) fn recipient_key(&self) -> RecipientKey {
-        (
-            self.recipient.clone(),
-            self.queue.batch().filter(|_| self.is_paced),
-        )
+        let batch = self.queue.batch().filter(|_| self.is_paced);
+        let own = self.is_unordered.then(|| self.id.get());
+        (self.recipient.clone(), batch.map(BatchId::get).or(own))
     }
 }
 

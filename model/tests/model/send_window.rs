@@ -102,6 +102,7 @@ impl Comparison {
         self.pushed += 1;
         let ready = WindowEntry {
             is_paced: false,
+            is_unordered: false,
             id: id(self.pushed),
             queue: queue(queue_no),
             recipient: recipient(who),
@@ -279,6 +280,7 @@ fn at_once(n: u64, queue: Queue, who: u64) -> WindowEntry<()> {
     let (id, recipient) = (id(n), recipient(who));
     WindowEntry {
         is_paced: false,
+        is_unordered: false,
         id,
         queue,
         recipient,

@@ -1,15 +1,14 @@
-//! Login codes expire as they do at Meta, and a program learns at once that a hold would keep one
-//! back.
+//! Login codes expire as they do at Meta, and a program learns at once that one cannot leave.
 
 use anyhow::Result;
 use http::Method;
 use serde_json::{Value, json};
 use zajil_graph_simulator::credentials::WABA_ID;
 use zajil_model::problem;
-use zajil_tests::cloud_api::CloudScenario;
+use zajil_tests::cloud_api::{CloudScenario, CloudScenarioBuilder};
 use zajil_tests::customer::ids;
 use zajil_tests::load::phone_number;
-use zajil_tests::wait::{seconds, until};
+use zajil_tests::wait::{eventually, seconds, until};
 
 fn graph_code() -> Value {
     let code = json!([{ "type": "text", "text": "4711" }]);
@@ -33,6 +32,31 @@ fn direct_code() -> Value {
 
 fn code() -> Value {
     json!({ "name": "login_code", "parameters": { "1": "4711" } })
+}
+
+/// Sends a code through `/graph`, and returns the code of its error.
+async fn refusal(scenario: &CloudScenario, person: u32) -> Option<u64> {
+    let (path, mut body) = (format!("{}/messages", scenario.instance), graph_code());
+    body["to"] = json!(phone_number(person));
+    let response = scenario
+        .customer
+        .call_graph(Method::POST, &path, &body)
+        .await;
+    response.json()["error"]["code"].as_u64()
+}
+
+async fn is_warned(scenario: &CloudScenario, person: u32) -> bool {
+    let queued = scenario.send_template(&phone_number(person), &code()).await;
+    queued.expect_status(201).json()["causes"][0]["code"] == problem::code::QUEUED_BEHIND_HOLD
+}
+
+async fn health(scenario: &CloudScenario) -> Value {
+    let path = format!("{}?fields=health_status", scenario.instance);
+    let shown = scenario
+        .customer
+        .call_graph(Method::GET, &path, &json!({}))
+        .await;
+    shown.json()["health_status"]["can_send_message"].take()
 }
 
 async fn ttl_of(scenario: &CloudScenario, id: u64) -> Value {
@@ -154,5 +178,75 @@ async fn expired_token_refuses_codes_warns_senders_and_shows() -> Result<()> {
     assert_eq!(shown["status"], "RESTRICTED");
     assert_eq!(health["can_send_message"], "BLOCKED");
     assert_eq!(health["entities"][0]["errors"][0]["error_code"], 190);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn code_is_refused_while_a_person_has_to_act() -> Result<()> {
+    let scenario = CloudScenario::start_default().await?;
+    for (stop, repair, error) in [
+        ("pause", "resume", 131_016),
+        ("disconnect", "connect", 133_010),
+    ] {
+        scenario.run_command("number", &[stop, "cloud-0"]).await?;
+
+        assert_eq!(refusal(&scenario, 1).await, Some(error));
+        assert!(is_warned(&scenario, 2).await, "{stop}");
+        assert_eq!(health(&scenario).await, "BLOCKED");
+
+        scenario.run_command("number", &[repair, "cloud-0"]).await?;
+        assert_eq!(refusal(&scenario, 1).await, None);
+        assert!(!is_warned(&scenario, 2).await, "{repair}");
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn daily_limit_refuses_only_codes_that_need_a_place() -> Result<()> {
+    let script = json!({ "limits": { "people_a_day": 50 } });
+    let scenario = CloudScenarioBuilder::new().script(script).start().await?;
+    scenario
+        .cloud_api
+        .receive_text(&phone_number(60), "Hello")
+        .await;
+    for person in 0..50 {
+        assert_eq!(refusal(&scenario, person).await, None);
+    }
+    eventually(seconds(30), json!("LIMITED"), async || {
+        health(&scenario).await
+    })
+    .await;
+
+    // On a busy machine, a verdict can come too late.
+    eventually(seconds(30), Some(130_429), async || {
+        refusal(&scenario, 50).await
+    })
+    .await;
+    eventually(seconds(30), true, async || is_warned(&scenario, 50).await).await;
+    for counted_or_writing in [1, 60] {
+        assert_eq!(refusal(&scenario, counted_or_writing).await, None);
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn new_code_does_not_wait_behind_an_unconfirmed_one() -> Result<()> {
+    let slow = json!({ "answer_slow": { "min_ms": 60_000, "max_ms": 60_000 } });
+    for (fault, cause) in [(json!("answer_lost"), "answer_lost"), (slow, "unanswered")] {
+        let scenario = CloudScenario::start_default().await?;
+        let (customer, number, to) = (&scenario.customer, scenario.instance, phone_number(1));
+        let faults = [fault, json!("statuses_lost")]
+            .map(|fault| json!({ "fault": fault, "probability": 1 }));
+        scenario.cloud_api.set_faults(json!(faults)).await;
+        let first = customer.must_send_graph(number, &to, graph_code()).await;
+        let path = format!("/messages/{first}/status");
+        let waits_for = async || customer.must_get(&path).await["waiting"]["cause"].take();
+        eventually(seconds(20), json!(cause), waits_for).await;
+        scenario.cloud_api.set_faults(json!([])).await;
+
+        let second = customer.must_send_graph(number, &to, graph_code()).await;
+
+        customer.await_read(second, seconds(15)).await;
+    }
     Ok(())
 }

@@ -104,12 +104,19 @@ impl InstanceState {
             }
         }
         let message = &item.message;
+        // A person asks for a new code because the unconfirmed one has not arrived.
+        let is_unordered = message.message().is_login_code
+            && (item.undecided
+                || self
+                    .outbox
+                    .hangs_for(&message.message().recipient, self.me.mono()));
         let ready = WindowEntry {
             id,
             queue,
             recipient: message.message().recipient.clone(),
             not_before,
             is_paced: self.part_rates.applies_to(queue),
+            is_unordered,
             expires_at: self.inbox.expires_at(message),
             attempts: state.attempts,
             bytes: message.size_bytes(),

@@ -291,11 +291,9 @@ impl InstanceHandle {
         self.status.lock().clone()
     }
 
-    /// Returns some of the holds, without copying the rest of the status.
-    pub(crate) fn holds_where(&self, selects: impl Fn(&Hold) -> bool) -> Vec<Hold> {
-        let status = self.status.lock();
-        let selected = status.holds.iter().filter(|hold| selects(hold));
-        selected.cloned().collect()
+    /// Looks at the holds without copying the status.
+    pub(crate) fn has_hold(&self, selects: impl Fn(&Hold) -> bool) -> bool {
+        self.status.lock().holds.iter().any(selects)
     }
 
     pub fn update_status(&self, change: impl FnOnce(&mut SessionStatus)) {

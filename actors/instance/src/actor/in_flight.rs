@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use rustc_hash::{FxHashMap, FxHashSet};
+use zajil_model::address::Address;
 use zajil_model::id::MessageId;
 use zajil_model::send_window::KEPT_CAPACITY;
 use zajil_model::time::Mono;
@@ -13,6 +14,9 @@ use crate::actor::outbox::PreparedMessage;
 
 /// Divisor of the moving average of the latency: each answer counts for a sixteenth.
 const LATENCY_DIVISOR: u32 = 16;
+
+/// Time in which a request reaches the channel as a rule, so that a later one does not overtake it.
+const ARRIVES_WITHIN: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
 struct Submission {
@@ -102,6 +106,13 @@ impl InFlightMessages {
     pub(super) fn unanswered_since(&self) -> Option<Mono> {
         let (_, submitted_at) = self.by_id.get(&self.order.front()?.id)?;
         Some(self.answered_at.max(*submitted_at))
+    }
+
+    /// Whether a message to this recipient has been without an answer for unusually long.
+    pub(super) fn hangs_for(&self, recipient: &Address, mono: Mono) -> bool {
+        self.by_id.values().any(|(prepared, submitted_at)| {
+            mono.since(*submitted_at) >= ARRIVES_WITHIN && prepared.ready.recipient == *recipient
+        })
     }
 
     pub(super) fn remove(&mut self, id: MessageId) -> Option<(PreparedMessage, Mono)> {

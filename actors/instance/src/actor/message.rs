@@ -26,6 +26,7 @@ use crate::actor::expiry_scan::ScannedPage;
 use crate::actor::handover::InstanceHandover;
 use crate::actor::inbox::LoadedChunks;
 use crate::actor::schedule::DueMessages;
+use crate::commands::obstacle::GetObstacle;
 use crate::{InstanceFigures, InstanceView, PairingAction, PairingRefusal, PairingView};
 
 /// Every mailbox message takes the memory of the largest variant, so large and rare variants are
@@ -108,6 +109,7 @@ pub enum InstanceMsg {
     View(oneshot::Sender<InstanceView>),
     Outlook(Box<PartContent>, oneshot::Sender<PartOutlook>),
     Figures(oneshot::Sender<InstanceFigures>),
+    Obstacle(Box<GetObstacle>, oneshot::Sender<Option<WaitStatus>>),
     Waiting(Box<MessageRecord>, oneshot::Sender<Option<WaitStatus>>),
     /// The shard is about to move to another node. Replies when nothing is in flight.
     StopSending(oneshot::Sender<InstanceHandover>),

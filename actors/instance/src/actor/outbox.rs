@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use rustc_hash::FxHashSet;
+use zajil_model::address::Address;
 use zajil_model::id::MessageId;
 use zajil_model::instance::Instance;
 use zajil_model::pace::{
@@ -236,6 +237,10 @@ impl Outbox {
     pub(super) fn hangs(&self, mono: Mono) -> bool {
         let since = self.flights.unanswered_since();
         since.is_some_and(|since| mono.since(since) >= SLOW_AFTER)
+    }
+
+    pub(super) fn hangs_for(&self, recipient: &Address, mono: Mono) -> bool {
+        self.flights.hangs_for(recipient, mono)
     }
 
     pub(super) fn is_in_flight(&self, id: MessageId) -> bool {

@@ -160,6 +160,7 @@ impl InstanceState {
             let mut ready = prepared.into_waiting();
             ready.item.doubtful = true;
             ready.item.undecided = true;
+            ready.is_unordered = ready.item.message.message().is_login_code;
             ready.not_before = reported_by;
             self.window.retry(ready, now);
             return;

@@ -65,6 +65,7 @@ impl InstanceState {
                 requests::answer(reply, self.outlook(&content));
             }
             InstanceMsg::Figures(reply) => requests::answer(reply, self.figures()),
+            InstanceMsg::Obstacle(request, reply) => self.find_obstacle(*request, reply),
             InstanceMsg::Waiting(record, reply) => {
                 requests::answer(reply, self.waiting_for(&record));
             }

@@ -46,6 +46,9 @@ pub struct Counted {
     pub awaits_blocks: bool,
     #[serde(default)]
     pub block: Option<Block>,
+    /// Whether the person who was looked up would be refused.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_place: bool,
 }
 
 #[derive(Debug)]
@@ -69,6 +72,9 @@ owner_request!(
         pub changes: Vec<Change>,
         #[serde(default)]
         pub block: Option<BlockChange>,
+        /// The hash of a person who takes no place yet.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub looks_up: Option<u64>,
     }
 
     #[number(87)]
@@ -184,6 +190,7 @@ impl CountPeople {
             saved: None,
             changes: Vec::new(),
             block: None,
+            looks_up: None,
         }
     }
 
@@ -216,6 +223,9 @@ impl CountPeople {
             usage: count.usage(now),
             awaits_blocks: !count.blocks.is_empty(),
             block: None,
+            lacks_place: self
+                .looks_up
+                .is_some_and(|person| !count.admits(person, 0, now)),
         }
     }
 }

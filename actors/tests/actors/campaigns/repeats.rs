@@ -51,21 +51,32 @@ impl World {
 
 #[tokio::test(start_paused = true)]
 async fn campaign_overtakes_no_stop_after_seventy_seconds_down() {
+    assert_no_stop_is_overtaken(70).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn campaign_overtakes_no_stop_after_a_short_restart() {
+    assert_no_stop_is_overtaken(3).await;
+    assert_no_stop_is_overtaken(10).await;
+}
+
+async fn assert_no_stop_is_overtaken(down_for: u64) {
     let (mut world, _) = campaign(CallbackNeed::Required).await;
     let down_at = world.clock.now();
     // In each second of the outage, one of the people who are next writes STOP. Meta repeats the
     // callback after 1, 2, 4 and more seconds.
-    let row_of = |written_at: u64| 30 + written_at;
+    let next_row = world.whatsapp.frames().len() as u64 + 1;
+    let row_of = |written_at: u64| next_row + written_at;
     let arrives_at = |written_at: u64| {
         let mut attempts = (0..).map(|failures| written_at + (1 << failures) - 1);
-        attempts.find(|time| *time > 70).unwrap()
+        attempts.find(|time| *time > down_for).unwrap()
     };
 
-    world.be_down_for(70).await;
+    world.be_down_for(down_for).await;
     let mut reported = 0;
-    for now in 71..400 {
+    for now in down_for + 1..400 {
         seconds(1).await;
-        for written_at in (0..70).filter(|written_at| arrives_at(*written_at) == now) {
+        for written_at in (0..down_for).filter(|written_at| arrives_at(*written_at) == now) {
             let sender = person(Some(&recipient(row_of(written_at))), None);
             let stop = written(&sender, "STOP", down_at + Duration::from_secs(written_at));
             let stored = report(&world.engine, &world.instance, [stop]);
@@ -76,7 +87,7 @@ async fn campaign_overtakes_no_stop_after_seventy_seconds_down() {
 
     let frames = world.whatsapp.frames();
     let reached: BTreeSet<_> = frames[1..].iter().map(|frame| frame.recipient).collect();
-    let others = (0..ROWS).filter(|row| !(row_of(0)..row_of(70)).contains(row));
+    let others = (0..ROWS).filter(|row| !(row_of(0)..row_of(down_for)).contains(row));
     assert_eq!(reached, others.map(|row| phone(&recipient(row))).collect());
 }
 
@@ -108,14 +119,12 @@ async fn wait_shows_its_end_and_lets_service_messages_pass() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn short_restart_and_the_setting_cost_no_wait() {
-    for (need, down_for) in [(CallbackNeed::Required, 10), (CallbackNeed::Expected, 70)] {
-        let (mut world, _) = campaign(need).await;
+async fn setting_turns_the_wait_off() {
+    let (mut world, _) = campaign(CallbackNeed::Expected).await;
 
-        world.be_down_for(down_for).await;
+    world.be_down_for(70).await;
 
-        assert!(world.sent_within(5).await >= 5, "{need:?}");
-    }
+    assert!(world.sent_within(5).await >= 5);
 }
 
 #[tokio::test(start_paused = true)]

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use crate::support::batches::{new_batch, rows};
 use crate::support::faulty_store::FaultyStore;
+use crate::support::test_cluster::TestCluster;
 use crate::support::{World, per_second, text};
 use serde_json::json;
 use zajil_actors::batch::ChosenTemplate;
@@ -14,6 +15,7 @@ use zajil_model::channel_template::{ChannelTemplate, TemplateCategory, TemplateS
 use zajil_model::id::Epoch;
 use zajil_model::lifecycle::Status;
 use zajil_model::pace::PaceSpec;
+use zajil_model::wait::WaitReason;
 use zajil_transport::{Quality, TransportEvent};
 
 fn capped(cap: u64) -> PaceSpec {
@@ -190,4 +192,32 @@ async fn estimate_respects_the_daily_limit_of_the_channel() {
 
     let nine_days = Duration::from_secs(9 * 86_400);
     assert!(eta > world.clock.now() + nine_days, "{eta:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn every_node_knows_that_the_cap_outlasts_a_code() {
+    let mut cluster = TestCluster::new(2).await;
+    let account = cluster.account().await;
+    let instance = cluster.instance(account, "shop", capped(1)).await;
+    let mut code = text("+966501234567", "4711");
+    code.is_login_code = true;
+    let sent = cluster
+        .send(1, &instance, vec![code.clone()])
+        .await
+        .unwrap();
+    cluster.wait_for_status(sent.first, Status::Sent).await;
+    // The actor stops meanwhile.
+    tokio::time::sleep(Duration::from_secs(900)).await;
+
+    for node in [1, 2] {
+        for (ttl, expected) in [(600, Some(WaitReason::Cap)), (200_000, None)] {
+            code.ttl_seconds = ttl;
+            let wait = cluster
+                .engine(node)
+                .instances()
+                .obstacle(&instance, &code)
+                .await;
+            assert_eq!(wait.map(|wait| wait.reason), expected, "node {node}");
+        }
+    }
 }

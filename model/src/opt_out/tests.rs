@@ -303,6 +303,7 @@ fn negated_request_and_similar_word_are_ordinary() {
         "واقف",
         "Ya cancelé",
         "Ya lo cancelé, gracias",
+        "Paare",
         "Shop",
         "Top",
         "step",

@@ -28,7 +28,7 @@ static ORDINARY: LazyLock<Phrases> = LazyLock::new(|| {
         ston stos stoy stoi swop skop siop quiz quite quiet suit quilt quid quip quint qui quis quin \
         quot quat nuit huit cuit duit uit cut fuit luit ouït quia quío quoit qubit quito \
         cancer cárcel chancel apre parra parée aufhoben aufholen إيقاع إيقاظ أوقاف إيقاد إيلاف \
-        واقف cancelé \
+        واقف cancelé canceló tuit quil interrompu paare terhenti hentakan hentian стопы \
         сто топ стол стон сток стог стой стою стоя стопа стоит сноп степ";
     Phrases::of(&Vec::from_iter(words.split(' ')))
 });

@@ -52,7 +52,7 @@ owner_request!(
         pub(crate) code: Option<LoginCode>,
     }
 
-    #[number(320)]
+    #[number(321)]
     #[retry(Always)]
     async fn execute(self, instances: &Instances) -> Option<WaitStatus> {
         let instance = &self.instance;

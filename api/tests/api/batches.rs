@@ -78,11 +78,11 @@ async fn invalid_rows_are_refused_and_repeated_uploads_add_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn skipped_rows_of_another_list_cause_a_warning() {
+async fn repeated_rows_cause_a_warning() {
     let server = TestServer::new().await;
     let path = format!("{}/recipients", draft(&server).await);
     let first = "phone,name\n+966501234561,Sara\n+966501234562,Omar\n";
-    let second = "phone,name\n+966501234563,Ali\n+966501234564,Huda\n+966501234565,Nora\n";
+    let second = "phone,name\n+966501234561,Sara\n+966501234562,Omar\n+966501234565,Nora\n";
 
     let first = upload(&server, &path, "text/csv", first).await;
     let second = upload(&server, &path, "text/csv", second).await;

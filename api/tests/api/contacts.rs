@@ -54,8 +54,10 @@ async fn import_does_what_its_preview_says() {
 
     assert_eq!(preview.data(), done.data());
     assert_eq!([&done.data()["added"], &done.data()["existing"]], [1, 3]);
-    let counts =
-        json!({"joined": 3, "not_joined": 0, "other_group": 1, "renamed": 0, "not_renamed": 1});
+    let counts = json!({
+        "joined": 3, "not_joined": 0, "other_group": 1, "renamed": 0, "not_renamed": 1,
+        "declined": 0, "agreed_again": 0,
+    });
     assert_eq!(done.data()["contacts"], counts);
     assert_eq!(done.json()["warnings"].as_array().unwrap().len(), 2);
     assert_eq!(names(&server, 1).await, ["Ann", "Bob", "Cem"]);

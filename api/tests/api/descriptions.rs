@@ -185,9 +185,14 @@ async fn send_examples(path: &str, base: &str) -> usize {
                 let id = ids.get(collection).cloned().unwrap_or_default();
                 let file = ids.get("media").cloned().unwrap_or_default();
                 let body = body.replace(EXAMPLE_FILE, &format!("\"media_id\":{file}"));
-                let called = path
+                let mut called = path
                     .replace("{instance}", "my-instance")
                     .replace("{id}", &id);
+                if path.ends_with("/recipients") {
+                    // The example of an audience has added rows already.
+                    let batch = server.get(&format!("/batches/{id}")).await.data();
+                    called = format!("{called}?from_row={}", batch["rows_received"]);
+                }
                 let request = http::Request::builder()
                     .method(method.to_uppercase().as_str())
                     .uri(format!("{base}{called}"))

@@ -191,3 +191,17 @@ fn warnings_are_about_the_whole_list_and_not_about_its_pieces() {
     let unmet = problem::condition_unmet("wants offers=yes", "`No`").to_string();
     assert!(!warnings.contains(&unmet), "{warnings}");
 }
+
+#[test]
+fn no_of_a_contact_holds_through_all_pieces_of_its_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let _node = Running::start(folder.path());
+    let filler = format!("+966501110002,yes,{}\n", "x".repeat(20_000)).repeat(60);
+    let list = format!("phone,opt_in,note\n+966501110001,no,\n{filler}+966501110001,yes,\n");
+    std::fs::write(folder.path().join("list.csv"), list).unwrap();
+
+    let counts = &result(folder.path(), &["contact", "import", "list.csv"])["contacts"];
+
+    assert_eq!([&counts["declined"], &counts["agreed_again"]], [1, 0]);
+    assert!(zajil(folder.path(), &["opt-out", "list"]).contains("+966501110001"));
+}

@@ -101,7 +101,10 @@ async fn export_brings_back_old_numbers_and_possible_opt_outs() {
     let (old, new) = (TestServer::new().await, TestServer::new().await);
     stops::write(&old, "+22507123456", "STOP", 0).await;
     stops::write(&old, &number(1), "Cancel", 0).await;
-    let export = old.get("/suppressions/export").await.text;
+    let export = old
+        .dashboard("GET", "/suppressions/export", Value::Null)
+        .await
+        .text;
 
     assert_eq!(import(&old, OPT_OUTS, &export).await["added"], 0);
     assert_eq!(

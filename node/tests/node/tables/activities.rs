@@ -150,13 +150,20 @@ async fn add_contact(node: &TestNode, person: Person) {
     node.post("/contacts", &contact).await;
 }
 
-/// Sends a list with two rows that name the person. The second is refused.
+/// Sends a list with two rows that name the person. The second is refused. The list of a draft
+/// says no for them.
 async fn send_batch(node: &TestNode, person: Person) {
     let batch = json!({"name": "Eid", "instance": "my-instance", "content": "Hello {{name}}"});
     let path = format!("/batches/{}", node.post("/batches", &batch).await["id"]);
     let (phone, words) = (person.phone(), person.words);
     let list = format!("phone,name,note\n{phone},{words},{words}\n12,{words},{phone}\n");
     node.upload(&format!("{path}/recipients"), list).await;
+    let draft = node.post("/batches", &batch).await["id"].take();
+    node.upload(
+        &format!("/batches/{draft}/recipients"),
+        format!("phone,opt_in\n{phone},no\n"),
+    )
+    .await;
     node.post(&format!("{path}/start"), &Value::Null).await;
 }
 

@@ -5,8 +5,9 @@
 //! [`zajil_model::restore`].
 //!
 //! A carry-over brings everything that the old store knows: [`OldStore`] reads it in [`Part`]s, and
-//! the engine [stores](crate::engine::Engine::carry_over) them. No step knows what a row means.
+//! the engine [stores](crate::engine::Engine::carry_over) them.
 
+mod contacts;
 mod earlier;
 mod messages;
 mod old_store;
@@ -16,7 +17,7 @@ pub(crate) mod rows;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-pub use old_store::{OldStore, Part};
+pub use old_store::{Contacts, OldStore, Part};
 pub use release::{ReleasePlan, UnconfirmedBatch};
 use zajil_model::id::InstanceId;
 use zajil_model::problem::{self, Problem};
@@ -24,7 +25,7 @@ use zajil_model::restore::RestoreHold;
 use zajil_storage::StoreError;
 
 use crate::batch::{BatchError, Batches};
-use crate::directory::{DirectoryError, stored_accounts, stored_instances};
+use crate::directory::{Directory, DirectoryError, stored_accounts, stored_instances};
 use crate::instance::Instances;
 use crate::opt_outs::OptOuts;
 use crate::runtime::EngineError;
@@ -34,6 +35,7 @@ use crate::runtime::context::NodeContext;
 pub struct Restore {
     pub(crate) node: Arc<NodeContext>,
     pub(crate) batches: Batches,
+    pub(crate) directory: Directory,
     pub(crate) instances: Instances,
     pub(crate) opt_outs: OptOuts,
 }

@@ -180,9 +180,13 @@ impl AccountTotals {
     }
 
     fn days(&self, today: Day) -> Vec<DayFigures> {
-        let figures = |day: Day| DayFigures {
-            at: ApiTime(day.start()),
-            by_status: that_left(&self.ever.of_day(day)),
+        let figures = |day: Day| {
+            let totals = self.ever.of_day(day);
+            DayFigures {
+                at: ApiTime(day.start()),
+                by_status: that_left(&totals.counts),
+                skipped: totals.skipped,
+            }
         };
         (today.0 + 1 - DAYS..=today.0)
             .map(Day)

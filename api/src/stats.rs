@@ -19,12 +19,14 @@ pub(crate) fn serve(router: &mut Router) {
 pub(crate) fn show_instance_stats(
     instance: InstanceName,
     by_status: &StatusCounts,
+    skipped: u64,
     draft: u64,
 ) -> InstanceStats {
     InstanceStats {
         instance,
         total: by_status.iter().sum(),
         by_status: counts(by_status),
+        skipped,
         draft,
     }
 }
@@ -49,7 +51,8 @@ async fn get_stats(call: &Call<GetStats>) -> Answer<Stats> {
     let names = InstanceNames::of(&instances);
     let of_instance = |(id, counts): &(InstanceId, StatusCounts)| {
         let draft = drafts.get(id).copied().unwrap_or_default();
-        show_instance_stats(names.name(*id), counts, draft)
+        let skipped = totals.skipped.get(id).copied().unwrap_or_default();
+        show_instance_stats(names.name(*id), counts, skipped, draft)
     };
     let mut charges = totals.single_charges.clone();
     charges.add_all(&totals.results);
@@ -58,6 +61,7 @@ async fn get_stats(call: &Call<GetStats>) -> Answer<Stats> {
         cost,
         total: totals.sum(),
         by_status: counts(&totals.all),
+        skipped: totals.all_skipped(),
         draft: drafts.values().sum(),
         instances: totals.by_instance.iter().map(of_instance).collect(),
     })

@@ -10,6 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::time::{Mono, Timestamp};
 
+pub mod steady;
+
 /// Largest step of the wall clock that is no jump. NTP corrects far less, and a node of a cluster
 /// may differ from its database by as much.
 pub const MAX_STEP: Duration = Duration::from_secs(5 * 60);

@@ -47,6 +47,12 @@ impl FailureCounts {
         self.position(failure).map_or(0, |at| self.0[at].count)
     }
 
+    /// Returns the number of messages that were left out on purpose.
+    pub fn skipped(&self) -> u64 {
+        let skips = self.iter().filter(|kind| kind.failure.reason.is_skip());
+        skips.map(|kind| kind.count).sum()
+    }
+
     pub fn iter(&self) -> impl ExactSizeIterator<Item = &FailureCount> {
         self.0.iter()
     }

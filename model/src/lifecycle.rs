@@ -289,6 +289,12 @@ impl MessageState {
         self.failure.filter(|_| self.status == Status::Failed)
     }
 
+    /// Whether the message has the status `failed` only because it was left out on purpose.
+    pub fn is_skipped(&self) -> bool {
+        self.final_failure()
+            .is_some_and(|failure| failure.reason.is_skip())
+    }
+
     /// Returns the number of attempts that count towards the maximum.
     pub const fn counted_attempts(&self) -> u8 {
         self.attempts.saturating_sub(self.forgiven)

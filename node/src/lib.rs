@@ -19,6 +19,7 @@ pub mod maintenance;
 pub mod node;
 pub mod runtime;
 pub mod secret_keys;
+mod steady_clock;
 pub mod telemetry;
 mod webhooks;
 

@@ -4,10 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
+use zajil_actors::batch::BatchError;
 use zajil_actors::engine::Engine;
 use zajil_actors::runtime::duties::{DutyError, Round};
 use zajil_model::time::{Clock, Timestamp};
-use zajil_storage::Store;
+use zajil_storage::{Store, StoreError};
 use zajil_tasks::Tasks;
 
 use crate::config::Config;
@@ -16,6 +17,7 @@ use crate::telemetry;
 mod retention_clock;
 
 use retention_clock::RetentionClock;
+pub(crate) use retention_clock::last_record;
 
 /// Interval between updates of the metrics of the process. Shorter than usual scrape intervals.
 const PROCESS_METRICS_INTERVAL: Duration = Duration::from_secs(5);
@@ -145,6 +147,18 @@ async fn delete_old_messages(node: Maintenance) -> Result<Round, DutyError> {
     let Some(now) = node.retention_time("messages") else {
         return Ok(Round::Skipped);
     };
+    match node
+        .engine
+        .batches()
+        .keep_totals(now - node.retention)
+        .await
+    {
+        // Only the deletion can free a full disk.
+        Err(BatchError::Store(StoreError::Full)) => {
+            tracing::warn!("the disk is full, so the oldest campaigns may lose their totals");
+        }
+        kept => kept?,
+    }
     let periods = node.store.apply_retention(now, node.retention).await?;
     if periods > 0 {
         tracing::info!(periods, "deleted periods past their retention");

@@ -15,7 +15,6 @@ use zajil_api::{LogFilter, MetricsRecorder, OperatorToken};
 use zajil_cloud::CloudFactory;
 use zajil_egress::Egress;
 use zajil_model::time::{Clock, Mono};
-use zajil_node_host::clock::SystemClock;
 use zajil_simulator::SimulatorFactory;
 use zajil_storage::Store;
 use zajil_storage_engines::embedded::EmbeddedConfig;
@@ -27,6 +26,7 @@ use crate::assembly::{self, BoundListeners, ListenAddresses, RunningListeners};
 use crate::cluster_node::{ClusterNode, ClusterSetup};
 use crate::config::Config;
 use crate::first_run::{FirstRunReport, log_missing_account};
+use crate::steady_clock::{START_WAIT, SteadyClock, await_correction};
 use crate::{egress, left_out, maintenance, secret_keys, webhooks};
 use zajil_node_host::data_dir::{self, NodeEndpoints};
 use zajil_node_host::secret;
@@ -137,7 +137,8 @@ impl Node {
     /// The data folder is in use or damaged, or an address is not available.
     pub async fn start_in(config: Config, process: ProcessHooks) -> Result<Self> {
         left_out::check_settings(&config)?;
-        let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
+        let last_run = maintenance::last_record(&config).map(|record| record.seen);
+        let clock: Arc<dyn Clock> = Arc::new(SteadyClock::new(last_run));
         let tasks = Tasks::new();
         let stopping = CancellationToken::new();
         // Bind first, to report a used port before a store is opened and replayed.
@@ -149,6 +150,11 @@ impl Node {
         };
         let store = assembly::open_store(&config, &clock, &process).await?;
         left_out::check_data(&*store).await?;
+        // A node of a cluster compares its clock with that of the database instead.
+        if let (Some(last_run), None) = (last_run, &config.shared) {
+            let limit = START_WAIT.min(config.retention_pause);
+            await_correction(&*clock, &*store, last_run, limit).await;
+        }
         let token = operator_token(&config)?;
         #[cfg(not(feature = "cluster"))]
         let cluster_access = ClusterAccess::alone();

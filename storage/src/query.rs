@@ -160,6 +160,10 @@ pub struct Totals {
     pub all: StatusCounts,
     /// Contains only instances with matching messages.
     pub by_instance: Vec<(InstanceId, StatusCounts)>,
+    /// The `failed` messages that were left out on purpose, for each instance that has any. Lacks
+    /// the single messages that version 0.5 has stored.
+    #[serde(default)]
+    pub skipped: BTreeMap<InstanceId, u64>,
     /// Only for a batch. Lacks the failures that version 0.2 has stored.
     #[serde(default)]
     pub failures: FailureCounts,
@@ -212,12 +216,14 @@ impl Totals {
     pub fn add(&mut self, part: Self) {
         add_counts(&mut self.all, &part.all);
         for (key, of_day) in part.days {
-            self.days
-                .entry(key)
-                .or_default()
-                .add(&of_day.counts, &of_day.instances);
+            self.days.entry(key).or_default().add(
+                &of_day.counts,
+                of_day.skipped,
+                &of_day.instances,
+            );
         }
         self.by_instance.extend(part.by_instance);
+        self.skipped.extend(part.skipped);
         self.failures.add_all(&part.failures);
         self.failures_by_instance.extend(part.failures_by_instance);
         self.held_back += part.held_back;
@@ -242,12 +248,16 @@ impl Totals {
     }
 
     /// Adds up the entries of [`Self::days`] for one day.
-    pub fn of_day(&self, day: Day) -> StatusCounts {
-        let mut sums = StatusCounts::default();
+    pub fn of_day(&self, day: Day) -> DayTotals {
+        let mut sums = DayTotals::default();
         for (_, part) in self.days.range((day, None)..(Day(day.0 + 1), None)) {
-            add_counts(&mut sums, &part.counts);
+            sums.add(&part.counts, part.skipped, &[]);
         }
         sums
+    }
+
+    pub fn all_skipped(&self) -> u64 {
+        self.skipped.values().sum()
     }
 
     pub fn sum(&self) -> u64 {

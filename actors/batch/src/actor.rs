@@ -509,7 +509,7 @@ impl BatchActor {
             .note(record.life.state, now, settled);
         let progress = state
             .reports
-            .on_counted(counts, &record, accepted_rows, now);
+            .on_counted(&totals, &record, accepted_rows, now);
         let complete = counts.iter().sum::<u64>() >= accepted_rows;
         let batch = (&*record, self.ports.directory.channels());
         let cause = state.watch.judge(batch, &totals, &outlooks);

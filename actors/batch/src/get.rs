@@ -46,7 +46,7 @@ impl Batches {
         let record = shared.record();
         // In this order, no row counts both as unsettled and as used of a limit.
         let prospects = Prospects::ask(&self.0.ports, &record).await?;
-        let totals = self.0.ports.queries.totals(record.totals_filter()).await?;
+        let totals = self.totals(&record).await?;
         *shared.counts.lock() = totals.all;
         shared.results.lock().clone_from(&totals.results);
         let now = self.0.ports.clock.mono();
@@ -79,6 +79,7 @@ impl Batches {
             progress,
             counts,
             by_instance,
+            skipped: totals.skipped,
             check,
             rate,
             eta: forecast.map(|forecast| forecast.ends_at),

@@ -75,6 +75,7 @@ mod row_notes;
 mod source;
 mod start;
 pub mod store;
+pub mod totals;
 mod types;
 mod upload;
 mod watch;

@@ -10,7 +10,7 @@ use zajil_actors_runtime::metrics::Metrics;
 use zajil_model::batch::BatchState;
 use zajil_model::batch::auto_pause::PauseCause;
 use zajil_model::time::{Mono, Timestamp};
-use zajil_storage::{RowWrite, StatusCounts, StoreError, WriteResult};
+use zajil_storage::{RowWrite, StatusCounts, StoreError, Totals, WriteResult};
 use zajil_tasks::boxed;
 
 use super::record::BatchRecord;
@@ -89,6 +89,7 @@ impl BatchReporter {
 pub(super) struct BatchReports {
     /// Messages by status, as last counted.
     counts: Option<StatusCounts>,
+    skipped: u64,
     reported: Option<StatusCounts>,
     reported_at: Mono,
 }
@@ -97,6 +98,7 @@ impl BatchReports {
     pub(super) const fn new(now: Mono) -> Self {
         Self {
             counts: None,
+            skipped: 0,
             reported: None,
             reported_at: now,
         }
@@ -121,12 +123,12 @@ impl BatchReports {
     /// passed since the last event.
     pub(super) fn on_counted(
         &mut self,
-        counts: StatusCounts,
+        totals: &Totals,
         record: &BatchRecord,
         total: u64,
         now: Mono,
     ) -> Option<AccountEvent> {
-        self.counts = Some(counts);
+        (self.counts, self.skipped) = (Some(totals.all), totals.failures.skipped());
         let is_due = now.since(self.reported_at) >= PROGRESS_INTERVAL;
         if !is_due || self.reported == self.counts {
             return None;
@@ -142,6 +144,7 @@ impl BatchReports {
             is_start,
             total,
             counts: self.counts,
+            skipped: self.skipped,
             pause: record.pause_cause,
             refused_start: record.life.refused_start(),
             is_refused_by_edit: record.is_refused_by_edit(),

@@ -68,6 +68,17 @@ pub async fn batches_with_groups(rows: &dyn RowStore) -> Result<Vec<BatchId>, St
     Ok(records.iter().map(|record| record.id).collect())
 }
 
+/// Whether an unfinished batch times out, or its rows expire, by this time.
+#[boxed]
+pub async fn has_end_by(rows: &dyn RowStore, now: Timestamp) -> Result<bool, StoreError> {
+    let ends = |record: &BatchRecord| {
+        let expiry = record.rows_expire_at(now);
+        !record.life.state.is_ended()
+            && (record.life.times_out_at() <= now || expiry.is_some_and(|at| at <= now))
+    };
+    Ok(!records_where(rows, ends).await?.is_empty())
+}
+
 /// Marks the batches of a backup as unconfirmed. No actor may run yet.
 #[boxed]
 pub async fn mark_unconfirmed(rows: &dyn RowStore, hold: RestoreHold) -> Result<(), StoreError> {

@@ -168,6 +168,9 @@ pub struct BatchView {
     pub counts: StatusCounts,
     /// Messages by status, for each instance that has any.
     pub by_instance: Vec<(InstanceId, StatusCounts)>,
+    /// The `failed` messages that were left out on purpose, for each instance that has any.
+    #[serde(default)]
+    pub skipped: std::collections::BTreeMap<InstanceId, u64>,
     /// Set while the audience is being checked.
     #[serde(default)]
     pub check: Option<CheckProgress>,

@@ -99,6 +99,7 @@ impl Timelines {
     pub(crate) fn count(&self, account: AccountId, now: Timestamp, event: &MessageEvent) {
         let (sent, failed) = match event {
             MessageEvent::Acked | MessageEvent::HeldBack => (1, 0),
+            MessageEvent::Failed(failure) if failure.reason.is_skip() => return,
             MessageEvent::Failed(_) | MessageEvent::Rejected(_) => (0, 1),
             _ => return,
         };

@@ -23,6 +23,7 @@ mod owned_shards;
 pub mod owners;
 pub mod quiet;
 mod read;
+pub mod restore;
 pub mod shards;
 mod unsent;
 

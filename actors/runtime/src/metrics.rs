@@ -25,6 +25,10 @@ zajil_model::metric_names! {
          not counted.";
     counter FAILED = "zajil_messages_failed_total",
         "Messages that failed or that WhatsApp rejected, by `reason`.";
+    counter SKIPPED = "zajil_messages_skipped_total",
+        "Messages that Zajil left out on purpose, for example because of the marketing cap. They \
+         have the status `failed`, so subtract them from `zajil_messages_failed_total` to get a \
+         failure rate.";
     // A status that Meta sends twice is counted twice if the node has restarted or handled 100,000
     // other messages since the first report.
     counter ACKS = "zajil_acks_total",
@@ -76,6 +80,7 @@ pub struct Metrics {
     results: results::ResultMetrics,
     rejected: Counter,
     given_up: Counter,
+    skipped: Counter,
     expired: Counter,
     cancelled: Counter,
     suppressed: Counter,
@@ -112,6 +117,7 @@ impl Metrics {
             accepted: AcceptedMetrics::new(),
             rejected: end("rejected"),
             given_up: end("failed"),
+            skipped: counter!(SKIPPED),
             expired: end("expired"),
             cancelled: end("cancelled"),
             suppressed: end("suppressed"),
@@ -153,6 +159,7 @@ impl Metrics {
             }
             MessageEvent::Failed(failure) => {
                 self.given_up.increment(1);
+                self.skipped.increment(failure.reason.is_skip().into());
                 self.failed[failure.reason as usize].increment(1);
             }
             MessageEvent::Expired => self.expired.increment(1),

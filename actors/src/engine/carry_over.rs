@@ -1,7 +1,7 @@
 //! Stores the parts of a [carry-over](crate::restore), and lets the running features see them.
 //!
 //! A carry-over writes to the store behind the features. That is safe while sending is on hold, and
-//! its last part makes them read everything again, as the next owner of a shard would.
+//! its end makes them read everything again, as the next owner of a shard would.
 
 use parking_lot::Mutex;
 use zajil_model::id::{AccountId, MessageId, Shard, Tick};
@@ -35,6 +35,13 @@ impl Engine {
                 let tables = tables::with_carry();
                 self.restore().carry_rows(&tables, version, &rows).await?;
             }
+            Part::EndOfContacts(version) => {
+                let tables = tables::with_carry();
+                self.restore()
+                    .carry_deletions(&tables, version, true)
+                    .await?;
+            }
+            Part::Events(account, events) => self.feed().carry_over(account, events).await?,
             Part::End(whole) => Box::pin(self.end_carry_over(hold, whole)).await?,
         }
         Ok(CarriedOver::default())
@@ -52,7 +59,7 @@ impl Engine {
         }
         if let Some((version, _)) = whole {
             restore
-                .carry_deletions(&tables::with_carry(), version)
+                .carry_deletions(&tables::with_carry(), version, false)
                 .await?;
         }
         for account in &accounts {

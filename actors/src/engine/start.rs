@@ -158,6 +158,7 @@ impl Features {
             restore: Restore {
                 node: node.clone(),
                 batches: batches.clone(),
+                directory: directory.clone(),
                 instances: instances.clone(),
                 opt_outs: opt_outs.clone(),
             },

@@ -69,8 +69,19 @@ const GROUPS: &[(Carry, &[Declaration])] = &[
         ],
     ),
     (
-        Carry::No("a restore is the way to undo a wrong import or deletion"),
-        CONTACTS,
+        Carry::AsContact,
+        &[
+            directory::contacts::partitions::FIRST.declaration,
+            directory::contacts::partitions::FURTHER.declaration,
+        ],
+    ),
+    (
+        Carry::Merged(directory::contacts::restore::merge_group_names),
+        &[directory::contacts::groups::GROUPS.declaration],
+    ),
+    (
+        Carry::No("the node derives them from the contacts"),
+        CONTACT_INDEXES,
     ),
     (OF_THIS_STORE, BOOKKEEPING),
 ];
@@ -90,6 +101,7 @@ const RECORDS: &[Declaration] = &[
     batch::store::ACCOUNTS.declaration,
     batch::store::PARTS.declaration,
     batch::store::REFUSED.declaration,
+    batch::totals::TOTALS.declaration,
     channel::earlier::CHANNEL_IDS.declaration,
     channel::earlier::MESSAGE_IDS.declaration,
     channel::errors::ERRORS.declaration,
@@ -167,8 +179,6 @@ const SETTINGS: &[Declaration] = &[
     directory::channel_templates::REJECTIONS.declaration,
     directory::channel_templates::TEMPLATES.declaration,
     directory::channel_warnings::WARNINGS.declaration,
-    // Later batches name their groups by id, so a repeated import must find the same ids.
-    directory::contacts::groups::GROUPS.declaration,
     directory::instances::ACCOUNTS.declaration,
     directory::instances::INSTANCES.declaration,
     directory::instances::NAMES.declaration,
@@ -190,7 +200,7 @@ const SETTINGS: &[Declaration] = &[
     webhooks::record::ENDPOINTS.declaration,
 ];
 
-const CONTACTS: &[Declaration] = &[
+const CONTACT_INDEXES: &[Declaration] = &[
     directory::contacts::COUNTS.declaration,
     directory::contacts::PHONES.declaration,
     directory::contacts::earlier::ALL_INDEXED.declaration,
@@ -198,8 +208,6 @@ const CONTACTS: &[Declaration] = &[
     directory::contacts::generations::STARTS.declaration,
     directory::contacts::index::MEMBERS.declaration,
     directory::contacts::index::SIZES.declaration,
-    directory::contacts::partitions::FIRST.declaration,
-    directory::contacts::partitions::FURTHER.declaration,
     directory::contacts::partitions::SPREAD.declaration,
 ];
 
@@ -208,6 +216,9 @@ const BOOKKEEPING: &[Declaration] = &[
     batch::attempts::earlier::CONVERTED.declaration,
     batch::refused::EXPIRED.declaration,
     batch::restore::MARKED.declaration,
+    batch::totals::COPIED.declaration,
+    feed::restore::KNOWN.declaration,
+    feed::restore::NOTED_UNTIL.declaration,
     feed::shards::ADDED.declaration,
     feed::shards::FOUND.declaration,
     instance::restore_hold::CARRIED_OVER.declaration,

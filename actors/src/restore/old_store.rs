@@ -6,12 +6,13 @@
 use std::mem;
 
 use serde::{Deserialize, Serialize};
-use zajil_model::id::{MessageId, Shard, Tick};
+use zajil_model::id::{AccountId, MessageId, Shard, Tick};
 use zajil_model::time::Timestamp;
 use zajil_storage::transfer::ExportedRow;
-use zajil_storage::{Contents, Store, StoreError, StoredChunk, Table};
+use zajil_storage::{Contents, LoggedEvent, Store, StoreError, StoredChunk, Table};
 
 use crate::rows::{Carry, Declaration, carry_of, decode, encode};
+use crate::webhooks::unposted::UnpostedEvents;
 
 /// Size from which a part is sent. The node stores it with one write, which costs one sync.
 const PART_BYTES: usize = 1 << 20;
@@ -24,15 +25,29 @@ pub enum Part {
     Messages(Vec<StoredChunk>),
     /// Rows, with the highest of these ticks. It tells the store from an earlier copy of it.
     Rows(Tick, Vec<ExportedRow>),
-    /// Comes last. Has the same tick and the oldest id that retention has kept, unless some parts
-    /// are missing.
+    /// Says that all contacts were sent, so that the old store has deleted the others.
+    EndOfContacts(Tick),
+    /// Follows the rows. Has the same tick and the oldest id that retention has kept, unless some
+    /// parts are missing.
     End(Option<(Tick, MessageId)>),
+    /// Events other than statuses. They come last, when the node knows all webhooks.
+    Events(AccountId, Vec<LoggedEvent>),
+}
+
+/// Which contacts the node has after a carry-over.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Contacts {
+    CarriedOver,
+    /// This undoes a wrong import or deletion.
+    OfBackup,
 }
 
 #[derive(derive_more::Debug)]
 #[debug("OldStore")]
 pub struct OldStore<'a> {
+    store: &'a dyn Store,
     contents: &'a dyn Contents,
+    pub contacts: Contacts,
     ceilings: Vec<(Shard, Tick)>,
     /// Why tables or queues could not be read to their end.
     pub damage: Vec<StoreError>,
@@ -47,7 +62,8 @@ impl Part {
         match self {
             Self::Messages(chunks) => chunks.iter().map(|chunk| chunk.states.len()).sum(),
             Self::Rows(_, rows) => rows.len(),
-            Self::Ids(_) | Self::End(_) => 0,
+            Self::Events(_, events) => events.len(),
+            Self::Ids(_) | Self::EndOfContacts(_) | Self::End(_) => 0,
         }
     }
 
@@ -69,7 +85,9 @@ impl<'a> OldStore<'a> {
         ceilings.retain(|(_, ceiling)| ceiling.0 > 0);
         let is_database = StoreError::Invalid("a database cannot be carried over".into());
         Ok(Self {
+            store,
             contents: store.contents().ok_or(is_database)?,
+            contacts: Contacts::CarriedOver,
             ceilings,
             damage: Vec::new(),
             waiting: 0,
@@ -93,7 +111,7 @@ impl<'a> OldStore<'a> {
         send_in_parts(chunks, Part::Messages, &mut send).await
     }
 
-    /// Sends the rows of all tables that are carried over, and then the end.
+    /// Sends the rows of all tables that are carried over, the end, and the events.
     pub async fn send_rows<E>(
         &mut self,
         tables: &[(Declaration, Carry)],
@@ -108,13 +126,37 @@ impl<'a> OldStore<'a> {
             if table == Table::Batches && !self.damage.is_empty() {
                 continue;
             }
+            if table == Table::Contacts && self.contacts == Contacts::OfBackup {
+                continue;
+            }
+            let earlier_damage = self.damage.len();
             let rows = readable(self.contents.table_rows(table), &mut self.damage)
                 .filter(|row| !matches!(carry_of(tables, &row.key), Carry::No(_)))
                 .map(ExportedRow::new);
             send_in_parts(rows, |rows| Part::Rows(version, rows), &mut send).await?;
+            if table == Table::Contacts && self.damage.len() == earlier_damage {
+                send(Part::EndOfContacts(version)).await?;
+            }
         }
         let whole = (version, self.contents.kept_from());
-        send(Part::End(self.damage.is_empty().then_some(whole))).await
+        send(Part::End(self.damage.is_empty().then_some(whole))).await?;
+        let mut unposted = match UnpostedEvents::open(self.store, self.contents).await {
+            Ok(unposted) => unposted,
+            Err(error) => {
+                self.damage.push(error);
+                return Ok(());
+            }
+        };
+        loop {
+            match unposted.next_page().await {
+                Ok(Some((account, events))) => {
+                    let part_of = |events| Part::Events(account, events);
+                    send_in_parts(events.into_iter(), part_of, &mut send).await?;
+                }
+                Ok(None) => return Ok(()),
+                Err(error) => self.damage.push(error),
+            }
+        }
     }
 }
 

@@ -13,17 +13,22 @@ use zajil_storage::{
     Condition, Row, RowKey, RowStore, RowWrite, Store, StoreError, Table, WriteResult,
 };
 
-use super::Restore;
+use super::{Restore, RestoreError};
 use crate::batch::restore::{MARKED, mark_unconfirmed};
-use crate::drafts;
+use crate::directory::contacts::partitions::FIRST;
+use crate::directory::contacts::restore::contact_of;
 use crate::instance::restore_hold::REPORTS;
 use crate::rows::{
     Carry, Declaration, Export, Kept, MAX_UPDATE_ATTEMPTS, OnErasure, Personal, TypedRow,
     TypedTable, Versions, carry_of, encode, read_all,
 };
+use crate::{drafts, feed};
 
 /// Number of copies that are read at a time. The largest, which are drafts, make that 13 MB.
 const BASE_ROWS: usize = 100;
+
+/// Size from which copies are written. Each write costs one sync, and holds about 4,000 contacts.
+const COPY_BYTES: usize = 256 << 10;
 
 /// A row, and the [version](super::Part::Rows) of the old store in which it was last found.
 type BaseRow = (ExportedRow, Option<Tick>);
@@ -54,19 +59,27 @@ pub(crate) async fn begin_hold(
     mark_unconfirmed(store, hold).await?;
     drafts::mark_restored(store).await?;
     delete_notes(store).await?;
-    let is_merged = |carry| matches!(carry, Carry::Merged(_));
+    let is_merged = |carry| matches!(carry, Carry::Merged(_) | Carry::AsContact);
     let merged = tables.iter().filter(|(_, carry)| is_merged(*carry));
     for table in BTreeSet::from_iter(merged.map(|(declared, _)| declared.table)) {
         let Some(contents) = store.contents() else {
             break;
         };
+        let (mut copies, mut bytes) = (Vec::new(), 0);
         for page in contents.table_rows(table) {
-            let mut rows = page?;
-            rows.retain(|row| is_merged(carry_of(tables, &row.key)));
-            if !rows.is_empty() {
-                let copies = rows.into_iter().map(|row| put_base(row, None));
-                store.write(copies.collect()).await?;
+            for row in page? {
+                if is_merged(carry_of(tables, &row.key)) {
+                    bytes += row.value.len();
+                    copies.push(put_base(row, None));
+                }
             }
+            if bytes >= COPY_BYTES {
+                store.write(std::mem::take(&mut copies)).await?;
+                bytes = 0;
+            }
+        }
+        if !copies.is_empty() {
+            store.write(copies).await?;
         }
     }
     mark.set(store, &hold.restored_at).await
@@ -75,6 +88,10 @@ pub(crate) async fn begin_hold(
 /// Deletes what the node has noted for a carry-over.
 pub(super) async fn delete_notes(store: &dyn RowStore) -> Result<(), StoreError> {
     BASE.delete_partition(store, ()).await?;
+    feed::restore::KNOWN.delete_partition(store, ()).await?;
+    feed::restore::NOTED_UNTIL
+        .delete_partition(store, ())
+        .await?;
     REPORTS.delete_partition(store, ()).await
 }
 
@@ -85,7 +102,8 @@ impl Restore {
         tables: &[(Declaration, Carry)],
         version: Tick,
         rows: &[RowWrite],
-    ) -> Result<(), StoreError> {
+    ) -> Result<(), RestoreError> {
+        Box::pin(self.carry_contacts(version, rows)).await?;
         let store = &*self.node.store;
         for _ in 0..MAX_UPDATE_ATTEMPTS {
             let mut reads = Vec::new();
@@ -95,32 +113,49 @@ impl Restore {
             let writes = read_all(reads).await?.concat();
             if !self.node.ownership.is_alone() {
                 let parts = partitions(writes).into_iter().map(|part| store.write(part));
-                return read_all(parts).await.map(drop);
+                return Ok(read_all(parts).await.map(drop)?);
             }
             if writes.is_empty() || store.write(writes).await? == WriteResult::Applied {
                 return Ok(());
             }
         }
-        Err(StoreError::Overloaded)
+        Err(StoreError::Overloaded.into())
     }
 
-    /// Merges the rows of the backup that the old store lacks. Call this after all of its rows.
+    /// Merges the rows of the backup that the old store lacks: either the contacts, or all others.
+    /// Call this after the old store has sent all such rows.
     pub(crate) async fn carry_deletions(
         &self,
         tables: &[(Declaration, Carry)],
         version: Tick,
-    ) -> Result<(), StoreError> {
+        of_contacts: bool,
+    ) -> Result<(), RestoreError> {
         let mut scan = BASE.scan(());
         while let Some(page) = scan.next(&*self.node.store, BASE_ROWS).await? {
             let mut deleted = Vec::new();
             for copy in page {
                 let (row, found_in) = copy.value()?;
-                let missing = row.row().filter(|_| found_in != Some(version));
+                let missing = row.row().filter(|row| {
+                    found_in != Some(version) && contact_of(&row.key).is_some() == of_contacts
+                });
                 deleted.extend(missing.map(|row| RowWrite::delete(row.key)));
             }
             self.carry_rows(tables, version, &deleted).await?;
         }
         Ok(())
+    }
+
+    /// Returns a row as the backup had it. A database has no copy of its backup, so the present row
+    /// stands in for it, and the old store wins.
+    pub(super) async fn base(
+        &self,
+        key: &RowKey,
+        ours: Option<Vec<u8>>,
+    ) -> Result<Option<Vec<u8>>, StoreError> {
+        let store = &*self.node.store;
+        let copy = base_row(key).get(store).await?;
+        let base = copy.and_then(|(row, _)| Some(row.row()?.value));
+        Ok(base.or(ours.filter(|_| store.contents().is_none())))
     }
 
     async fn writes_for(
@@ -134,14 +169,9 @@ impl Restore {
         let merge = match carry {
             Carry::Merged(merge) => merge,
             Carry::Copied if ours != theirs.value => return Ok(vec![theirs.clone()]),
-            Carry::Copied | Carry::No(_) => return Ok(Vec::new()),
+            Carry::Copied | Carry::AsContact | Carry::No(_) => return Ok(Vec::new()),
         };
-        let copy = base_row(key).get(store).await?;
-        let mut base = copy.and_then(|(row, _)| Some(row.row()?.value));
-        if store.contents().is_none() {
-            // A database has no copy of its backup, so the rows of the old store win there.
-            base = base.or(ours.clone());
-        }
+        let base = self.base(key, ours.clone()).await?;
         let value = merge(Versions {
             base: base.as_deref(),
             ours: ours.as_deref(),
@@ -161,22 +191,24 @@ impl Restore {
                 condition,
             });
         }
-        writes.push(match theirs.value.clone() {
-            Some(value) => put_base(
-                Row {
-                    key: key.clone(),
-                    value,
-                },
-                Some(version),
-            ),
-            None => base_row(key).delete(),
-        });
+        writes.push(note_base(theirs, version));
         Ok(writes)
     }
 }
 
-fn base_row(key: &RowKey) -> TypedRow<BaseRow> {
-    let (key, value) = (key.clone(), Vec::new());
+/// Replaces the copy of a row by the row of the old store.
+pub(super) fn note_base(theirs: &RowWrite, version: Tick) -> RowWrite {
+    let key = theirs.key.clone();
+    match theirs.value.clone() {
+        Some(value) => put_base(Row { key, value }, Some(version)),
+        None => base_row(&key).delete(),
+    }
+}
+
+pub(super) fn base_row(key: &RowKey) -> TypedRow<BaseRow> {
+    // The two stores may have one contact in different partitions.
+    let of_contact = contact_of(key).map(|(account, id)| FIRST.row(account, id).key);
+    let (key, value) = (of_contact.unwrap_or_else(|| key.clone()), Vec::new());
     BASE.row((), encode(&ExportedRow::new(Row { key, value })))
 }
 

@@ -70,6 +70,7 @@ mod shards;
 mod test_event;
 #[cfg(test)]
 mod testing;
+pub mod unposted;
 mod view;
 mod work;
 

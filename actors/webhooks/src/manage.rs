@@ -16,6 +16,7 @@ use super::input::read_headers;
 use super::list::EndpointList;
 use super::progress::{EndpointProgress, PROGRESS};
 use super::record::{BY_SHARD, ENDPOINTS, FormerSecret};
+use super::resend_job::ResendJob;
 use super::{
     EndpointChange, EndpointRecord, EndpointSecret, NewEndpoint, Webhooks, delivery_log, parked,
 };
@@ -25,7 +26,7 @@ use super::{
 const ROTATION_OVERLAP: Duration = Duration::from_secs(86_400);
 
 impl Webhooks {
-    /// Creates an endpoint, which gets all events from now on. Also returns the secret that signs
+    /// Creates an endpoint, which gets all events since its creation. Also returns the secret that signs
     /// its posts.
     #[boxed]
     pub async fn create(
@@ -211,7 +212,8 @@ impl Webhooks {
         let store = &*context.node.store;
         let exists = ENDPOINTS.row(account, id).get(store).await?.is_some();
         if exists && EndpointProgress::load(store, id).await?.is_none() {
-            let progress = EndpointProgress::new(record, context.feed.end(account).await?);
+            let mut progress = EndpointProgress::new(record, context.feed.end(account).await?);
+            progress.resend = Some(ResendJob::new(record.created_at, context.now()));
             store.write(vec![progress.put(id)]).await?;
         }
         context.relay.on_endpoint_changed(account);

@@ -172,6 +172,7 @@ mod tests {
             is_start: false,
             total: 3,
             counts: Some([1; Status::COUNT]),
+            skipped: 0,
             pause: None,
             refused_start: None,
             is_refused_by_edit: false,

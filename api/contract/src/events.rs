@@ -100,6 +100,10 @@ pub struct BatchData {
     /// Messages by status. `null` if they were not counted yet.
     #[schema(value_type = Option<std::collections::BTreeMap<String, u64>>)]
     pub by_status: Option<Counts>,
+    /// How many of the `failed` messages were left out on purpose. Subtract them to get the real
+    /// failures.
+    #[serde(default)]
+    pub skipped: u64,
     /// The rule by which the batch has paused by itself, and the cause as a sentence.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(inline)]

@@ -32,6 +32,7 @@ pub mod replies;
 pub mod route;
 mod schema;
 pub mod sends;
+mod skipped;
 pub mod stats;
 pub mod templates;
 pub mod time;

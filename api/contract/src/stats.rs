@@ -54,6 +54,10 @@ pub struct Stats {
     /// Number of messages with each status.
     #[schema(value_type = BTreeMap<String, u64>)]
     pub by_status: Counts,
+    /// How many of the `failed` messages were left out on purpose. Subtract them to get the real
+    /// failures.
+    #[serde(default)]
+    pub skipped: u64,
     /// Messages of batches that have not started. They count as `pending`.
     pub draft: u64,
     /// The same numbers for each instance that has messages.
@@ -74,6 +78,10 @@ pub struct InstanceStats {
     /// Number of messages with each status.
     #[schema(value_type = BTreeMap<String, u64>)]
     pub by_status: Counts,
+    /// How many of the `failed` messages were left out on purpose. Subtract them to get the real
+    /// failures.
+    #[serde(default)]
+    pub skipped: u64,
     /// Messages of batches that have not started. They count as `pending`.
     pub draft: u64,
 }

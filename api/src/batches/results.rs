@@ -44,7 +44,10 @@ pub(crate) async fn show_merged(
     // An attempt can have other instances and buttons than the batch.
     let (names, by_instance) = (sender_names(members), view.by_instance.iter());
     detail.per_instance = by_instance
-        .map(|(id, counts)| show_instance_stats(names.name(*id), counts, 0))
+        .map(|(id, counts)| {
+            let skipped = view.skipped.get(id).copied().unwrap_or_default();
+            show_instance_stats(names.name(*id), counts, skipped, 0)
+        })
         .collect();
     let labels = ButtonLabels::of_all(members);
     detail.button_taps = labels.taps(&view.results);

@@ -90,7 +90,8 @@ pub(crate) async fn show_batch_detail(
     let of_instance = |(id, counts): &(InstanceId, StatusCounts)| {
         let pending = counts[Status::Pending as usize];
         let draft = if is_draft { pending } else { 0 };
-        show_instance_stats(name_of(*id), counts, draft)
+        let skipped = view.skipped.get(id).copied().unwrap_or_default();
+        show_instance_stats(name_of(*id), counts, skipped, draft)
     };
     BatchDetail {
         batch: show_batch_summary(&view.record),
@@ -101,6 +102,7 @@ pub(crate) async fn show_batch_detail(
         suppressed: view.progress.suppressed,
         refused: view.progress.refused,
         by_status: counts(&view.counts),
+        skipped: view.skipped.values().sum(),
         per_instance: view.by_instance.iter().map(of_instance).collect(),
         rate_now: view.rate,
         eta: optional_time(view.eta.filter(|_| view.record.life.doubt.is_none())),

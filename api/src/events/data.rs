@@ -135,6 +135,7 @@ pub(super) fn show_batch_data(report: &BatchReport) -> BatchData {
         state: report.state.into(),
         taken: report.total,
         by_status: report.counts.as_ref().map(counts),
+        skipped: report.skipped,
         pause: report.pause.map(|cause| PauseData {
             rule: cause.shown_rule().label().to_owned(),
             message: troubles::sentence(cause).to_string(),

@@ -159,6 +159,7 @@ fn batch_event(state: BatchState) -> AccountEvent {
         is_start: false,
         total: 100,
         counts: Some(counts),
+        skipped: 0,
         pause: None,
         refused_start: None,
         is_refused_by_edit: false,

@@ -127,7 +127,7 @@ async fn show_retried(api: &ApiState, retried: &Retried, totals: &Totals) -> Cou
 }
 
 async fn count(api: &ApiState, record: &BatchRecord) -> Answer<CountedBatch> {
-    let totals = api.queries().totals(record.totals_filter()).await?;
+    let totals = api.batches().totals(record).await?;
     Ok(show(api, record, &totals).await)
 }
 
@@ -136,6 +136,7 @@ async fn show(api: &ApiState, record: &BatchRecord, totals: &Totals) -> CountedB
     CountedBatch {
         batch: show_batch_summary(record),
         by_status: counts(&totals.all),
+        skipped: totals.all_skipped(),
         replies: totals.results.of(MessageResult::Replied),
         opt_outs: totals.results.of(MessageResult::OptedOut),
         cost,

@@ -34,7 +34,7 @@ struct Query {
     batch: Option<BatchId>,
     button: Option<String>,
     failure: Option<Failure>,
-
+    is_skipped: Option<bool>,
     days: Range<Day>,
     client_ref: Option<String>,
     limit: usize,
@@ -132,6 +132,7 @@ impl Query {
             batch: query.batch_id,
             button: query.button.clone(),
             failure: query.reason.map(|reason| Failure { reason, code }),
+            is_skipped: query.skipped,
             days: query.from.unwrap_or_default()..query.to.unwrap_or(Day(i32::MAX)),
             client_ref: query.client_ref.as_deref().map(str::to_owned),
             limit: PageSize::or_default(query.per_page),
@@ -143,6 +144,7 @@ impl Query {
         let mut wanted = DayFilter {
             statuses: Status::ALL.into(),
             failure: self.failure,
+            is_skipped: self.is_skipped,
             ..DayFilter::default()
         };
         match self.figure {
@@ -185,7 +187,9 @@ impl Listing<'_> {
         match (&self.wanted.results, self.wanted.failure) {
             (Some(results), _) => results.iter().map(|one| self.totals.results.of(*one)).sum(),
             (None, Some(failure)) => self.totals.failures.of(failure),
-            (None, None) => self.wanted.count(&self.totals.all),
+            (None, None) => self
+                .wanted
+                .count(&self.totals.all, self.totals.all_skipped()),
         }
     }
 

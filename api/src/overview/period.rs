@@ -69,15 +69,14 @@ async fn count(caller: &Caller, since: Timestamp, singles_from: Day) -> Answer<C
         ..TotalsFilter::default()
     };
     let mut results = caller.queries().totals(singles).await?.single_charges;
-    let mut statuses = StatusCounts::default();
+    let (mut statuses, mut skipped) = (StatusCounts::default(), 0);
     for step in batches.chunks(STEP) {
-        let reads = step
-            .iter()
-            .map(|batch| caller.queries().totals(batch.totals_filter()));
+        let reads = step.iter().map(|batch| caller.batches().totals(batch));
         for totals in try_join_all(reads).await? {
             for (sum, count) in statuses.iter_mut().zip(totals.all) {
                 *sum += count;
             }
+            skipped += totals.all_skipped();
             results.add_all(&totals.results);
         }
     }
@@ -85,6 +84,7 @@ async fn count(caller: &Caller, since: Timestamp, singles_from: Day) -> Answer<C
     let figures = PeriodFigures {
         campaigns: campaigns.count() as u64,
         by_status: counts(&statuses),
+        skipped,
         replies: results.of(MessageResult::Replied),
         cost: cost_of(caller, caller.account, &results).await,
         is_partial,

@@ -236,7 +236,7 @@ pub(super) fn listed_cost(campaign: &CountedBatch) -> String {
 }
 
 pub(super) fn compared(visit: &Visit, campaign: &CountedBatch) -> [Compared; 5] {
-    let counts = &campaign.by_status;
+    let counts = campaign.shown_counts();
     let cells = [
         (visit.translate("Recipients"), "", counts.total()),
         (visit.translate("Read"), "read", counts.read()),

@@ -19,6 +19,7 @@ use super::templates;
 use crate::failure::{Failure, Outcome};
 use crate::security::own_page;
 use crate::view::OrEmpty;
+use crate::view::counts::filter_of;
 use crate::view::notice::Notice;
 use crate::view::paging::{Page, ROWS};
 use crate::view::preview::Preview;
@@ -63,9 +64,11 @@ pub(crate) async fn sent(visit: &Visit) -> Outcome {
     let is_narrowed = ["instance", "batch_id", "client_ref"]
         .iter()
         .any(|name| visit.form.has(name));
+    let (status, skipped) = filter_of(visit.form.optional("status"));
     let call = ListSentMessages::call()
         .real_only(numbers.has_real() && !is_narrowed)
-        .status(visit.form.optional("status"))
+        .status(status)
+        .skipped(skipped)
         .instance(visit.form.optional("instance"))
         .from(visit.form.optional("from"))
         .to(visit.form.optional("to"))

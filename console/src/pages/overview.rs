@@ -86,7 +86,7 @@ fn has_just_failed(campaign: &CountedBatch, now: ApiTime) -> bool {
     let is_recent = |end: ApiTime| now.0 < end.0 + FAILURE_SHOWN;
     campaign.batch.ended_at.is_some_and(is_recent)
         && !campaign.is_simulated
-        && campaign.by_status.failed() > campaign.by_status.sent()
+        && campaign.shown_counts().failed() > campaign.by_status.sent()
 }
 
 /// The list of the messages of some days, ready for a further parameter.

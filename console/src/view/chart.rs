@@ -9,8 +9,8 @@ pub(crate) struct Bars<'a>(pub(crate) &'a [DayFigures]);
 impl Bars<'_> {
     pub(crate) fn sums(&self) -> Counts {
         let mut sums = Counts::default();
-        for (status, count) in self.0.iter().flat_map(|day| &day.by_status.0) {
-            *sums.0.entry(status.clone()).or_default() += count;
+        for (status, count) in self.0.iter().flat_map(|day| day.shown_counts().0) {
+            *sums.0.entry(status).or_default() += count;
         }
         sums
     }

@@ -17,11 +17,20 @@ pub(crate) const FIGURES: &[&str] = &[
     "waiting",
     "scheduled",
     "failed",
+    "skipped",
     "unknown",
     "expired",
     "suppressed",
     "cancelled",
 ];
+
+/// Returns the API's parameters `status` and `skipped` for the messages of a figure.
+pub(crate) fn filter_of(figure: Option<&str>) -> (Option<&str>, Option<bool>) {
+    match figure {
+        Some(code @ ("failed" | "skipped")) => (Some("failed"), Some(code == "skipped")),
+        other => (other, None),
+    }
+}
 
 /// A number of things, as a page shows it.
 pub(crate) trait Quantity: Copy + TryInto<u64> {
@@ -108,9 +117,21 @@ pub(crate) trait Sums {
         self.sum(&[Failed])
     }
 
+    fn skipped(&self) -> u64 {
+        self.sum(&[Status::skipped()])
+    }
+
     fn segments(&self) -> Vec<Segment> {
         let settled = [
-            Read, Delivered, Sent, Failed, Unknown, Expired, Suppressed, Cancelled,
+            Read,
+            Delivered,
+            Sent,
+            Failed,
+            Unknown,
+            Expired,
+            Status::skipped(),
+            Suppressed,
+            Cancelled,
         ];
         let settled = settled.map(|status| (self.counts().of(&status), status));
         let total = self.counts().total() as f64;

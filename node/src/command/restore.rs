@@ -58,8 +58,8 @@ pub enum RestoreAction {
     /// running.
     ///
     /// If you still have the old data folder, the command copies its messages, replies, limits,
-    /// settings, opt-outs and erasures. Without that folder, you can give lists of opt-outs and
-    /// erasures.
+    /// settings, contacts, opt-outs, erasures and unposted events. Without that folder, you can
+    /// give lists of opt-outs and erasures.
     CarryOver(Box<carry_over::CarryOverArgs>),
     /// Allow sending after a restore or an import.
     ///
@@ -133,11 +133,12 @@ fn what_is_missing(backup_at: Option<ApiTime>, carried_over: &[&str]) -> String 
             .to_owned(),
         sources => format!("Carried over: {}.", sources.join(", ")),
     };
-    let caveat =
-        if carried_over.contains(&OUTCOMES_SOURCE) && !carried_over.contains(&EARLIER_SOURCE) {
-            "Contacts and their groups are as in the backup."
-        } else {
-            "Keys, passwords and users that were withdrawn since then are valid again."
-        };
-    format!("The backup is of {time}.\n{later}\n{caveat}")
+    let caveat = if carried_over.contains(&old_store::CONTACTS_SOURCE) {
+        ""
+    } else if carried_over.contains(&OUTCOMES_SOURCE) && !carried_over.contains(&EARLIER_SOURCE) {
+        "\nContacts and their groups are as in the backup."
+    } else {
+        "\nKeys, passwords and users that were withdrawn since then are valid again."
+    };
+    format!("The backup is of {time}.\n{later}{caveat}")
 }

@@ -14,6 +14,13 @@ use crate::config::Config;
 /// Maximum age of the stored record. After a restart, the stop seems longer by up to this time.
 const STORE_INTERVAL: Duration = Duration::from_secs(3_600);
 
+const FILE: &str = "clock.json";
+
+/// Returns the record of the last run. An unreadable record counts as none, which pauses retention.
+pub(crate) fn last_record(config: &Config) -> Option<ClockRecord> {
+    serde_json::from_slice(&std::fs::read(config.data_dir.join(FILE)).ok()?).ok()
+}
+
 #[derive(Debug)]
 pub(super) struct RetentionClock {
     clock: Arc<dyn Clock>,
@@ -26,10 +33,7 @@ pub(super) struct RetentionClock {
 impl RetentionClock {
     /// Compares the clock with the last run in the data folder.
     pub(super) fn start(config: &Config, clock: &Arc<dyn Clock>) -> Self {
-        let file = config.data_dir.join("clock.json");
-        // An unreadable record counts as none, which pauses retention.
-        let bytes = std::fs::read(&file).unwrap_or_default();
-        let last = serde_json::from_slice(&bytes).ok();
+        let (file, last) = (config.data_dir.join(FILE), last_record(config));
         let (watch, jump) = ClockWatch::start(last, clock.now(), clock.mono());
         if let Some(jump) = jump {
             warn(jump, "the clock jumped, or the node was stopped for long");

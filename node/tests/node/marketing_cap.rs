@@ -31,6 +31,12 @@ fn preview_counts_and_report_explains_skipped_rows() {
         [&person["capped"], &person["capped_by_simulation"]],
         [true; 2]
     );
+    let shown = zajil(folder.path(), &["batch", "show", &id]);
+    assert!(
+        shown.contains("skipped 1") && !shown.contains("failed 1"),
+        "{shown}"
+    );
+    assert_eq!(result(&format!("{send} one.csv"))["skipped"], 1);
     let report = zajil(folder.path(), &["batch", "report", &id]);
     let skipped: Vec<_> = report
         .lines()

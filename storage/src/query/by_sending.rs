@@ -20,11 +20,17 @@ pub struct DayFilter {
     /// The last tap of a message must be on one of them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_buttons: Option<Vec<ButtonKey>>,
+    /// Whether a message must be one that was left out on purpose, or must not be one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub is_skipped: Option<bool>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DayTotals {
     pub counts: StatusCounts,
+    /// The `failed` messages that were left out on purpose.
+    #[serde(default)]
+    pub skipped: u64,
     /// Those that have the messages.
     pub instances: Vec<InstanceId>,
 }
@@ -36,6 +42,9 @@ impl DayFilter {
         let is_last = |button: &ButtonKey| state.results.last_button() == Some(*button);
         self.statuses.contains(&state.status)
             && self
+                .is_skipped
+                .is_none_or(|wanted| wanted == state.is_skipped())
+            && self
                 .last_buttons
                 .as_ref()
                 .is_none_or(|wanted| wanted.iter().any(is_last))
@@ -45,17 +54,21 @@ impl DayFilter {
                 .is_none_or(|failure| state.final_failure() == Some(failure))
     }
 
-    /// Adds up the counts of its statuses.
-    pub fn count(&self, counts: &StatusCounts) -> u64 {
-        self.statuses
-            .iter()
-            .map(|status| counts[*status as usize])
-            .sum()
+    /// Counts its matches among some messages, of which `skipped` were left out on purpose.
+    pub fn count(&self, counts: &StatusCounts, skipped: u64) -> u64 {
+        let count = |&status: &Status| match (status, self.is_skipped) {
+            (Status::Failed, Some(true)) => skipped,
+            (Status::Failed, Some(false)) => counts[status as usize].saturating_sub(skipped),
+            (_, Some(true)) => 0,
+            _ => counts[status as usize],
+        };
+        self.statuses.iter().map(count).sum()
     }
 }
 
 impl DayTotals {
-    pub fn add(&mut self, counts: &StatusCounts, instances: &[InstanceId]) {
+    pub fn add(&mut self, counts: &StatusCounts, skipped: u64, instances: &[InstanceId]) {
+        self.skipped += skipped;
         add_counts(&mut self.counts, counts);
         if !self.instances.ends_with(instances) {
             self.instances.extend(instances);

@@ -21,6 +21,8 @@ impl Batches {
             return Ok(());
         }
         let totals = self.count_best_rows(campaign).await?;
+        let kept = self.kept_totals(campaign.batch(), &totals).await?;
+        let totals = kept.map_or(totals, |kept| kept.with_attempts.unwrap_or(kept.own));
         self.replace_figures(view, &totals).await
     }
 
@@ -33,13 +35,14 @@ impl Batches {
         (view.counts, view.held_back) = (totals.all, totals.held_back);
         view.results.clone_from(&totals.results);
         view.by_instance.clone_from(&totals.by_instance);
+        view.skipped.clone_from(&totals.skipped);
         view.failures = self.failures(&totals.failures).await?;
         Ok(())
     }
 
     /// Reads all rows of the batch, because the totals of the store do not know which messages
     /// belong together.
-    pub(super) async fn count_best_rows(&self, campaign: &Campaign) -> Result<Totals, StoreError> {
+    pub(crate) async fn count_best_rows(&self, campaign: &Campaign) -> Result<Totals, StoreError> {
         let (mut totals, mut by_instance) = (Totals::default(), BTreeMap::new());
         let mut pages = self.row_pages(campaign.batch(), None);
         while let Some(rows) = pages.next().await? {
@@ -49,6 +52,9 @@ impl Batches {
                     by_instance.entry(best.chunk.instance).or_default();
                 of_instance[status] += 1;
                 totals.all[status] += 1;
+                if state.is_skipped() {
+                    *totals.skipped.entry(best.chunk.instance).or_default() += 1;
+                }
                 totals.held_back += u64::from(state.held_back);
                 for result in state.results.all() {
                     totals.results.add(result, 1);

@@ -33,8 +33,8 @@ pub struct Retried {
     pub first: BatchRecord,
     /// Its retries and the retries of those, oldest first. Discarded drafts are left out.
     pub retries: Vec<BatchRecord>,
-    /// Each row of the first batch with its best outcome. `None` without retries, for a batch that
-    /// is too large, and once retention has deleted rows.
+    /// Each row of the first batch with its best outcome. `None` without retries, and for a batch
+    /// that is too large.
     pub merged: Option<Arc<Totals>>,
 }
 
@@ -155,6 +155,9 @@ impl Batches {
         let (ports, mut parts) = (&self.0.ports, Vec::new());
         for batch in retried.started() {
             parts.push(ports.queries.totals(batch.totals_filter()).await?);
+        }
+        if let Some(kept) = self.kept_totals(&retried.first, &parts[0]).await? {
+            return Ok(kept.with_retries.map(Arc::new));
         }
         let rows = parts[0].sum();
         if rows > MAX_MERGED_ROWS {

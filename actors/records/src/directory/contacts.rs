@@ -29,6 +29,7 @@ pub(super) mod members;
 pub(super) mod membership;
 mod newest_first;
 pub mod partitions;
+pub mod restore;
 
 use partitions::{SPREAD, SPREAD_FROM};
 

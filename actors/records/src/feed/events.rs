@@ -92,6 +92,9 @@ pub struct BatchReport {
     pub total: u64,
     /// Messages by status. `None` if they were not counted yet.
     pub counts: Option<StatusCounts>,
+    /// The `failed` messages that were left out on purpose.
+    #[serde(default)]
+    pub skipped: u64,
     /// Why the batch has paused by itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pause: Option<PauseCause>,
@@ -279,7 +282,7 @@ pub(super) fn encode_all(now: Timestamp, events: &[AccountEvent]) -> Vec<LoggedE
 }
 
 /// Decodes the event at a position of the logs.
-pub(super) fn decode(
+pub fn decode(
     position: Cursor,
     logged: &LoggedEvent,
 ) -> Result<(EventCursor, AccountEvent), StoreError> {

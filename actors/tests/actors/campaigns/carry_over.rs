@@ -9,7 +9,7 @@ use serde_json::json;
 use zajil_actors::batch::batches_with_groups;
 use zajil_actors::directory::{NewContact, NewKey, Permission};
 use zajil_actors::engine::tables;
-use zajil_actors::restore::{OldStore, Part};
+use zajil_actors::restore::{Contacts, OldStore, Part};
 use zajil_actors::webhooks::EndpointChange;
 use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::id::BatchId;
@@ -31,6 +31,7 @@ use crate::support::people::{inbound_page, nth_person, report, suppresses, writt
 use crate::support::simulated_receiver::SimulatedReceiver;
 use crate::support::{World, per_second, phone};
 
+mod contacts;
 mod earlier;
 mod site;
 
@@ -189,8 +190,9 @@ async fn started_draft_of_the_console_is_closed() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn withdrawn_access_stays_withdrawn_and_deleted_contacts_return() {
+async fn withdrawn_access_stays_withdrawn_and_contacts_return_on_request() {
     let mut site = Site::new().await;
+    site.contacts = Contacts::OfBackup;
     let (account, directory) = (site.world.account, site.world.engine.directory());
     let key = NewKey {
         user: None,
@@ -367,7 +369,7 @@ async fn damaged_later_messages_are_named_and_not_sent() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn audience_is_checked_after_the_repeated_import() {
+async fn later_campaign_reaches_its_later_group() {
     let mut site = Site::new().await;
     site.back_up().await;
     let (account, engine) = (site.world.account, &site.world.engine);
@@ -391,7 +393,6 @@ async fn audience_is_checked_after_the_repeated_import() {
     seconds(60).await;
 
     let engine = &site.world.engine;
-    club(engine.directory(), account, 3).await;
     engine.restore().release(false).await.unwrap();
     seconds(15).await;
 
@@ -399,4 +400,41 @@ async fn audience_is_checked_after_the_repeated_import() {
     let groups = engine.directory().contact_groups(account).await.unwrap();
     assert_eq!(groups[0].name, "Club");
     assert_eq!(batches_with_groups(&*site.old).await, Ok(vec![id]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_unposted_events_are_posted_and_only_once() {
+    let mut site = Site::new().await;
+    let before = SimulatedReceiver::serve(&site.world.engine, 8);
+    let kinds = [EventKind::MessageReceived, EventKind::RecipientOptedOut];
+    SimulatedReceiver::register(&site.world, &kinds, 1).await;
+    site.back_up().await;
+    site.people_write(0..3, "Hello").await;
+    before.wait("received", 3).await;
+    before.refuse("");
+    site.people_write(3..4, "STOP").await;
+    site.restore().await;
+    let after = SimulatedReceiver::serve(&site.world.engine, 8);
+
+    site.carry_over().await;
+    site.carry_over_and_release().await;
+
+    assert_eq!(after.wait("opted_out", 1).await.len(), 1);
+    assert_eq!(after.posts(), 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn later_webhook_gets_its_unposted_statuses() {
+    let mut site = Site::new().await;
+    site.back_up().await;
+    site.campaign(3).await;
+    SimulatedReceiver::serve(&site.world.engine, 8).refuse("");
+    SimulatedReceiver::register(&site.world, &[EventKind::MessageSent], 1).await;
+    site.campaign(2).await;
+    site.restore().await;
+    let receiver = SimulatedReceiver::serve(&site.world.engine, 8);
+
+    site.carry_over_and_release().await;
+
+    assert_eq!(receiver.wait("sent", 2).await.len(), 2);
 }

@@ -12,7 +12,7 @@ use zajil_transport::TransportEvent;
 
 use super::{like_meta, seconds};
 use crate::support::people::{inbound_page, nth_person, report, written};
-use crate::support::text;
+use crate::support::{World, text};
 
 #[tokio::test(start_paused = true)]
 async fn reply_counts_for_the_quoted_row_or_the_latest() {
@@ -186,4 +186,38 @@ async fn last_tap_counts_by_its_time_and_survives_a_restart() {
     let [monday, sunday] = ["Monday", "Sunday"].map(ButtonKey::of);
     assert_eq!(Vec::from_iter(results.last_taps()), [(sunday, 2)]);
     assert_eq!(results.of(MessageResult::Tapped(monday)), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn totals_outlive_the_messages_also_with_a_retry() {
+    let (world, clock) = World::with_wrong_clock(0).await;
+    let id = world.start_batch(world.offer_batch(), 3).await;
+    seconds(5).await;
+    world.fail(0, Reason::Temporary, 0).await;
+    seconds(5).await;
+    world.resent(id, &[]).await;
+    let batches = world.engine.batches();
+    let figures = async || {
+        let mut view = world.batch(id).await;
+        let own = batches.totals(&view.record).await.unwrap();
+        assert_eq!((view.counts, own.sum()), (own.all, 3));
+        let campaign = batches.campaign(&view.record, &[]).await.unwrap();
+        batches
+            .include_attempts(&mut view, &campaign)
+            .await
+            .unwrap();
+        let merged = batches.retried(&view.record).await.unwrap().merged;
+        (own, view.counts, merged.unwrap())
+    };
+    let before = figures().await;
+
+    clock.set_ahead_by(100 * 86_400);
+    let (now, retention) = (world.clock.now(), Duration::from_secs(45 * 86_400));
+    for weeks in [1, 0] {
+        batches.keep_totals(now - retention).await.unwrap();
+        assert_eq!(world.store.apply_retention(now, retention).await, Ok(weeks));
+    }
+
+    assert_ne!(before.0.all, before.1);
+    assert_eq!(figures().await, before);
 }

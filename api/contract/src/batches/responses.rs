@@ -154,6 +154,10 @@ pub struct BatchDetail {
     /// Number of messages with each status.
     #[schema(value_type = std::collections::BTreeMap<String, u64>)]
     pub by_status: Counts,
+    /// How many of the `failed` messages were left out on purpose. Subtract them to get the real
+    /// failures.
+    #[serde(default)]
+    pub skipped: u64,
     /// The same numbers for each instance that has messages.
     pub per_instance: Vec<InstanceStats>,
     /// Messages per second that were sent lately.

@@ -55,6 +55,10 @@ pub struct DayFigures {
     /// Messages that were sent or failed on it, by their present status.
     #[schema(value_type = std::collections::BTreeMap<String, u64>)]
     pub by_status: Counts,
+    /// How many of the `failed` messages were left out on purpose. Subtract them to get the real
+    /// failures.
+    #[serde(default)]
+    pub skipped: u64,
 }
 
 /// A page of messages in the order of their sending.
@@ -91,7 +95,7 @@ pub struct MinuteFigures {
     pub at: ApiTime,
     /// Messages that the channel has confirmed.
     pub sent: u64,
-    /// Messages that have failed.
+    /// Messages that have failed, without those that were left out on purpose.
     pub failed: u64,
 }
 
@@ -115,6 +119,10 @@ pub struct CountedBatch {
     /// Number of messages with each status.
     #[schema(value_type = std::collections::BTreeMap<String, u64>)]
     pub by_status: Counts,
+    /// How many of the `failed` messages were left out on purpose. Subtract them to get the real
+    /// failures.
+    #[serde(default)]
+    pub skipped: u64,
     /// Why the batch is paused.
     pub pause: Option<BatchPause>,
     /// Rows whose recipient wrote back or tapped a button.
@@ -138,7 +146,7 @@ pub struct CampaignDetail {
     /// The first batch, in whose figures each row has its best outcome among the started retries.
     /// Unless `is_merged`, it is the batch that you asked for, with its own figures.
     pub batch: BatchDetail,
-    /// `false` without retries, above 100,000 rows, and once retention has deleted rows.
+    /// `false` without retries, and above 100,000 rows.
     pub is_merged: bool,
     /// Id of the first batch.
     pub first_id: u64,
@@ -158,6 +166,10 @@ pub struct PeriodFigures {
     /// Their messages and those of retries, by status.
     #[schema(value_type = std::collections::BTreeMap<String, u64>)]
     pub by_status: Counts,
+    /// How many of the `failed` messages were left out on purpose. Subtract them to get the real
+    /// failures.
+    #[serde(default)]
+    pub skipped: u64,
     /// Rows whose recipient wrote back or tapped a button.
     pub replies: u64,
     /// What Meta charges for the rows and the single messages that are delivered so far.

@@ -96,6 +96,8 @@ routes! {
             status: Figure = "A status, or accepted (sent, delivered, read), reached (delivered, \
                 read), not_read or waiting. With batch_id also replied, opted_out, tapped or \
                 last_tapped",
+            skipped: bool = "true lists only the failed messages that were left out on purpose, \
+                and false lists only the other messages",
             batch_id: BatchId = "Only rows of this batch",
             with_retries: bool = "With batch_id: each row with its best outcome among the \
                 retries, in the order of the list. Days and client_ref are then ignored",

@@ -79,6 +79,9 @@ pub struct PersonMessage {
     pub content: Option<Box<str>>,
     /// Status of an outbound message.
     pub status: Option<Status>,
+    /// Whether the message is `failed` only because it was left out on purpose.
+    #[serde(default)]
+    pub skipped: bool,
     /// Batch or bulk request to which an outbound message belongs.
     pub batch_id: Option<u64>,
     /// Id of your message that an inbound one replies to.

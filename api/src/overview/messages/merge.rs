@@ -101,7 +101,7 @@ impl Listing<'_> {
         let lists = self.totals.days.iter().filter(|(key, totals)| {
             rank(**key) < rank(last)
                 && self.query.days.contains(&key.0)
-                && self.filter(**key).count(&totals.counts) > 0
+                && self.filter(**key).count(&totals.counts, totals.skipped) > 0
         });
         let mut keys = Vec::from_iter(lists.map(|(key, _)| *key));
         keys.sort_unstable_by_key(|key| rank(*key));

@@ -2,7 +2,7 @@
 
 use askama::Template;
 use zajil_contract::batches::drafts::GetDraft;
-use zajil_contract::batches::{BatchDetail, BatchWait, GetBatch};
+use zajil_contract::batches::{BatchDetail, BatchWait, FailedRows, GetBatch};
 use zajil_contract::overview::{CountedBatch, GetCampaign};
 use zajil_contract::route::encoded;
 use zajil_contract::stats::InstanceStats;
@@ -157,7 +157,7 @@ impl CampaignPage<'_> {
 
     /// The results that every campaign has, and then the other endings that this one has.
     fn figures(&self) -> Vec<Figure<'_>> {
-        let (campaign, counts) = (&self.campaign, &self.campaign.by_status);
+        let (campaign, counts) = (&self.campaign, self.campaign.shown_counts());
         let results = [
             ("reached", counts.delivered()),
             ("read", counts.read()),
@@ -170,6 +170,7 @@ impl CampaignPage<'_> {
             ("waiting", counts.waiting()),
             ("unknown", counts.of(&Status::Unknown)),
             ("expired", counts.of(&Status::Expired)),
+            ("skipped", counts.skipped()),
             ("suppressed", counts.of(&Status::Suppressed)),
             ("cancelled", counts.of(&Status::Cancelled)),
         ];
@@ -185,6 +186,13 @@ impl CampaignPage<'_> {
             share: String::new(),
         });
         results.into_iter().chain(others).collect()
+    }
+
+    /// The reasons behind the figure `failed` or `skipped`.
+    fn reasons(&self, figure: &str) -> Vec<&FailedRows> {
+        let all = self.campaign.failures.iter();
+        all.filter(|rows| rows.reason.is_skip() == (figure == "skipped"))
+            .collect()
     }
 
     /// A campaign that is too slow ends when its rows expire.

@@ -6,7 +6,7 @@ use zajil_contract::overview::{GetCampaign, ListSentMessages, SentMessages};
 use zajil_contract::words::RowOutcome;
 
 use crate::failure::Outcome;
-use crate::view::counts::{FIGURES, Quantity};
+use crate::view::counts::{FIGURES, Quantity, filter_of};
 use crate::view::field::Field;
 use crate::view::paging::ROWS;
 use crate::view::trouble::AsTrouble;
@@ -28,10 +28,12 @@ pub(crate) async fn show(visit: &Visit) -> Outcome {
     let (api, form) = (visit.api(), &visit.form);
     let found = api.get(GetCampaign::call(&visit.id)).await?;
     let (campaign, is_simulated) = (found.batch, found.is_simulated);
+    let (status, skipped) = filter_of(form.optional("status"));
     let call = ListSentMessages::call()
         .batch_id(campaign.batch.id)
         .with_retries(true)
-        .status(form.optional("status"))
+        .status(status)
+        .skipped(skipped)
         .button(form.optional("button"))
         .reason(form.optional("reason"))
         .code(form.optional("code"))
@@ -100,13 +102,15 @@ impl PeoplePage<'_> {
 
     fn can_be_retried(&self) -> bool {
         let reason = self.visit.form.optional("reason");
+        let (_, is_skipped) = filter_of(Some(self.figure()));
         let is_possible = self.campaign.failures.iter().any(|rows| {
             (rows.retryable || rows.retryable_on_request)
+                && is_skipped == Some(rows.reason.is_skip())
                 && reason.is_none_or(|shown| shown == rows.reason.as_str())
         });
         let campaign = &self.campaign;
         let is_used_up = campaign.batch.ended_at.is_some() && campaign.retry_options.is_empty();
-        !is_used_up && (self.figure() == "expired" || (self.figure() == "failed" && is_possible))
+        !is_used_up && (self.figure() == "expired" || is_possible)
     }
 
     /// The audience that is nearest to these people. The page names it, because it may be larger.

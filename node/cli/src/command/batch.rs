@@ -59,7 +59,7 @@ const LIST_COLUMNS: &[Column<Listed>] = &[
         shown(&row.detail.as_ref().map(|detail| detail.taken))
     }),
     ("messages", |row| {
-        shown(&row.detail.as_ref().map(|detail| &detail.by_status))
+        shown(&row.detail.as_ref().map(BatchDetail::shown_counts))
     }),
 ];
 

@@ -34,6 +34,8 @@ const MESSAGE_COLUMNS: &[Column<PersonMessage>] = &[
     ("status", |message| {
         if message.echo {
             "echo".to_owned()
+        } else if message.skipped {
+            "skipped".to_owned()
         } else {
             shown(&message.status)
         }

@@ -7,6 +7,7 @@ use anyhow::{Context, Result};
 use clap::Args;
 use serde::Deserialize;
 use serde_json::json;
+use zajil_actors::restore::Contacts;
 use zajil_contract::operations::CarriedOver;
 use zajil_contract::opt_outs::ImportSuppressions;
 use zajil_contract::people::ErasePerson;
@@ -38,6 +39,10 @@ pub struct CarryOverArgs {
     /// The old data folder, from before the restore. Stop any node that runs on it first.
     #[arg(required_unless_present_any = ["opt_outs", "erasures"])]
     folder: Option<PathBuf>,
+    /// Keep the contacts and the members of groups as they are in the backup. Use this to undo a
+    /// wrong import or deletion. People who were erased stay erased.
+    #[arg(long, requires = "folder")]
+    keep_backup_contacts: bool,
     /// File with the people who have opted out, in the same format as for `zajil opt-out import`.
     #[arg(long, value_name = "FILE")]
     opt_outs: Option<PathBuf>,
@@ -75,7 +80,12 @@ pub(super) async fn run(settings: &Settings, args: CarryOverArgs) -> Result<()> 
             ..Config::read(settings)?
         };
         let old = open_folder(&config, Arc::new(SystemClock::new()))?;
-        let total = old_store::carry_over(&client, Arc::new(old), last_backup).await?;
+        let contacts = if args.keep_backup_contacts {
+            Contacts::OfBackup
+        } else {
+            Contacts::CarriedOver
+        };
+        let total = old_store::carry_over(&client, Arc::new(old), last_backup, contacts).await?;
         output::print_either(&json!(total), &output::record(&total, COLUMNS), json)?;
     }
     if let Some(file) = args.opt_outs {

@@ -9,7 +9,7 @@ use zajil_actors::batch::batches_with_groups;
 use zajil_actors::directory::stored_accounts;
 use zajil_actors::engine::tables;
 use zajil_actors::opt_outs::OptOutList;
-use zajil_actors::restore::{OldStore, Part};
+use zajil_actors::restore::{Contacts, OldStore, Part};
 use zajil_contract::operations::{
     CarriedOver, CarryOver, CarryOverPart, CarryOverRequests, ListAccounts, NoteSource, PART_TYPE,
     PreviewRestore, Release, Source,
@@ -28,6 +28,9 @@ use zajil_storage::transfer::{held_row_key, last_restore_row_key};
 /// Requests in one call. With the longest reasons, they stay below the limit of 1 MiB for a body.
 const REQUESTS_AT_ONCE: usize = 500;
 
+/// Is among the sources of a carry-over once all contacts are carried over.
+pub(super) const CONTACTS_SOURCE: &str = "contacts";
+
 const INTERRUPTED: &str = "interrupted: run the command again";
 
 /// `last_backup` is when the old store was last backed up, if it knows.
@@ -35,6 +38,7 @@ pub async fn carry_over(
     client: &impl Client<Error: Error + Sync + 'static>,
     old: Arc<dyn Store>,
     last_backup: Option<Timestamp>,
+    contacts: Contacts,
 ) -> Result<CarriedOver> {
     let accounts = common_accounts(client, &*old).await?;
     ensure!(
@@ -48,7 +52,7 @@ pub async fn carry_over(
         ));
         requests(client, &old, &accounts).await?
     } else {
-        Box::pin(everything(client, &old, &accounts)).await?
+        Box::pin(everything(client, &old, &accounts, contacts)).await?
     };
     note(client, "folder", true).await?;
     Ok(total)
@@ -85,8 +89,10 @@ async fn everything(
     client: &impl Client<Error: Error + Sync + 'static>,
     store: &Arc<dyn Store>,
     accounts: &[AccountId],
+    contacts: Contacts,
 ) -> Result<CarriedOver> {
     let mut old = OldStore::open(&**store).await?;
+    old.contacts = contacts;
     let (mut total, mut done) = (CarriedOver::default(), 0);
     let mut progress = Progress::new(None, "messages and rows compared");
     let mut send = async |part: Part| {
@@ -135,6 +141,10 @@ async fn everything(
         );
     }
     note(client, OUTCOMES_SOURCE, true).await?;
+    if contacts == Contacts::CarriedOver {
+        note(client, CONTACTS_SOURCE, true).await?;
+        return Ok(total);
+    }
     let dependent = batches_with_groups(&**store).await?;
     if !dependent.is_empty() {
         output::warning(&format!(

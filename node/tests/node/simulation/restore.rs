@@ -342,8 +342,12 @@ impl World {
         let last_backup = self.backup.as_ref().map(|backup| backup.at);
         loop {
             self.note("zajil restore carry-over");
-            let command =
-                old_store::carry_over(&self.node().api, folder.store.clone(), last_backup);
+            let command = old_store::carry_over(
+                &self.node().api,
+                folder.store.clone(),
+                last_backup,
+                zajil_actors::restore::Contacts::CarriedOver,
+            );
             let done = self.node().run(command);
             self.wait(SECOND / 10);
             match done {

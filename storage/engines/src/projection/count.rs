@@ -172,21 +172,23 @@ fn add_instance(
 ) {
     let [first, last] = all_queues_of(instance);
     let counts_by_day = counts_by_day.range((first, Day(i32::MIN))..=(last, Day(i32::MAX)));
-    let mut zones = BTreeMap::new();
+    let (mut zones, mut all_skipped) = (BTreeMap::new(), 0);
     let (mut sum, mut failures) = (StatusCounts::default(), FailureCounts::default());
     let is_inside =
         |day| filter.from.is_none_or(|from| day >= from) && filter.to.is_none_or(|to| day < to);
     for ((key, created), of_day) in counts_by_day {
         if filter.by_sending {
-            of_day.by_sending(*created, |day, counts| {
+            of_day.by_sending(*created, |day, counts, skipped| {
                 if is_inside(day) && counts.iter().any(|count| *count > 0) {
                     add_counts(&mut sum, counts);
+                    all_skipped += skipped;
                     let entry = totals.days.entry((day, key.queue.batch()));
-                    entry.or_default().add(counts, &[instance]);
+                    entry.or_default().add(counts, skipped, &[instance]);
                 }
             });
         } else if is_inside(*created) {
             add_counts(&mut sum, &of_day.counts);
+            all_skipped += of_day.failures.skipped();
         }
         if !is_inside(*created) {
             continue;
@@ -214,6 +216,9 @@ fn add_instance(
     totals
         .zones
         .extend(zones.into_values().filter(|zone| zone.unsettled > 0));
+    if all_skipped > 0 {
+        totals.skipped.insert(instance, all_skipped);
+    }
     if failures.iter().len() > 0 {
         totals.failures.add_all(&failures);
         totals.failures_by_instance.push((instance, failures));

@@ -112,9 +112,10 @@ impl QueueHead {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct DayCounts {
     pub(crate) counts: StatusCounts,
-    /// Only for parts of batches, like `failures`. These two and `results` are stored behind the
+    /// Only for parts of batches. This, `failures` and `results` are stored behind the
     /// counts, where earlier versions do not read.
     pub(crate) held_back: u64,
+    /// For single messages, only the skips.
     pub(crate) failures: FailureCounts,
     /// For single messages, only their charges. Lacks those that version 0.5 has stored.
     pub(crate) results: ResultCounts,

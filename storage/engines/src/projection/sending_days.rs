@@ -21,6 +21,8 @@ use crate::codec::varint::{self, Reader};
 
 const VERSION: u8 = 1;
 
+const FAILED: usize = Status::Failed as usize;
+
 /// A day, and a second for the rounding of the times in ids.
 const DAY_OF_IDS: Duration = Duration::from_secs(86_401);
 
@@ -38,6 +40,8 @@ pub(crate) struct SendingDays {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct LaterDay {
     counts: StatusCounts,
+    /// The `failed` messages that were left out on purpose.
+    skipped: u64,
     first: MessageId,
     last: MessageId,
 }
@@ -46,6 +50,7 @@ struct LaterDay {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct DatedStatus {
     status: Status,
+    is_skipped: bool,
     later: Option<Day>,
 }
 
@@ -61,6 +66,7 @@ impl DatedStatus {
     pub(super) fn of(state: &MessageState, created: Day) -> Self {
         Self {
             status: state.status,
+            is_skipped: state.is_skipped(),
             later: state
                 .left_at()
                 .map(|at| at.day())
@@ -99,14 +105,17 @@ impl SendingDays {
             if let Some(later) = old.later.and_then(|day| self.later.get_mut(&day)) {
                 let count = &mut later.counts[old.status as usize];
                 *count = count.saturating_sub(1);
+                later.skipped = later.skipped.saturating_sub(old.is_skipped.into());
             }
             if let Some(day) = new.later {
                 let later = self.later.entry(day).or_insert(LaterDay {
                     counts: [0; Status::COUNT],
+                    skipped: 0,
                     first: id,
                     last: id,
                 });
                 later.counts[new.status as usize] += 1;
+                later.skipped += u64::from(new.is_skipped);
                 (later.first, later.last) = (later.first.min(id), later.last.max(id));
             }
         }
@@ -131,13 +140,19 @@ impl SendingDays {
             varint::put(&mut out, id.map_or(0, MessageId::get));
         }
         for (day, later) in &self.later {
-            varint::put_signed(&mut out, day.0.into());
-            for number in later
-                .counts
-                .into_iter()
-                .chain([later.first.get(), later.last.get()])
-            {
-                varint::put(&mut out, number);
+            // The skips are an extra entry before that of their day. Version 0.5 keeps only the
+            // last entry of a day, so it reads the same counts.
+            let mut skips = StatusCounts::default();
+            skips[FAILED] = later.skipped;
+            let skips = (later.skipped > 0).then_some(skips);
+            for counts in skips.into_iter().chain([later.counts]) {
+                varint::put_signed(&mut out, day.0.into());
+                for number in counts
+                    .into_iter()
+                    .chain([later.first.get(), later.last.get()])
+                {
+                    varint::put(&mut out, number);
+                }
             }
         }
         Some(out)
@@ -157,10 +172,12 @@ impl SendingDays {
                 *count = reader.number()?;
             }
             let (first, last) = (read_message(&mut reader)?, read_message(&mut reader)?);
+            let skipped = days.later.get(&day).map_or(0, |skips| skips.counts[FAILED]);
             days.later.insert(
                 day,
                 LaterDay {
                     counts,
+                    skipped,
                     first,
                     last,
                 },
@@ -175,18 +192,22 @@ impl SendingDays {
 }
 
 impl DayCounts {
-    /// Divides the counts among the days of sending. The parts always add up to the counts.
-    pub(super) fn by_sending(&self, created: Day, mut visit: impl FnMut(Day, &StatusCounts)) {
-        let mut rest = self.counts;
+    /// Divides the counts and the skips among the days of sending. The parts always add up.
+    pub(super) fn by_sending(&self, created: Day, mut visit: impl FnMut(Day, &StatusCounts, u64)) {
+        let (mut rest, mut skips) = (self.counts, self.failures.skipped());
         for (day, later) in &self.sending.later {
             let mut counts = later.counts;
             for (count, rest) in counts.iter_mut().zip(&mut rest) {
                 *count = (*count).min(*rest);
                 *rest -= *count;
             }
-            visit(*day, &counts);
+            // Version 0.5 has not dated its skips, so a day also gets those that fit into no other.
+            let at_least = skips.saturating_sub(rest[FAILED]);
+            let skipped = later.skipped.clamp(at_least, skips).min(counts[FAILED]);
+            skips -= skipped;
+            visit(*day, &counts, skipped);
         }
-        visit(created, &rest);
+        visit(created, &rest, skips);
     }
 
     /// Returns the ids among which its matches are, or `None` if it has none.
@@ -196,9 +217,9 @@ impl DayCounts {
         filter: &DayFilter,
     ) -> Option<RangeInclusive<MessageId>> {
         let (sending, results, mut count) = (&self.sending, filter.results.as_ref(), 0);
-        self.by_sending(created, |day, counts| {
+        self.by_sending(created, |day, counts, skipped| {
             if day == filter.day {
-                count = filter.count(counts);
+                count = filter.count(counts, skipped);
             }
         });
         if count == 0
@@ -227,7 +248,9 @@ impl DayCounts {
 
 #[cfg(test)]
 mod tests {
+    use zajil_model::failure_counts::FailureCount;
     use zajil_model::lifecycle::MessageEvent;
+    use zajil_model::refusal::Failure;
 
     use super::super::testing::{START, chunk};
     use super::*;
@@ -258,6 +281,36 @@ mod tests {
     }
 
     #[test]
+    fn skips_keep_their_day_when_they_are_stored() {
+        let (mut of_day, [example, ..]) = three_sent();
+        let mut changes = Departures::default();
+        for (failure, at) in [
+            (Failure::POISON, START),
+            (Failure::CAPPED, START + DAY_OF_IDS),
+        ] {
+            let mut state = MessageState::default();
+            let old = DatedStatus::of(&state, START.day());
+            state.apply(MessageEvent::Failed(failure), at);
+            changes.note(example, old, DatedStatus::of(&state, START.day()));
+            of_day.shift(Status::Pending, Status::Failed, 1);
+            of_day.failures.add(FailureCount {
+                failure,
+                count: 1,
+                example,
+            });
+        }
+        of_day.sending.add(&changes, true);
+
+        of_day.sending = SendingDays::decode(&of_day.sending.encode().unwrap()).unwrap();
+
+        let mut days = Vec::new();
+        of_day.by_sending(START.day(), |day, counts, skipped| {
+            days.push((day.0 - START.day().0, counts[FAILED], skipped));
+        });
+        assert_eq!(days, [(1, 1, 1), (0, 1, 0)]);
+    }
+
+    #[test]
     fn list_of_a_day_begins_at_its_last_sent_row() {
         let (of_day, ids) = three_sent();
         let last = [0, 1, 2].map(|day| last_listed(&of_day, day));
@@ -271,7 +324,9 @@ mod tests {
         of_day.shift(Status::Pending, Status::Read, 5);
 
         let mut sum = 0;
-        of_day.by_sending(START.day(), |_, counts| sum += counts.iter().sum::<u64>());
+        of_day.by_sending(START.day(), |_, counts, _| {
+            sum += counts.iter().sum::<u64>()
+        });
 
         assert_eq!(sum, 100);
         assert!(last_listed(&of_day, 0) > Some(ids[0].plus(99)));

@@ -68,6 +68,7 @@ async fn rehearsal_uses_no_place_in_the_cap_and_no_total() -> Result<()> {
             .dashboard(account, Method::GET, &path, None);
         let overview = overview.await.expect_status(200).data();
         assert_eq!([&stats["total"], &overview["total"]], [total; 2]);
+        assert_eq!(stats["skipped"], total / 2);
     }
     Ok(())
 }

@@ -101,3 +101,67 @@ async fn list_of_messages_shows_the_text_of_a_template() -> Result<()> {
     eventually(seconds(20), 3, rows).await;
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn skipped_people_have_a_figure_outside_all_rates() -> Result<()> {
+    let people = [PERSON, "+966501112222", "+966501113333", "+966501110000"];
+    let refusals = json!([{ "class": "no_such_recipient", "recipients": ["0000"] }]);
+    let scenario = ScenarioBuilder::new()
+        .script(json!({ "refusals": refusals }))
+        .start()
+        .await?;
+    let user = Browser::signed_in(&scenario, scenario.account.id, "sender").await;
+    let mut contacts = Vec::new();
+    for person in people {
+        let contact = json!({ "phone_number": person, "group_id": 5 });
+        contacts.push(api(&scenario, "POST", "/contacts", contact).await["id"].take());
+    }
+    let batch = json!({ "name": "Eid", "instance": "number-0", "content": "Hi" });
+    let id = api(&scenario, "POST", "/batches", batch).await["id"].to_string();
+    let (path, group) = (format!("/batches/{id}"), json!({ "group_ids": [5] }));
+    api(&scenario, "POST", &format!("{path}/audience"), group).await;
+    for contact in &contacts[..2] {
+        api(
+            &scenario,
+            "DELETE",
+            &format!("/contacts/{contact}"),
+            json!({}),
+        )
+        .await;
+    }
+    for command in ["seal", "start"] {
+        api(&scenario, "POST", &format!("{path}/{command}"), json!({})).await;
+    }
+    let get = async |path: &str| api(&scenario, "GET", path, json!({})).await;
+    eventually(seconds(60), json!("finished"), async || {
+        get(&path).await["state"].take()
+    })
+    .await;
+
+    let batch = get(&path).await;
+    for figures in [&batch, &batch["per_instance"][0], &get("/stats").await] {
+        assert_eq!(
+            [&figures["by_status"]["failed"], &figures["skipped"]],
+            [3, 2]
+        );
+    }
+    let overview = user.get("/console/").await.text();
+    let campaign = follow(&user, &overview, &id).await;
+    assert!(
+        campaign.contains("Why recipients were skipped"),
+        "{campaign}"
+    );
+    assert!(!overview.contains("Most messages"), "{overview}");
+    let has = |page: &str| people.map(|person| page.contains(person));
+    for page in [overview, campaign] {
+        assert!(page.contains(">50%<") && !page.contains(">75%<"), "{page}");
+        let failed = follow(&user, &page, "status=failed").await;
+        assert_eq!(has(&failed), [false, false, false, true]);
+        let skipped = follow(&user, &page, "status=skipped").await;
+        assert_eq!(has(&skipped), [true, true, false, false]);
+        assert!(!skipped.contains("badge bad"), "{skipped}");
+    }
+    let metric = scenario.node.metric("zajil_messages_skipped_total").await;
+    assert_eq!(metric, Some(2.0));
+    Ok(())
+}

@@ -21,7 +21,7 @@ pub const GROUPS: TypedTable<AccountId, (), Vec<ContactGroup>> = TypedTable::new
 )
 .prefixed("groups");
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ContactGroup {
     pub id: i64,
     pub name: String,

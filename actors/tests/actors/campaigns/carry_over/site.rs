@@ -7,6 +7,7 @@ pub(super) struct Site {
     pub(super) world: World,
     pub(super) old: Arc<MemoryStore>,
     pub(super) backup: Arc<MemoryStore>,
+    pub(super) contacts: Contacts,
 }
 
 impl Site {
@@ -16,7 +17,12 @@ impl Site {
         world.whatsapp.set_script(json!({ "idempotent": false }));
         world.whatsapp.has_windows();
         let backup = Arc::new(MemoryStore::new());
-        Self { world, old, backup }
+        Self {
+            world,
+            old,
+            backup,
+            contacts: Contacts::CarriedOver,
+        }
     }
 
     /// A store in memory has no backup, so an export stands in for it.
@@ -53,6 +59,7 @@ impl Site {
     pub(super) async fn parts(&self) -> Vec<Part> {
         let (mut old, mut parts) = (OldStore::open(&*self.old).await.unwrap(), Vec::new());
         let mut keep = async |part: Part| Part::decode(&part.encode()).map(|part| parts.push(part));
+        old.contacts = self.contacts;
         old.send_messages(&mut keep).await.unwrap();
         old.send_rows(&tables::with_carry(), &mut keep)
             .await

@@ -8,7 +8,7 @@ use zajil_client::Reply;
 use zajil_contract::batches::{BatchDetail, BatchSummary, GetBatch};
 use zajil_contract::stats::Counts;
 use zajil_contract::time::ApiTime;
-use zajil_contract::words::{BatchState, FailureReason, Status};
+use zajil_contract::words::{BatchState, Status};
 use zajil_model::time::Clock;
 use zajil_node_host::clock::SystemClock;
 use zajil_node_host::signals::EXIT_AT_ONCE;
@@ -88,16 +88,8 @@ async fn watch(client: &NodeClient, id: u64, json: bool) -> Result<()> {
             "campaign {id} was replaced by a changed copy: run `zajil campaign show {new} --follow`"
         );
     }
-    // A campaign that everybody has got already, or that nobody needs any more, is no failure.
-    let skipped = reply
-        .data
-        .failures
-        .iter()
-        .filter(|rows| is_unwanted(&rows.reason));
-    let counts = &reply.data.by_status;
-    let failed = counts
-        .of(&Status::Failed)
-        .saturating_sub(skipped.map(|rows| rows.count).sum());
+    let counts = reply.data.shown_counts();
+    let failed = counts.of(&Status::Failed);
     if failed > 0 {
         ensure!(
             failed < counts.total(),
@@ -127,12 +119,6 @@ pub(super) async fn read(client: &NodeClient, id: u64) -> Result<Reply<BatchDeta
         let asked = refusal.and_then(|refusal| refusal.retry_after);
         sleep(asked.unwrap_or_default().max(RECONNECT)).await;
     }
-}
-
-fn is_unwanted(reason: &FailureReason) -> bool {
-    let mut known = FailureReason::CHOICES.iter();
-    known.any(|(word, known)| *word == reason.as_str() && known.is_skip())
-        && *reason != FailureReason::MarketingCap
 }
 
 fn settled(counts: &Counts) -> u64 {

@@ -42,7 +42,7 @@ const COLUMNS: &[Column<BatchDetail>] = &[
     ("suppressed", |detail| shown(&detail.suppressed)),
     ("only", |detail| shown(&detail.batch.only)),
     ("refused", |detail| shown(&detail.refused)),
-    ("messages", |detail| shown(&detail.by_status)),
+    ("messages", |detail| shown(&detail.shown_counts())),
     ("rate now", |detail| {
         format!("{:.1} a second", detail.rate_now)
     }),
@@ -200,7 +200,12 @@ fn failure(rows: &FailedRows, instance: Option<&str>) -> String {
     ]);
     let (reason, message) = (shown(&rows.reason), shown(&rows.message));
     let (count, code) = (rows.count, code(rows.channel_code));
-    format!("{count} failed as {reason}: {message}{code}\n{details}")
+    let ending = if rows.reason.is_skip() {
+        "skipped"
+    } else {
+        "failed"
+    };
+    format!("{count} {ending} as {reason}: {message}{code}\n{details}")
 }
 
 fn code(channel_code: Option<u32>) -> String {

@@ -176,7 +176,7 @@ async fn add_details(line: &mut InstanceLine, client: &NodeClient) {
 /// Adds messages by status. Messages of batches that have not started count as `draft`, as in the
 /// metrics.
 fn add_statuses(counts: &mut Counts, stats: &Stats) {
-    for (status, number) in &stats.by_status.0 {
+    for (status, number) in &stats.shown_counts().0 {
         // The API counts them as `pending`.
         let drafts = if *status == Status::Pending {
             stats.draft
@@ -218,6 +218,7 @@ mod tests {
         let stats = Stats {
             total: 16,
             by_status: sample(json!({ "pending": 7, "sent": 9 })),
+            skipped: 0,
             draft: 5,
             cost: None,
             instances: Vec::new(),

@@ -1,0 +1,127 @@
+//! Carries the contacts of the old store over, as [rows](super::rows) with unique phone numbers.
+
+use std::collections::BTreeSet;
+
+use zajil_model::id::{AccountId, ContactId, Tick};
+use zajil_storage::{RowWrite, StoreError};
+
+use super::rows::{base_row, note_base};
+use super::{Restore, RestoreError};
+use crate::directory::contacts::partitions::FIRST;
+use crate::directory::contacts::restore::{contact_of, merge, unite};
+use crate::directory::{Contact, Directory, DirectoryError};
+use crate::rows::{MAX_UPDATE_ATTEMPTS, run_all};
+
+/// A contact as the old store has it.
+struct OldContact<'a> {
+    restore: &'a Restore,
+    directory: &'a Directory,
+    account: AccountId,
+    id: ContactId,
+    /// `None` if the old store has deleted it.
+    theirs: Option<Contact>,
+}
+
+impl Restore {
+    /// Merges those of the rows that are contacts. The merge can be repeated, so the rows replace
+    /// their copies of the backup afterwards, in one write.
+    pub(super) async fn carry_contacts(
+        &self,
+        version: Tick,
+        rows: &[RowWrite],
+    ) -> Result<(), RestoreError> {
+        let (mut contacts, mut notes) = (Vec::new(), Vec::new());
+        for row in rows {
+            if let Some((account, id)) = contact_of(&row.key) {
+                notes.push(note_base(row, version));
+                let theirs = row.value.as_deref().map(|bytes| FIRST.decode(bytes));
+                contacts.push(OldContact {
+                    restore: self,
+                    directory: &self.directory,
+                    account,
+                    id,
+                    theirs: theirs.transpose()?,
+                });
+            }
+        }
+        let stored = run_all(contacts.iter().map(|old| old.try_store(false)).collect()).await;
+        for (old, is_stored) in contacts.iter().zip(stored) {
+            if !is_stored? {
+                old.store_alone().await?;
+            }
+        }
+        for account in BTreeSet::from_iter(contacts.iter().map(|old| old.account)) {
+            self.directory.spread_contacts(account).await?;
+        }
+        if !notes.is_empty() {
+            self.node.store.write(notes).await?;
+        }
+        Ok(())
+    }
+}
+
+impl OldContact<'_> {
+    async fn store_alone(&self) -> Result<(), RestoreError> {
+        for _ in 0..MAX_UPDATE_ATTEMPTS {
+            if Box::pin(self.try_store(true)).await? {
+                return Ok(());
+            }
+        }
+        Err(DirectoryError::Busy.into())
+    }
+
+    /// Returns `false` if it must be repeated. It changes another contact only if it runs alone.
+    async fn try_store(&self, is_alone: bool) -> Result<bool, RestoreError> {
+        let (account, directory) = (self.account, self.directory);
+        let ours = directory.contact(account, self.id).await?;
+        let base = self.base(self.id, ours.as_ref()).await?;
+        let mut merged = merge(base.as_ref(), ours.as_ref(), self.theirs.as_ref());
+        let known_phone = ours.as_ref().map(|ours| ours.phone);
+        if let Some(new) = merged.as_ref().filter(|new| Some(new.phone) != known_phone) {
+            let people = self.restore.opt_outs.list().suppressions(account).await?;
+            let owner = directory
+                .contacts_by_phone(account, vec![new.phone])
+                .await?
+                .pop();
+            if people.is_erased(&new.phone.into(), new.created_at) {
+                merged = None;
+            } else if let Some(owner) = owner.flatten().filter(|owner| owner.id != self.id) {
+                if !is_alone || !self.settle_with(&owner, new).await? {
+                    return Ok(false);
+                }
+                merged = None;
+            }
+        }
+        Ok(merged == ours
+            || directory
+                .replace_contact(account, ours.as_ref(), merged.as_ref(), Vec::new())
+                .await?)
+    }
+
+    /// Deals with the `owner` of the phone number of `new`. Returns whether it now stands for both.
+    async fn settle_with(&self, owner: &Contact, new: &Contact) -> Result<bool, RestoreError> {
+        let base = self.base(owner.id, Some(owner)).await?;
+        let (mut united, mut writes) = (None, Vec::new());
+        if base.is_some_and(|base| base.phone == owner.phone) {
+            // The old store has deleted the owner, or has given it another number. Without its copy
+            // of the backup, it returns as a new contact in the second case.
+            writes.push(base_row(&FIRST.row(self.account, owner.id).key).delete());
+        } else {
+            united = unite(owner, new);
+        }
+        let stored =
+            self.directory
+                .replace_contact(self.account, Some(owner), united.as_ref(), writes);
+        Ok(stored.await? && united.is_some())
+    }
+
+    async fn base(
+        &self,
+        id: ContactId,
+        ours: Option<&Contact>,
+    ) -> Result<Option<Contact>, StoreError> {
+        let row = FIRST.row(self.account, id);
+        let ours = ours.and_then(|ours| row.put(ours).value);
+        row.decode(&self.restore.base(&row.key, ours).await?)
+    }
+}

@@ -96,10 +96,10 @@ pub(crate) async fn show_batch_detail(
     BatchDetail {
         batch: show_batch_summary(&view.record),
         rows_received: view.progress.rows_received,
-        taken: view.progress.accepted,
+        taken: view.progress.without_withdrawn().accepted,
         excluded: view.progress.excluded,
         duplicate_rows: view.progress.duplicates,
-        suppressed: view.progress.suppressed,
+        suppressed: view.progress.without_withdrawn().suppressed,
         refused: view.progress.refused,
         by_status: counts(&view.counts),
         skipped: view.skipped.values().sum(),

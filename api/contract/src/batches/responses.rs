@@ -140,7 +140,7 @@ pub struct BatchDetail {
     pub batch: BatchSummary,
     /// Rows processed so far. Use this value as `from_row` to resume an upload.
     pub rows_received: u64,
-    /// Rows that became messages.
+    /// Rows that became messages, without those that a later no of their person has skipped.
     pub taken: u64,
     /// Rows that were skipped because their recipient has an earlier row.
     pub duplicate_rows: u64,

@@ -239,7 +239,7 @@ async fn new_code_does_not_wait_behind_an_unconfirmed_one() -> Result<()> {
             .map(|fault| json!({ "fault": fault, "probability": 1 }));
         scenario.cloud_api.set_faults(json!(faults)).await;
         let first = customer.must_send_graph(number, &to, graph_code()).await;
-        let path = format!("/messages/{first}/status");
+        let path = format!("/messages/{first}");
         let waits_for = async || customer.must_get(&path).await["waiting"]["cause"].take();
         eventually(seconds(20), json!(cause), waits_for).await;
         scenario.cloud_api.set_faults(json!([])).await;

@@ -297,19 +297,10 @@ async fn later_webhook_gets_events_after_the_release() {
     let mut site = Site::new().await;
     site.back_up().await;
     SimulatedReceiver::serve(&site.world.engine, 8);
-    let endpoint = SimulatedReceiver::register(&site.world, &[EventKind::MessageSent], 1).await;
+    site.add_webhook(&[EventKind::MessageSent]).await;
     site.restore().await;
     let receiver = SimulatedReceiver::serve(&site.world.engine, 8);
     site.carry_over_and_release().await;
-    let enable = EndpointChange {
-        enabled: Some(true),
-        ..EndpointChange::default()
-    };
-    let webhooks = site.world.engine.webhooks();
-    webhooks
-        .change(site.world.account, endpoint.id, enable)
-        .await
-        .unwrap();
 
     site.campaign(2).await;
 
@@ -407,7 +398,7 @@ async fn only_unposted_events_are_posted_and_only_once() {
     let mut site = Site::new().await;
     let before = SimulatedReceiver::serve(&site.world.engine, 8);
     let kinds = [EventKind::MessageReceived, EventKind::RecipientOptedOut];
-    SimulatedReceiver::register(&site.world, &kinds, 1).await;
+    site.add_webhook(&kinds).await;
     site.back_up().await;
     site.people_write(0..3, "Hello").await;
     before.wait("received", 3).await;
@@ -429,7 +420,7 @@ async fn later_webhook_gets_its_unposted_statuses() {
     site.back_up().await;
     site.campaign(3).await;
     SimulatedReceiver::serve(&site.world.engine, 8).refuse("");
-    SimulatedReceiver::register(&site.world, &[EventKind::MessageSent], 1).await;
+    site.add_webhook(&[EventKind::MessageSent]).await;
     site.campaign(2).await;
     site.restore().await;
     let receiver = SimulatedReceiver::serve(&site.world.engine, 8);

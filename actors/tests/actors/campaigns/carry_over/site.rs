@@ -93,6 +93,19 @@ impl Site {
         seconds(15).await;
     }
 
+    pub(super) async fn add_webhook(&self, kinds: &[EventKind]) {
+        let id = SimulatedReceiver::register(&self.world, kinds, 1).await.id;
+        let enable = EndpointChange {
+            enabled: Some(true),
+            ..EndpointChange::default()
+        };
+        let webhooks = self.world.engine.webhooks();
+        webhooks
+            .change(self.world.account, id, enable)
+            .await
+            .unwrap();
+    }
+
     pub(super) async fn draft(&self, count: u64) -> BatchId {
         let (world, batches) = (&self.world, self.world.engine.batches());
         let created = batches.create(world.account, world.offer_batch()).await;

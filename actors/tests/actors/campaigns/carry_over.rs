@@ -410,8 +410,9 @@ async fn only_unposted_events_are_posted_and_only_once() {
     site.carry_over().await;
     site.carry_over_and_release().await;
 
-    assert_eq!(after.wait("opted_out", 1).await.len(), 1);
-    assert_eq!(after.posts(), 2);
+    // The reply, and an opt-out for both the phone number and the user id.
+    assert_eq!(after.wait("opted_out", 2).await.len(), 2);
+    assert_eq!(after.posts(), 3);
 }
 
 #[tokio::test(start_paused = true)]

@@ -116,7 +116,6 @@ impl NewBatch {
             copying: None,
             audience: Audience::default(),
             replacement: None,
-            cancelled_in: Vec::new(),
             exclude: self.exclude,
         }
     }

@@ -193,9 +193,6 @@ pub struct BatchRecord {
     pub audience: Audience,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replacement: Option<Replacement>,
-    /// The replaced drafts in which rows were cancelled by hand. Their people stay out.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub cancelled_in: Vec<BatchId>,
     /// The draft whose lists this batch has kept. Stored from format 6 on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub earlier_draft: Option<BatchId>,

@@ -19,7 +19,6 @@ use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::batch::audience::{Audience, Inherited};
 use zajil_model::batch::{Batch, BatchCommand, BatchState, CommandEffect};
 use zajil_model::id::{AccountId, BatchId};
-use zajil_model::lifecycle::Status;
 use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_tasks::boxed;
@@ -105,10 +104,6 @@ impl Batches {
             ..old.clone()
         };
         record.set_refused_start(None);
-        let totals = self.0.ports.queries.totals(old.totals_filter()).await?;
-        record
-            .cancelled_in
-            .extend((totals.of(Status::Cancelled) > 0).then_some(old.id));
         self.store_new(&record).await?;
         Ok(record)
     }

@@ -150,7 +150,7 @@ async fn edits_leave_no_trace_in_events_totals_or_lists() {
     for path in ["/messages", "/messages/changes"] {
         let listed = server.get(path).await.text;
         assert!(
-            listed.contains("sent") && !listed.contains("\"cancelled\""),
+            listed.contains("\"read\"") && !listed.contains("\"cancelled\""),
             "{listed}"
         );
     }

@@ -107,6 +107,7 @@ impl World {
                 "{}",
                 r#"{"reasons":["cancelled","expired"]}"#,
                 r#"{"reasons":["dropped"]}"#,
+                r#"{"end_at":null}"#,
                 r#"{"start_at":"$soon"}"#,
             ],
             "audience" => &[

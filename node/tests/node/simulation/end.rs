@@ -111,6 +111,13 @@ impl World {
                 rows.entry(row).or_default().push(record);
             }
         }
+        // No advice sends a campaign after its end.
+        let mut over = self.list("/batches?per_page=100");
+        over.retain(|batch| {
+            batch["end_at"].as_str().is_some_and(|end| {
+                end.parse::<jiff::Timestamp>().unwrap().as_second() < self.wall().as_seconds()
+            })
+        });
         let unconfirmable = &self.unconfirmed() & &self.commanded;
         let opted_out = ["/suppressions", "/possible-opt-outs"]
             .map(|path| self.get(path).to_string())
@@ -128,6 +135,8 @@ impl World {
             // Zajil says that a lost retry may have sent it, and the operator knows of one.
             let mut batches = copies.iter().filter_map(|copy| copy.chunk.queue.batch());
             let has_lost_retry = batches.any(|id| unconfirmable.contains(&id.to_string()));
+            let mut batches = copies.iter().filter_map(|copy| copy.chunk.queue.batch());
+            let is_over = batches.any(|id| over.iter().any(|batch| batch["id"] == id.get()));
             let is_refused = ledger.unwilling.contains(&row.person)
                 && (has(Status::Suppressed) || opted_out.contains(&row.person));
             // An allowed repetition has failed, and the attempt before it may have arrived.
@@ -153,6 +162,7 @@ impl World {
                 || is_refused
                 || (may_repeat && copies.iter().any(failed_in_doubt))
                 || is_out_of_retries
+                || is_over
                 || is_final;
             !is_done || copies.iter().any(|copy| !copy.state.status.is_settled())
         });

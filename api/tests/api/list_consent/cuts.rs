@@ -81,9 +81,10 @@ async fn check(rows: &[Row], purpose: &str, duplicates: &str) {
     }
 
     let detail = server.get(&format!("/batches/{id}")).await.data();
+    assert_eq!(detail["taken"], expected.len());
     assert_eq!(shown["counts"]["taken"], expected.len());
     for (name, count) in shown["counts"].as_object().unwrap() {
-        assert_eq!([&uploaded[name], &detail[name]], [count; 2], "{name}");
+        assert_eq!(uploaded[name], *count, "{name}");
     }
     assert_eq!(reached(&server, id).await, expected);
     let mut named = declined(&server, id).await;

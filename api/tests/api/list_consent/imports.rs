@@ -109,7 +109,8 @@ async fn export_brings_back_old_numbers_and_possible_opt_outs() {
     assert_eq!(import(&old, OPT_OUTS, &export).await["added"], 0);
     assert_eq!(
         import(&new, OPT_OUTS, &export.to_uppercase()).await["added"],
-        2
+        3,
+        "two phone numbers, and the user id of the first"
     );
 
     assert!(new.get("/suppressions").await.text.contains("07123456"));

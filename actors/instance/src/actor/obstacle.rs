@@ -4,6 +4,7 @@ use std::slice::from_ref;
 
 use tokio::sync::oneshot;
 use tokio::time::timeout;
+use zajil_model::pace::CapWait;
 use zajil_model::wait::WaitStatus;
 
 use crate::actor::InstanceState;
@@ -18,10 +19,11 @@ impl InstanceState {
         reply: oneshot::Sender<Option<WaitStatus>>,
     ) {
         let deadline = request.deadline(self.me.now());
-        let (number, status) = (
-            self.number_facts(self.me.node_facts()),
-            self.me.handle.status(),
-        );
+        // Sending notices a full cap only when the next message runs into it.
+        let full_cap = self.cap.usage().filter(|usage| usage.used >= usage.cap);
+        let mut number = self.number_facts(self.me.node_facts());
+        number.cap = full_cap.map(|usage| CapWait::Until(usage.ends));
+        let status = self.me.handle.status();
         let known = deadline.obstacle(
             &number,
             &status.session,

@@ -88,7 +88,7 @@ mod tests {
             rows.on_checked(at(0), at(check_time));
             rows.on_sent(at(100));
 
-            let is_fresh = |gap| rows.is_fresh(at(100 + gap), || Duration::from_secs(spacing));
+            let is_fresh = |gap: i64| rows.is_fresh(at(100 + gap), || Duration::from_secs(spacing));
 
             assert_eq!([longest_gap, longest_gap + 1].map(is_fresh), [true, false]);
         }

@@ -27,6 +27,10 @@ export interface BatchEventData {
     cursor?: string | null;
     /** The rule by which the batch has paused by itself, and the cause as a sentence. */
     pause?: BatchEventDataPause | null;
+    /** Id of the batch that has taken the place of this draft, which was edited and not given up. */
+    replaced_by?: number | null;
+    /** How many of the `failed` messages were left out on purpose. Subtract them to get the real failures. */
+    skipped?: number;
     start_refusal?: ErrorCause | null;
     /** State of the batch. */
     state: "draft" | "running" | "paused" | "finished" | "cancelled";
@@ -182,7 +186,7 @@ export interface MessageFailure {
     /** Error code of the channel, if it gave one. */
     channel_code?: number | null;
     /** Stable code of the reason. */
-    code: "throttled" | "temporary" | "no_such_recipient" | "invalid_content" | "not_allowed" | "session" | "attempts_exhausted" | "poison" | "no_open_window" | "template_unavailable" | "restricted" | "invalid_token" | "missing_permission" | "payment_required" | "dropped" | "marketing_cap" | "already_sent" | "contact_deleted" | "left_group" | "excluded" | "outcome_changed" | "template_edited";
+    code: "throttled" | "temporary" | "no_such_recipient" | "invalid_content" | "not_allowed" | "session" | "attempts_exhausted" | "poison" | "no_open_window" | "template_unavailable" | "restricted" | "invalid_token" | "missing_permission" | "payment_required" | "dropped" | "marketing_cap" | "already_sent" | "contact_deleted" | "left_group" | "excluded" | "outcome_changed" | "template_edited" | "no_consent";
     /** The channel's own explanation. Only `GET /messages/{id}` has this and the following fields. */
     detail?: string | null;
     /** Reason as a sentence for people. */

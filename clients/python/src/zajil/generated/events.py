@@ -31,6 +31,10 @@ BatchEventData = TypedDict("BatchEventData", {
     "cursor": NotRequired[str | None],
     # The rule by which the batch has paused by itself, and the cause as a sentence.
     "pause": NotRequired[BatchEventDataPause | None],
+    # Id of the batch that has taken the place of this draft, which was edited and not given up.
+    "replaced_by": NotRequired[int | None],
+    # How many of the `failed` messages were left out on purpose. Subtract them to get the real failures.
+    "skipped": NotRequired[int],
     "start_refusal": NotRequired[ErrorCause | None],
     # State of the batch.
     "state": Literal["draft", "running", "paused", "finished", "cancelled"],
@@ -186,7 +190,7 @@ MessageFailure = TypedDict("MessageFailure", {
     # Error code of the channel, if it gave one.
     "channel_code": NotRequired[int | None],
     # Stable code of the reason.
-    "code": Literal["throttled", "temporary", "no_such_recipient", "invalid_content", "not_allowed", "session", "attempts_exhausted", "poison", "no_open_window", "template_unavailable", "restricted", "invalid_token", "missing_permission", "payment_required", "dropped", "marketing_cap", "already_sent", "contact_deleted", "left_group", "excluded", "outcome_changed", "template_edited"],
+    "code": Literal["throttled", "temporary", "no_such_recipient", "invalid_content", "not_allowed", "session", "attempts_exhausted", "poison", "no_open_window", "template_unavailable", "restricted", "invalid_token", "missing_permission", "payment_required", "dropped", "marketing_cap", "already_sent", "contact_deleted", "left_group", "excluded", "outcome_changed", "template_edited", "no_consent"],
     # The channel's own explanation. Only `GET /messages/{id}` has this and the following fields.
     "detail": NotRequired[str | None],
     # Reason as a sentence for people.

@@ -190,6 +190,7 @@ class BatchesResource(BatchesApi):
         self,
         id: int,
         *,
+        end_at: Optional[datetime] = ...,
         instances: Optional[List[str]] = ...,
         reasons: Optional[List[str]] = ...,
         start_at: Optional[datetime] = ...,
@@ -263,6 +264,7 @@ class BatchesResource(BatchesApi):
         self,
         id: int,
         *,
+        end_at: Optional[datetime] = ...,
         instances: Optional[List[str]] = ...,
         reasons: Optional[List[str]] = ...,
         start_at: Optional[datetime] = ...,
@@ -692,6 +694,7 @@ class AsyncBatchesResource:
         self,
         id: int,
         *,
+        end_at: Optional[datetime] = ...,
         instances: Optional[List[str]] = ...,
         reasons: Optional[List[str]] = ...,
         start_at: Optional[datetime] = ...,
@@ -778,6 +781,7 @@ class AsyncBatchesResource:
         self,
         id: int,
         *,
+        end_at: Optional[datetime] = ...,
         instances: Optional[List[str]] = ...,
         reasons: Optional[List[str]] = ...,
         start_at: Optional[datetime] = ...,
@@ -1358,6 +1362,7 @@ class AsyncContactsResource:
         country: Optional[str] = None,
         hidden_rows: Optional[Union[HiddenRows, Literal['skip', 'include']]] = None,
         update_names: Optional[bool] = None,
+        import_id: Optional[str] = None,
         only: Optional[List[str]] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
@@ -1366,7 +1371,7 @@ class AsyncContactsResource:
         _host_index: int = 0,
     ) -> ImportedResponse:
         'Adds all people of a list as contacts, and to a group.'
-        return await self._threads.wrap(self._resource.import_contacts)(body=body, group_id=group_id, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, only=only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return await self._threads.wrap(self._resource.import_contacts)(body=body, group_id=group_id, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, import_id=import_id, only=only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
     async def list_contact_groups(
         self,

@@ -751,7 +751,7 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * It has one row for each message.
+     * It has one row for each message. The people who have none because the list says no for them follow, with the error `no_consent` and without a `message_id`.
      * Downloads a report of a batch as CSV.
      */
     async getBatchReportRaw(requestParameters: GetBatchReportRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<string>> {
@@ -766,7 +766,7 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * It has one row for each message.
+     * It has one row for each message. The people who have none because the list says no for them follow, with the error `no_consent` and without a `message_id`.
      * Downloads a report of a batch as CSV.
      */
     async getBatchReport(requestParameters: GetBatchReportRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<string> {

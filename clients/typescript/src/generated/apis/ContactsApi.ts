@@ -110,6 +110,10 @@ export interface ImportContactsRequest {
      */
     update_names?: boolean;
     /**
+     * For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text
+     */
+    import_id?: string;
+    /**
      * Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
      */
     only?: Array<string>;
@@ -634,6 +638,10 @@ export class ContactsApi extends runtime.BaseAPI {
             queryParameters['update_names'] = requestParameters['update_names'];
         }
 
+        if (requestParameters['import_id'] != null) {
+            queryParameters['import_id'] = requestParameters['import_id'];
+        }
+
         if (requestParameters['only'] != null) {
             queryParameters['only'] = requestParameters['only'];
         }
@@ -659,7 +667,7 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
-     * The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated.
+     * The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated. A row that says no opts its person out of marketing, until a later import says yes.
      * Adds all people of a list as contacts, and to a group.
      */
     async importContactsRaw(requestParameters: ImportContactsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ImportedResponse>> {
@@ -670,7 +678,7 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
-     * The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated.
+     * The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated. A row that says no opts its person out of marketing, until a later import says yes.
      * Adds all people of a list as contacts, and to a group.
      */
     async importContacts(requestParameters: ImportContactsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ImportedResponse> {

@@ -552,7 +552,7 @@ export class SuppressionsApi extends runtime.BaseAPI {
     }
 
     /**
-     * It also has the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.
+     * It also has those that version 0.5 made of a keyword that a message offered, and the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.
      * Lists opt-outs that only a word such as \"Cancel\" has caused.
      */
     async listDoubtfulOptOutsRaw(requestParameters: ListDoubtfulOptOutsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<DoubtfulOptOutsResponse>> {
@@ -563,7 +563,7 @@ export class SuppressionsApi extends runtime.BaseAPI {
     }
 
     /**
-     * It also has the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.
+     * It also has those that version 0.5 made of a keyword that a message offered, and the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.
      * Lists opt-outs that only a word such as \"Cancel\" has caused.
      */
     async listDoubtfulOptOuts(requestParameters: ListDoubtfulOptOutsRequest = {}, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<DoubtfulOptOutsResponse> {

@@ -565,15 +565,25 @@ export interface BatchDetail {
      */
     retry_options?: Array<RetryOption>;
     /**
+     * The most rows that a retry with the reason `unknown` would take. They are not among
+     * `retry_options`, because their people may get the message twice.
+     */
+    retryable_unknown?: number;
+    /**
      * Rows processed so far. Use this value as `from_row` to resume an upload.
      */
     rows_received: number;
+    /**
+     * How many of the `failed` messages were left out on purpose. Subtract them to get the real
+     * failures.
+     */
+    skipped?: number;
     /**
      * Rows whose recipient opted out.
      */
     suppressed: number;
     /**
-     * Rows that became messages.
+     * Rows that became messages, without those that a later no of their person has skipped.
      */
     taken: number;
     /**
@@ -751,8 +761,8 @@ export interface BatchPause {
      */
     remedy?: string | null;
     /**
-     * The rule that has paused the batch: `same_failure`, `template_edited`, or a field of
-     * `auto_pause`.
+     * The rule that has paused the batch: `same_failure`, `template_edited`, `audience_gone`, or
+     * a field of `auto_pause`.
      */
     rule?: PauseRule | null;
     /**
@@ -1183,6 +1193,7 @@ export const ChangeReason = {
     LoginRefused: 'login_refused',
     MarketingCap: 'marketing_cap',
     MissingPermission: 'missing_permission',
+    NoConsent: 'no_consent',
     NoOpenWindow: 'no_open_window',
     NoSuchRecipient: 'no_such_recipient',
     NotAllowed: 'not_allowed',
@@ -2360,7 +2371,8 @@ export type Duplicates = typeof Duplicates[keyof typeof Duplicates];
 export interface EarlierRows {
     /**
      * Whether unsent rows are taken even if another attempt has sent them, or is going to.
-     * Their people then get both messages. Default: false.
+     * In an exclusion: whether everybody who is not excluded gets the same message again.
+     * Some people then get both messages. Default: false.
      */
     again?: boolean | null;
     /**
@@ -2752,6 +2764,7 @@ export const FailureReason = {
     Excluded: 'excluded',
     OutcomeChanged: 'outcome_changed',
     TemplateEdited: 'template_edited',
+    NoConsent: 'no_consent',
 } as const;
 export type FailureReason = typeof FailureReason[keyof typeof FailureReason];
 
@@ -3046,6 +3059,14 @@ export interface Imported {
  * @interface ImportedContacts
  */
 export interface ImportedContacts {
+    /**
+     * People whose yes lifts the no of an earlier import.
+     */
+    agreed_again?: number;
+    /**
+     * Rows that say no. Their people get no marketing until a later import says yes.
+     */
+    declined?: number;
     /**
      * Rows that put an existing contact into a group.
      */
@@ -3644,6 +3665,11 @@ export interface InstanceStats {
      * The instance.
      */
     instance: InstanceName;
+    /**
+     * How many of the `failed` messages were left out on purpose. Subtract them to get the real
+     * failures.
+     */
+    skipped?: number;
     /**
      * Number of all messages.
      */
@@ -4818,13 +4844,18 @@ export interface NewContact {
  */
 export interface NewRetry {
     /**
+     * Time at which unsent rows expire, or null for no such time. Default: that of the batch.
+     */
+    end_at?: string | null;
+    /**
      * Ids or names of 1 to 100 instances of the same channel. Default: those of the batch that
      * still exist.
      */
     instances?: Array<string> | null;
     /**
      * Take only rows that ended in one of these ways: a `reason` or `channel_code` of
-     * `failures`, `expired` or `cancelled`. Default: expired rows and retryable failures.
+     * `failures`, `expired`, `cancelled` or `unknown`. With `unknown`, people may get the
+     * message twice. Default: expired rows and retryable failures.
      */
     reasons?: Array<string> | null;
     /**
@@ -5068,6 +5099,7 @@ export const OptOutSource = {
     Operator: 'operator',
     Reply: 'reply',
     Channel: 'channel',
+    ContactImport: 'contact_import',
 } as const;
 export type OptOutSource = typeof OptOutSource[keyof typeof OptOutSource];
 
@@ -5186,6 +5218,7 @@ export const PauseRule = {
     OptOutPercent: 'opt_out_percent',
     OnRestriction: 'on_restriction',
     TemplateEdited: 'template_edited',
+    AudienceGone: 'audience_gone',
 } as const;
 export type PauseRule = typeof PauseRule[keyof typeof PauseRule];
 
@@ -5410,6 +5443,10 @@ export interface PersonMessage {
      * Id of your message that an inbound one replies to.
      */
     reply_to?: number | null;
+    /**
+     * Whether the message is `failed` only because it was left out on purpose.
+     */
+    skipped?: boolean;
     /**
      * Status of an outbound message.
      */
@@ -7181,6 +7218,11 @@ export interface Stats {
      */
     instances: Array<InstanceStats>;
     /**
+     * How many of the `failed` messages were left out on purpose. Subtract them to get the real
+     * failures.
+     */
+    skipped?: number;
+    /**
      * Number of all messages.
      */
     total: number;
@@ -7871,8 +7913,8 @@ export interface UploadResult {
      */
     hidden?: number;
     /**
-     * Rows of this upload that a column of consent or `only` left out. They are among
-     * `suppressed`.
+     * Rows of this upload that a column of consent or `only` left out, and other rows of the
+     * people who said no. They are among `suppressed`.
      */
     left_out?: number;
     /**
@@ -7892,7 +7934,7 @@ export interface UploadResult {
      */
     suppressed: number;
     /**
-     * Rows that became messages.
+     * Rows that became messages, without those that a later no of their person has skipped.
      */
     taken: number;
 }

@@ -1975,7 +1975,7 @@ class BatchesApi:
     ) -> str:
         """Downloads a report of a batch as CSV.
 
-        It has one row for each message.
+        It has one row for each message. The people who have none because the list says no for them follow, with the error `no_consent` and without a `message_id`.
 
         :param id: The id of the batch (required)
         :type id: int
@@ -2074,7 +2074,7 @@ class BatchesApi:
     ) -> ApiResponse[str]:
         """Downloads a report of a batch as CSV.
 
-        It has one row for each message.
+        It has one row for each message. The people who have none because the list says no for them follow, with the error `no_consent` and without a `message_id`.
 
         :param id: The id of the batch (required)
         :type id: int
@@ -2173,7 +2173,7 @@ class BatchesApi:
     ) -> RESTResponseType:
         """Downloads a report of a batch as CSV.
 
-        It has one row for each message.
+        It has one row for each message. The people who have none because the list says no for them follow, with the error `no_consent` and without a `message_id`.
 
         :param id: The id of the batch (required)
         :type id: int

@@ -2150,6 +2150,7 @@ class ContactsApi:
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
+        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
         only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         _request_timeout: Union[
             None,
@@ -2166,7 +2167,7 @@ class ContactsApi:
     ) -> ImportedResponse:
         """Adds all people of a list as contacts, and to a group.
 
-        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated.
+        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated. A row that says no opts its person out of marketing, until a later import says yes.
 
         :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods) (required)
         :type body: bytes
@@ -2182,6 +2183,8 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
+        :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text
+        :type import_id: str
         :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
@@ -2214,6 +2217,7 @@ class ContactsApi:
             country=country,
             hidden_rows=hidden_rows,
             update_names=update_names,
+            import_id=import_id,
             only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -2256,6 +2260,7 @@ class ContactsApi:
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
+        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
         only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         _request_timeout: Union[
             None,
@@ -2272,7 +2277,7 @@ class ContactsApi:
     ) -> ApiResponse[ImportedResponse]:
         """Adds all people of a list as contacts, and to a group.
 
-        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated.
+        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated. A row that says no opts its person out of marketing, until a later import says yes.
 
         :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods) (required)
         :type body: bytes
@@ -2288,6 +2293,8 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
+        :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text
+        :type import_id: str
         :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
@@ -2320,6 +2327,7 @@ class ContactsApi:
             country=country,
             hidden_rows=hidden_rows,
             update_names=update_names,
+            import_id=import_id,
             only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -2362,6 +2370,7 @@ class ContactsApi:
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
+        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
         only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         _request_timeout: Union[
             None,
@@ -2378,7 +2387,7 @@ class ContactsApi:
     ) -> RESTResponseType:
         """Adds all people of a list as contacts, and to a group.
 
-        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated.
+        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated. A row that says no opts its person out of marketing, until a later import says yes.
 
         :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods) (required)
         :type body: bytes
@@ -2394,6 +2403,8 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
+        :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text
+        :type import_id: str
         :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
@@ -2426,6 +2437,7 @@ class ContactsApi:
             country=country,
             hidden_rows=hidden_rows,
             update_names=update_names,
+            import_id=import_id,
             only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -2463,6 +2475,7 @@ class ContactsApi:
         country,
         hidden_rows,
         update_names,
+        import_id,
         only,
         _request_auth,
         _content_type,
@@ -2510,6 +2523,10 @@ class ContactsApi:
         if update_names is not None:
             
             _query_params.append(('update_names', update_names))
+            
+        if import_id is not None:
+            
+            _query_params.append(('import_id', import_id))
             
         if only is not None:
             

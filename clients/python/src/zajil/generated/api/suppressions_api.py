@@ -2103,7 +2103,7 @@ class SuppressionsApi:
     ) -> DoubtfulOptOutsResponse:
         """Lists opt-outs that only a word such as \"Cancel\" has caused.
 
-        It also has the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.
+        It also has those that version 0.5 made of a keyword that a message offered, and the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.
 
         :param per_page: Entries on a page: 50 by default, at most 200
         :type per_page: int
@@ -2182,7 +2182,7 @@ class SuppressionsApi:
     ) -> ApiResponse[DoubtfulOptOutsResponse]:
         """Lists opt-outs that only a word such as \"Cancel\" has caused.
 
-        It also has the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.
+        It also has those that version 0.5 made of a keyword that a message offered, and the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.
 
         :param per_page: Entries on a page: 50 by default, at most 200
         :type per_page: int
@@ -2261,7 +2261,7 @@ class SuppressionsApi:
     ) -> RESTResponseType:
         """Lists opt-outs that only a word such as \"Cancel\" has caused.
 
-        It also has the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.
+        It also has those that version 0.5 made of a keyword that a message offered, and the earlier replies to which a stop word or stop button was applied, once you have removed that again. The latest reply comes first. A page may be short or empty: read on until `next_cursor` is `null`. An API key needs `manage_contacts` and `read_messages`.
 
         :param per_page: Entries on a page: 50 by default, at most 200
         :type per_page: int

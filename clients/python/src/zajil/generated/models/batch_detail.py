@@ -97,14 +97,16 @@ class BatchDetail(BaseModel):
     replies: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows whose recipient wrote back or tapped a button.")
     retries: Optional[List[Annotated[int, Field(strict=True, ge=0)]]] = Field(default=None, description="Ids of the batches that send its rows again, oldest first.")
     retry_options: Optional[List[RetryOption]] = Field(default=None, description="The retries that are possible now, and that would take at least one row.")
+    retryable_unknown: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="The most rows that a retry with the reason `unknown` would take. They are not among `retry_options`, because their people may get the message twice.")
     rows_received: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows processed so far. Use this value as `from_row` to resume an upload.")
+    skipped: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="How many of the `failed` messages were left out on purpose. Subtract them to get the real failures.")
     suppressed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose recipient opted out.")
-    taken: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that became messages.")
+    taken: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that became messages, without those that a later no of their person has skipped.")
     template_change: Optional[TemplateChange] = Field(default=None, description="Set while an edit of the template keeps the batch from sending.")
     time_zones: Optional[List[TimeZoneRows]] = Field(default=None, description="Unsettled rows by time zone, if the batch has sending hours.")
     waiting: Optional[List[BatchWait]] = Field(default=None, description="What the unsettled rows of each instance wait for.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["audience", "audience_checked_at", "audience_mode", "auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "max_people", "name", "not_before", "on_ambiguous", "only", "rate", "recipient_column", "replaced_by", "retry_of", "sealed", "sending_hours", "start_at", "start_refusal", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause", "attempts", "audience_check", "button_taps", "by_status", "cost", "deleted_instances", "duplicate_rows", "eta", "excluded", "expires_at", "failures", "first_batch", "held_back", "last_button_taps", "missing", "opt_outs", "pause", "per_instance", "rate_now", "refused", "replies", "retries", "retry_options", "rows_received", "suppressed", "taken", "template_change", "time_zones", "waiting"]
+    __properties: ClassVar[List[str]] = ["audience", "audience_checked_at", "audience_mode", "auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "max_people", "name", "not_before", "on_ambiguous", "only", "rate", "recipient_column", "replaced_by", "retry_of", "sealed", "sending_hours", "start_at", "start_refusal", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause", "attempts", "audience_check", "button_taps", "by_status", "cost", "deleted_instances", "duplicate_rows", "eta", "excluded", "expires_at", "failures", "first_batch", "held_back", "last_button_taps", "missing", "opt_outs", "pause", "per_instance", "rate_now", "refused", "replies", "retries", "retry_options", "retryable_unknown", "rows_received", "skipped", "suppressed", "taken", "template_change", "time_zones", "waiting"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -456,7 +458,9 @@ class BatchDetail(BaseModel):
             "replies": obj.get("replies"),
             "retries": obj.get("retries"),
             "retry_options": [RetryOption.from_dict(_item) for _item in obj["retry_options"]] if obj.get("retry_options") is not None else None,
+            "retryable_unknown": obj.get("retryable_unknown"),
             "rows_received": obj.get("rows_received"),
+            "skipped": obj.get("skipped"),
             "suppressed": obj.get("suppressed"),
             "taken": obj.get("taken"),
             "template_change": TemplateChange.from_dict(obj["template_change"]) if obj.get("template_change") is not None else None,

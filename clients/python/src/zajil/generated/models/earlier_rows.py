@@ -19,7 +19,7 @@ class EarlierRows(BaseModel):
     """
     Rows of an earlier batch.
     """ # noqa: E501
-    again: Optional[StrictBool] = Field(default=None, description="Whether unsent rows are taken even if another attempt has sent them, or is going to. Their people then get both messages. Default: false.")
+    again: Optional[StrictBool] = Field(default=None, description="Whether unsent rows are taken even if another attempt has sent them, or is going to. In an exclusion: whether everybody who is not excluded gets the same message again. Some people then get both messages. Default: false.")
     batch_id: StrictInt = Field(description="Id of the batch.")
     button: Optional[StrictStr] = Field(default=None, description="With `tapped`: the label of the button that was tapped first. With `last_tapped`: of the one that was tapped last. Default: any button.")
     outcome: RowOutcome = Field(description="`all`, `delivered`, `read`, `not_read`, `replied`, `tapped`, `last_tapped`, `cancelled`, `failed` or `expired`. With one of the last three, the new batch is another attempt of the campaign.")

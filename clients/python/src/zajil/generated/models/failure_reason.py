@@ -32,6 +32,7 @@ class FailureReason(str, Enum):
     EXCLUDED = 'excluded'
     OUTCOME_CHANGED = 'outcome_changed'
     TEMPLATE_EDITED = 'template_edited'
+    NO_CONSENT = 'no_consent'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

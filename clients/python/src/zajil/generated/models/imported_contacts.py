@@ -9,7 +9,7 @@ import re  # noqa: F401
 import json
 
 from pydantic import BaseModel, ConfigDict, Field
-from typing import Any, ClassVar, Dict, List
+from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from typing import Optional, Set
 from typing_extensions import Self
@@ -19,13 +19,15 @@ class ImportedContacts(BaseModel):
     """
     What an import of contacts did about groups and names.
     """ # noqa: E501
+    agreed_again: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="People whose yes lifts the no of an earlier import.")
+    declined: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that say no. Their people get no marketing until a later import says yes.")
     joined: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that put an existing contact into a group.")
     not_joined: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose contact cannot be in a further group.")
     not_renamed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that would have changed a name with `update_names`.")
     other_group: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that name another group than the parameter `group_id`, and follow their own.")
     renamed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that changed the name of an existing contact.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["joined", "not_joined", "not_renamed", "other_group", "renamed"]
+    __properties: ClassVar[List[str]] = ["agreed_again", "declined", "joined", "not_joined", "not_renamed", "other_group", "renamed"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -86,6 +88,8 @@ class ImportedContacts(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "agreed_again": obj.get("agreed_again"),
+            "declined": obj.get("declined"),
             "joined": obj.get("joined"),
             "not_joined": obj.get("not_joined"),
             "not_renamed": obj.get("not_renamed"),

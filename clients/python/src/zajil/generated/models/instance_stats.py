@@ -9,7 +9,7 @@ import re  # noqa: F401
 import json
 
 from pydantic import BaseModel, ConfigDict, Field
-from typing import Any, ClassVar, Dict, List
+from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.instance_name import InstanceName
 from typing import Optional, Set
@@ -23,9 +23,10 @@ class InstanceStats(BaseModel):
     by_status: Dict[str, Annotated[int, Field(strict=True, ge=0)]] = Field(description="Number of messages with each status.")
     draft: Annotated[int, Field(strict=True, ge=0)] = Field(description="Messages of batches that have not started. They count as `pending`.")
     instance: InstanceName = Field(description="The instance.")
+    skipped: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="How many of the `failed` messages were left out on purpose. Subtract them to get the real failures.")
     total: Annotated[int, Field(strict=True, ge=0)] = Field(description="Number of all messages.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["by_status", "draft", "instance", "total"]
+    __properties: ClassVar[List[str]] = ["by_status", "draft", "instance", "skipped", "total"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -92,6 +93,7 @@ class InstanceStats(BaseModel):
             "by_status": obj.get("by_status"),
             "draft": obj.get("draft"),
             "instance": InstanceName.from_dict(obj["instance"]) if obj.get("instance") is not None else None,
+            "skipped": obj.get("skipped"),
             "total": obj.get("total")
         })
         # store additional fields in additional_properties

@@ -20,11 +20,12 @@ class NewRetry(BaseModel):
     """
     Which rows to send again, and when.
     """ # noqa: E501
+    end_at: Optional[datetime] = Field(default=None, description="Time at which unsent rows expire, or null for no such time. Default: that of the batch.")
     instances: Optional[Annotated[List[StrictStr], Field(max_length=100)]] = Field(default=None, description="Ids or names of 1 to 100 instances of the same channel. Default: those of the batch that still exist.")
-    reasons: Optional[Annotated[List[StrictStr], Field(max_length=100)]] = Field(default=None, description="Take only rows that ended in one of these ways: a `reason` or `channel_code` of `failures`, `expired` or `cancelled`. Default: expired rows and retryable failures.")
+    reasons: Optional[Annotated[List[StrictStr], Field(max_length=100)]] = Field(default=None, description="Take only rows that ended in one of these ways: a `reason` or `channel_code` of `failures`, `expired`, `cancelled` or `unknown`. With `unknown`, people may get the message twice. Default: expired rows and retryable failures.")
     start_at: Optional[datetime] = Field(default=None, description="Time at which the retry starts automatically (RFC 3339).")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["instances", "reasons", "start_at"]
+    __properties: ClassVar[List[str]] = ["end_at", "instances", "reasons", "start_at"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -73,6 +74,11 @@ class NewRetry(BaseModel):
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
 
+        # set to None if end_at (nullable) is None
+        # and model_fields_set contains the field
+        if self.end_at is None and "end_at" in self.model_fields_set:
+            _dict['end_at'] = None
+
         # set to None if instances (nullable) is None
         # and model_fields_set contains the field
         if self.instances is None and "instances" in self.model_fields_set:
@@ -100,6 +106,7 @@ class NewRetry(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "end_at": obj.get("end_at"),
             "instances": obj.get("instances"),
             "reasons": obj.get("reasons"),
             "start_at": obj.get("start_at")

@@ -15,6 +15,7 @@ class OptOutSource(str, Enum):
     OPERATOR = 'operator'
     REPLY = 'reply'
     CHANNEL = 'channel'
+    CONTACT_IMPORT = 'contact_import'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

@@ -16,6 +16,7 @@ class PauseRule(str, Enum):
     OPT_OUT_PERCENT = 'opt_out_percent'
     ON_RESTRICTION = 'on_restriction'
     TEMPLATE_EDITED = 'template_edited'
+    AUDIENCE_GONE = 'audience_gone'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

@@ -33,10 +33,11 @@ class PersonMessage(BaseModel):
     left_at: Optional[datetime] = Field(default=None, description="Time at which the message was sent, or else at which it failed.")
     message_type: StrictStr = Field(description="Type of the message, such as `text` or `template`.")
     reply_to: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of your message that an inbound one replies to.")
+    skipped: Optional[StrictBool] = Field(default=None, description="Whether the message is `failed` only because it was left out on purpose.")
     status: Optional[Status] = Field(default=None, description="Status of an outbound message.")
     written_at: Optional[datetime] = Field(default=None, description="Time at which the person sent an inbound message, in whole seconds.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["batch_id", "content", "created_at", "direction", "echo", "id", "instance", "left_at", "message_type", "reply_to", "status", "written_at"]
+    __properties: ClassVar[List[str]] = ["batch_id", "content", "created_at", "direction", "echo", "id", "instance", "left_at", "message_type", "reply_to", "skipped", "status", "written_at"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -140,6 +141,7 @@ class PersonMessage(BaseModel):
             "left_at": obj.get("left_at"),
             "message_type": obj.get("message_type"),
             "reply_to": obj.get("reply_to"),
+            "skipped": obj.get("skipped"),
             "status": obj.get("status"),
             "written_at": obj.get("written_at")
         })

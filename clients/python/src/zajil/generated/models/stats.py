@@ -25,9 +25,10 @@ class Stats(BaseModel):
     cost: Optional[Cost] = Field(default=None, description="What Meta charges for these messages, single ones and those of batches. It is missing if none of them is billable.")
     draft: Annotated[int, Field(strict=True, ge=0)] = Field(description="Messages of batches that have not started. They count as `pending`.")
     instances: List[InstanceStats] = Field(description="The same numbers for each instance that has messages.")
+    skipped: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="How many of the `failed` messages were left out on purpose. Subtract them to get the real failures.")
     total: Annotated[int, Field(strict=True, ge=0)] = Field(description="Number of all messages.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["by_status", "cost", "draft", "instances", "total"]
+    __properties: ClassVar[List[str]] = ["by_status", "cost", "draft", "instances", "skipped", "total"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -106,6 +107,7 @@ class Stats(BaseModel):
             "cost": Cost.from_dict(obj["cost"]) if obj.get("cost") is not None else None,
             "draft": obj.get("draft"),
             "instances": [InstanceStats.from_dict(_item) for _item in obj["instances"]] if obj.get("instances") is not None else None,
+            "skipped": obj.get("skipped"),
             "total": obj.get("total")
         })
         # store additional fields in additional_properties

@@ -27,12 +27,12 @@ class UploadResult(BaseModel):
     excluded: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows whose recipient the batch excludes.")
     first_refusals: List[RefusedRow] = Field(description="The first rows that this upload refused, at most 100.")
     hidden: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Hidden or filtered rows that this upload left out. They are not among `rows_received`.")
-    left_out: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows of this upload that a column of consent or `only` left out. They are among `suppressed`.")
+    left_out: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows of this upload that a column of consent or `only` left out, and other rows of the people who said no. They are among `suppressed`.")
     refusals: Optional[List[EqualRefusals]] = Field(default=None, description="All rows that this upload refused, counted by their cause. The most frequent comes first.")
     refused: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that were refused because of errors.")
     rows_received: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows processed so far. Use this value as `from_row` to resume an upload.")
     suppressed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose recipient opted out, or has not consented according to the list.")
-    taken: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that became messages.")
+    taken: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that became messages, without those that a later no of their person has skipped.")
     additional_properties: Dict[str, Any] = {}
     __properties: ClassVar[List[str]] = ["consent_columns", "duplicates", "empty_values", "excluded", "first_refusals", "hidden", "left_out", "refusals", "refused", "rows_received", "suppressed", "taken"]
 

@@ -124,7 +124,9 @@ impl Reason {
             Self::MarketingCap => {
                 "Skipped: the person has reached the marketing cap of the account."
             }
-            Self::AlreadySent => "Skipped: another attempt of the campaign has sent this row.",
+            Self::AlreadySent => {
+                "Skipped: another attempt of the campaign has sent this row, may have sent it, or is going to."
+            }
             Self::ContactDeleted => "Skipped: the contact was deleted, or has another number now.",
             Self::NoConsent => "Skipped: a row of the list says that the person wants no messages.",
             Self::LeftGroup => "Skipped: the person has left the group.",

@@ -110,7 +110,12 @@ impl SourceLookup<'_> {
     ) -> Answer<()> {
         let (batches, id) = (self.caller.batches(), record.id);
         if !record.life.state.is_ended() {
-            self.warnings.push(problem::source_running(id));
+            let is_rest = self.path == "exclude." && rows.outcome == RowOutcome::Delivered;
+            self.warnings.push(if is_rest {
+                problem::excluded_running(id)
+            } else {
+                problem::source_running(id)
+            });
         }
         for attempt in batches.relatives(record).await?.attempts {
             let attempt = attempt.batch;

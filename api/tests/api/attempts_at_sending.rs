@@ -5,7 +5,7 @@ use zajil_model::id::BatchId;
 use zajil_model::lifecycle::MessageEvent::{Delivered, Expired, Unknown};
 
 use crate::audience_checks::{SOON, fates, number, post, shown, to_club, with_club};
-use crate::audiences::{batch, cancel_and_retry, filled, report_events, rows_of};
+use crate::audiences::{batch, cancel_and_retry, create, filled, report_events, rows_of, take};
 use crate::support::TestServer;
 
 /// Returns a draft that keeps duplicates, with a row for each person and name.
@@ -127,4 +127,22 @@ async fn retry_after_the_end_needs_a_new_end() {
     );
     let retry = post(&server, first, "retry", json!({ "end_at": null })).await;
     assert_eq!(send(&server, id_of(&retry.data())).await, ["01 sent"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn drafted_retry_skips_whom_a_repetition_has_reached() {
+    for outcome in ["all", "cancelled"] {
+        let server = with_club(1).await;
+        let first = to_club(&server, json!({})).await;
+        let retry = cancel_and_retry(&server, first).await;
+        let (repetition, mut rows) = (
+            create(&server, batch("Hi {{name}}")).await,
+            rows_of(first, outcome),
+        );
+        rows["batches"][0]["again"] = (outcome != "all").into();
+        take(&server, repetition, rows).await;
+
+        assert_eq!(send(&server, repetition).await, ["01 sent"]);
+        assert_eq!(send(&server, retry).await, ["01 already_sent"]);
+    }
 }

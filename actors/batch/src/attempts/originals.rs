@@ -1,8 +1,8 @@
 //! Finds the originals of rows that are about to be sent: the rows of their people in the first batch.
 //!
 //! A copy names its original. For a row from a list or a group, the person is searched in the
-//! campaign. Somebody whom the first batch lacks may still be in two of its attempts, so the rows
-//! of such attempts also count as originals of each other.
+//! campaign. Somebody whom the first batch lacks may still be in two of its attempts, and a row
+//! that is sent again on purpose names no original. So such rows count as further originals.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,6 +12,7 @@ use zajil_actors_runtime::context::NodeContext;
 use zajil_actors_runtime::rows::read_all;
 use zajil_model::address::Address;
 use zajil_model::batch::attempts::{Tolerance, counterpart};
+use zajil_model::batch::audience::{EarlierRows, RowOutcome};
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::message::Payload;
 use zajil_storage::{ListFilter, ListRequest, MessageRecord, StoreError};
@@ -24,7 +25,7 @@ pub(crate) struct OriginalSearch<'a> {
     batches: &'a Batches,
     node: &'a Arc<NodeContext>,
     records: BTreeMap<BatchId, BatchRecord>,
-    /// The campaigns of those batches whose rows come from lists or groups.
+    /// The campaigns of those batches that are no retries.
     campaigns: BTreeMap<BatchId, Campaign>,
 }
 
@@ -62,15 +63,9 @@ impl<'a> OriginalSearch<'a> {
                 .get_if_intact(self.batches.store())
                 .await?
         {
-            if record.retry_of.is_none() && record.excluded_as_reached().next().is_some() {
-                let campaign = self.batches.members(&record).await?;
-                let ancestors = &campaign.relatives.ancestors;
-                if record
-                    .excluded_as_reached()
-                    .any(|first| ancestors.contains(&first))
-                {
-                    self.campaigns.insert(id, campaign);
-                }
+            if record.retry_of.is_none() {
+                self.campaigns
+                    .insert(id, self.batches.members(&record).await?);
             }
             self.records.insert(id, record);
         }
@@ -103,6 +98,7 @@ impl<'a> OriginalSearch<'a> {
                 .queue
                 .batch()
                 .and_then(|id| self.campaigns.get(&id))
+            && (named.is_some() || campaign.is_rest())
         {
             originals = self.search_person(campaign, source, tolerance).await?;
         }
@@ -116,6 +112,10 @@ impl<'a> OriginalSearch<'a> {
         row: &MessageRecord,
         tolerance: Tolerance,
     ) -> Result<Originals, StoreError> {
+        let rivals = Vec::from_iter(campaign.rivals());
+        if rivals.is_empty() {
+            return Ok(Originals::new());
+        }
         let (batch, identity) = (campaign.batch(), &self.batches.0.ports.identity);
         let person = identity
             .addresses_of(batch.account, &row.message().recipient)
@@ -131,19 +131,10 @@ impl<'a> OriginalSearch<'a> {
             waiting_original: true,
             ..tolerance
         };
-        let (mut originals, mut seen) = (Originals::from([(row.id(), of_attempt)]), Vec::new());
-        for member in campaign
-            .members
-            .iter()
-            .filter(|member| member.id != batch.id)
-        {
+        let mut originals = Originals::from([(row.id(), of_attempt)]);
+        let mut seen = Vec::from_iter(own.iter().map(MessageRecord::id));
+        for member in rivals {
             let is_ancestor = campaign.is_ancestor(member);
-            if member.retry_of.is_some()
-                || (!is_ancestor && member.excluded_as_reached().next().is_none())
-            {
-                // Its rows are copies, which hold the same originals.
-                continue;
-            }
             let mut other = rows_of_person(self.node, member, &person).await?;
             other.retain(|other| !seen.contains(&other.original()));
             seen.extend(other.iter().map(MessageRecord::original));
@@ -159,6 +150,27 @@ impl<'a> OriginalSearch<'a> {
             originals.retain(|_, tolerance| !tolerance.waiting_original);
         }
         Ok(originals)
+    }
+}
+
+impl Campaign {
+    /// Whether the batch sends the message of an ancestor to those whom that has not reached.
+    fn is_rest(&self) -> bool {
+        let mut excluded = self.batch().excluded_as_reached();
+        excluded.any(|id| self.relatives.ancestors.contains(&id))
+    }
+
+    /// Returns the members in which the people of the batch may have further originals.
+    fn rivals(&self) -> impl Iterator<Item = &BatchRecord> {
+        let repeats = |rows: &EarlierRows| rows.again || rows.outcome == RowOutcome::All;
+        self.members.iter().filter(move |member| {
+            let is_related =
+                self.is_rest() || self.relatives.attempt_ids().any(|id| id == member.id);
+            let has_originals = self.is_ancestor(member)
+                || member.excluded_as_reached().next().is_some()
+                || member.audience.batches.iter().any(repeats);
+            member.id != self.batch().id && member.retry_of.is_none() && is_related && has_originals
+        })
     }
 }
 

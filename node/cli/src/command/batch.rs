@@ -293,7 +293,11 @@ async fn list(client: &NodeClient, json: bool) -> Result<()> {
     if json {
         return Ok(output::print_json(&batches.json())?);
     }
-    let rows = batches.data.into_iter().map(|batch| Listed {
+    let current = batches
+        .data
+        .into_iter()
+        .filter(|batch| batch.replaced_by.is_none());
+    let rows = current.map(|batch| Listed {
         batch,
         detail: None,
     });

@@ -99,7 +99,11 @@ fn start(batch: &BatchSummary) -> Option<String> {
         (BatchState::Draft, None) => ("To send it".to_owned(), "start"),
         _ => return None,
     };
-    Some(format!("{when}: zajil campaign {verb} {}\n", batch.id))
+    let end = batch
+        .end_at
+        .map(|end| format!(", before its end at {}", shown_time(end)))
+        .unwrap_or_default();
+    Some(format!("{when}{end}: zajil campaign {verb} {}\n", batch.id))
 }
 
 /// A batch cannot be retried before its end, and until then nobody knows what will be left.

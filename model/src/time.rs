@@ -178,6 +178,10 @@ pub trait Clock: Send + Sync + fmt::Debug {
     /// Monotonic clock. It must also run while the machine is suspended, because leases expire
     /// meanwhile.
     fn mono(&self) -> Mono;
+    /// Whether the machine's clock has jumped, and [`Self::now`] does not follow it yet.
+    fn is_in_doubt(&self) -> bool {
+        false
+    }
 }
 
 #[cfg(test)]

@@ -59,6 +59,8 @@ pub enum Cause {
     CapReservation,
     /// A hold that affects this message.
     Hold,
+    /// The clock has jumped, so a batch may be outside its hours or past its end.
+    Clock,
     /// Most receipts are missing, so STOPs probably are, too.
     Callbacks,
     /// The channel has yet to repeat the callbacks that were missed.
@@ -191,6 +193,9 @@ fn ending(message: &MessageFacts<'_>) -> Option<MessageEvent> {
 fn hold(message: &MessageFacts<'_>) -> Option<Wait> {
     if let Some(hold) = message.hold {
         return Some(Cause::Hold.until(Some(hold.until)));
+    }
+    if message.awaits_clock {
+        return Some(Cause::Clock.into());
     }
     if message.awaits_callbacks {
         return Some(Cause::Callbacks.into());

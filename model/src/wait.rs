@@ -63,6 +63,8 @@ pub enum NewerDetail {
     Retry,
     /// Marketing waits for the callbacks that the channel has to repeat.
     Repeats,
+    /// Batches wait until the node believes its clock again.
+    Clock,
 }
 
 /// Tells waits with the same reason apart.

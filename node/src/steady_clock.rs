@@ -1,6 +1,6 @@
 //! The clock of a node: that of the machine, unless it is wrong for a short time.
 
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -25,6 +25,7 @@ pub(crate) struct SteadyClock {
     time: Mutex<SteadyTime>,
     /// The last time that [`SteadyTime`] has returned, in microseconds.
     checked: AtomicI64,
+    is_in_doubt: AtomicBool,
 }
 
 impl SteadyClock {
@@ -35,6 +36,7 @@ impl SteadyClock {
             machine,
             time: Mutex::new(SteadyTime::start(now, last_run)),
             checked: now.wall.as_micros().into(),
+            is_in_doubt: false.into(),
         }
     }
 }
@@ -46,6 +48,7 @@ impl Clock for SteadyClock {
             .as_micros()
             .abs_diff(self.checked.load(Ordering::Relaxed))
             < UNCHECKED_MICROS
+            && !self.is_in_doubt()
         {
             return wall;
         }
@@ -54,6 +57,8 @@ impl Clock for SteadyClock {
         let now = time.read(read(&self.machine));
         let has_jumped = time.is_in_doubt() && !was_in_doubt;
         self.checked.store(now.as_micros(), Ordering::Relaxed);
+        self.is_in_doubt
+            .store(time.is_in_doubt(), Ordering::Relaxed);
         drop(time);
         if has_jumped {
             let minutes = PROBATION.as_secs() / 60;
@@ -70,10 +75,15 @@ impl Clock for SteadyClock {
     fn mono(&self) -> Mono {
         self.machine.mono()
     }
+
+    fn is_in_doubt(&self) -> bool {
+        self.is_in_doubt.load(Ordering::Relaxed)
+    }
 }
 
 /// Gives NTP time to correct a clock that would end a campaign. At a start, such a clock looks like
-/// a long stop, after which a short wait costs little.
+/// a long stop, after which a short wait costs little. A clock that is far behind would end the
+/// campaigns that start before its correction.
 pub(crate) async fn await_correction(
     clock: &dyn Clock,
     store: &dyn RowStore,
@@ -81,16 +91,17 @@ pub(crate) async fn await_correction(
     limit: Duration,
 ) {
     let is_far_ahead = || clock.now().since(last_run) > MAX_STOP;
-    if !is_far_ahead() || has_end_by(store, clock.now()).await == Ok(false) {
+    let is_far_behind = || last_run.since(clock.now()) > MAX_STOP;
+    if !is_far_behind() && (!is_far_ahead() || has_end_by(store, clock.now()).await == Ok(false)) {
         return;
     }
     let seconds = limit.as_secs();
     tracing::warn!(
         %last_run,
-        "by the clock of this machine, a campaign has expired since the node last ran; the start \
+        "the clock of this machine is far from the time at which the node last ran; the start \
          waits up to {seconds} s in case the clock is wrong"
     );
-    for _ in (0..seconds).take_while(|_| is_far_ahead()) {
+    for _ in (0..seconds).take_while(|_| is_far_ahead() || is_far_behind()) {
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
 }

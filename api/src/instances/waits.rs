@@ -21,6 +21,7 @@ pub(crate) fn show_wait(
     let pause = pause.filter(|_| wait.reason == WaitReason::Paused);
     let (message, remedy) = match (pause, wait.newer_detail) {
         (Some(pause), _) => (sentence_of_pause(pause), Some(remedy_of_pause(pause))),
+        (None, Some(NewerDetail::Clock)) => (problem::waits_for_clock(), None),
         (None, Some(NewerDetail::AudienceCheck)) => (problem::waits_for_audience(), None),
         (None, Some(NewerDetail::Database)) => (
             problem::waits_for_database(),
@@ -65,6 +66,7 @@ pub(crate) fn explain_obstacle(
 
 pub(super) fn cause(wait: &WaitStatus) -> WaitCause {
     match wait.newer_detail {
+        Some(NewerDetail::Clock) => WaitCause::ClockJump,
         Some(NewerDetail::AudienceCheck) => WaitCause::AudienceCheck,
         Some(NewerDetail::Database) => WaitCause::Database,
         Some(NewerDetail::Node) => WaitCause::Node,

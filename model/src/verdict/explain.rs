@@ -17,6 +17,7 @@ pub fn explain(number: &NumberFacts, message: &MessageFacts<'_>) -> Option<WaitS
         Cause::Retry => plain(WaitReason::Schedule).with_newer(NewerDetail::Retry),
         Cause::Paused | Cause::BatchPaused => plain(WaitReason::Paused),
         Cause::AudienceCheck => plain(WaitReason::Schedule).with_newer(NewerDetail::AudienceCheck),
+        Cause::Clock => plain(WaitReason::Offline).with_newer(NewerDetail::Clock),
         Cause::SendingHours => plain(WaitReason::SendingHours),
         Cause::DiskFull => paced(WaitDetail::DiskFull),
         Cause::Offline => plain(WaitReason::Offline),

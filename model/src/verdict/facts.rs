@@ -76,6 +76,8 @@ pub struct MessageFacts<'a> {
     pub hold: Option<&'a Hold>,
     /// The message is marketing, callbacks have stopped, and it is not the trial.
     pub awaits_callbacks: bool,
+    /// It is a row of a batch, and the clock is in doubt.
+    pub awaits_clock: bool,
     /// The message is marketing, and missed STOPs may be repeated until this time.
     pub repeats_until: Option<Timestamp>,
     pub original: Place,

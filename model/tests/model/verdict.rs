@@ -67,6 +67,7 @@ fn obstacles() -> Vec<Obstacle> {
         obstacle(Cause::Hold, WaitStatus::held(&MARKETING_HOLD), |_, message| {
             message.hold = Some(&MARKETING_HOLD);
         }),
+        obstacle(Cause::Clock, WaitStatus::new(Offline, None).with_newer(NewerDetail::Clock), |_, message| message.awaits_clock = true),
         obstacle(Cause::Callbacks, open(Offline).with(WaitDetail::CallbacksStopped), |_, message| {
             message.awaits_callbacks = true;
         }),

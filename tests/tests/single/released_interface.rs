@@ -98,6 +98,7 @@ const WORDS_AFTER_0_4: &[&str] = &[
 /// cannot hear STOP or whose token ends. It also sends to people for whom a list says no.
 const WORDS_AFTER_0_5: &[&str] = &[
     "audience_gone",
+    "clock_jump",
     "template_edited",
     "callbacks_missing",
     "token_ends",

@@ -47,6 +47,7 @@ impl InstanceState {
             hold: holds
                 .of(message, now)
                 .filter(|_| !self.review.is_trial(message, holds.saved(), now)),
+            awaits_clock: is_row && self.me.context.node.clock.is_in_doubt(),
             awaits_callbacks: !is_prepared && self.faults.delays(message.id(), purpose, now),
             repeats_until: self
                 .faults

@@ -197,7 +197,7 @@ words! {
         DailyLimit = "daily_limit", Schedule = "schedule", SendingHours = "sending_hours",
         Paused = "paused", AwaitsHistory = "awaits_history", OtherNumber = "other_number",
         UnconfirmedNumber = "unconfirmed_number", Restricted = "restricted", Stalled = "stalled",
-        AudienceCheck = "audience_check",
+        AudienceCheck = "audience_check", ClockJump = "clock_jump",
         DiskFull = "disk_full", CallbacksStopped = "callbacks_stopped", Database = "database",
         Node = "node", Retry = "retry", CallbackRepeats = "callback_repeats",
     }

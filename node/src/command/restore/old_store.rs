@@ -45,6 +45,17 @@ pub async fn carry_over(
         !accounts.is_empty(),
         "the folder has none of this node's accounts: name the one that the restore has replaced"
     );
+    if contacts == Contacts::OfBackup {
+        let state = client
+            .call(PreviewRestore::call(Release::fields()))
+            .await?
+            .data;
+        ensure!(
+            !state.carried_over.contains_key(CONTACTS_SOURCE),
+            "an earlier run has already carried the contacts over: restore the backup again, and \
+             then use --keep-backup-contacts"
+        );
+    }
     note(client, "folder", false).await?;
     let total = if let Some(why) = obstacle(client, &*old, last_backup).await? {
         output::warning(&format!(

@@ -13,8 +13,8 @@ mod date;
 pub use answers::{ColumnValues, is_question};
 pub use condition::Condition;
 pub use consent::{
-    Consent, ConsentColumn, Medium, declines_offers, is_date_of_consent, says_no, says_stop,
-    says_yes,
+    Consent, ConsentColumn, Medium, declines_offers, is_date_of_consent, names_offers, says_no,
+    says_stop, says_yes,
 };
 pub use contact::{ContactColumn, person_name};
 

@@ -3,11 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::slice;
 
+use rustc_hash::FxHashMap;
 use zajil_actors_records::directory::{Contact, GroupMembers};
 use zajil_model::batch::attempts::Standing;
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome, SourceKind};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::refusal::{Failure, Reason};
+use zajil_model::suppression::OptOutScope;
 use zajil_model::time::Timestamp;
 use zajil_storage::MessageRecord;
 
@@ -69,6 +71,8 @@ struct BatchSource<'a> {
     /// The audience of the batch, if the copies are checked against it.
     inherited: Option<Audience>,
     accepted: u64,
+    /// To what the lists of the batch say no, by the hash of a consent key.
+    declined: FxHashMap<u64, OptOutScope>,
 }
 
 impl Batches {
@@ -159,6 +163,20 @@ impl<'a> AudienceReader<'a> {
                 let own = Vec::from_iter(own.flatten());
                 campaign = Some(Box::pin(batches.campaign(&record, &own)).await?);
             }
+            let mut declined = FxHashMap::default();
+            if taker.is_some() {
+                let mut rows = batches
+                    .declined_rows(&batches.first_attempt(record.clone()).await?)
+                    .await?;
+                while let Some(page) = rows.next_page().await? {
+                    for row in page {
+                        let scope = declined
+                            .entry(row.recipient.consent_key().stable_hash())
+                            .or_insert(row.scope);
+                        *scope = row.scope.max(*scope);
+                    }
+                }
+            }
             return Ok(Some(Source::Batch(Box::new(BatchSource {
                 wanted,
                 messages: batches.in_list_order(&record),
@@ -171,6 +189,7 @@ impl<'a> AudienceReader<'a> {
                     .filter(|taker| inherits_definition(taker, wanted, &record))
                     .map(|_| record.checked_audience()),
                 accepted: progress.unwrap_or_default().accepted,
+                declined,
             }))));
         }
         let Some(group) = self.unread_groups.next() else {
@@ -239,6 +258,10 @@ impl BatchSource<'_> {
             };
             let mut row = copied(row, record.stored_since(), from);
             row.source.copy_of = (self.is_attempt && is_free).then(|| record.original());
+            let no = self
+                .declined
+                .get(&message.recipient.consent_key().stable_hash());
+            row.source.says_no = no.map(|scope| (message.recipient.clone(), *scope));
             block.push(row);
         }
         Ok(block)

@@ -8,7 +8,8 @@ use zajil_contract::batches::AnswerColumn;
 use zajil_lists::{CellFault, left_out_warning};
 use zajil_model::address::Address;
 use zajil_model::column::{
-    Consent, ConsentColumn, Medium, is_date_of_consent, is_question, says_no, says_stop, says_yes,
+    Consent, ConsentColumn, Medium, is_date_of_consent, is_question, names_offers, says_no,
+    says_stop, says_yes,
 };
 use zajil_model::problem::{self, Problem};
 use zajil_model::suppression::OptOutScope;
@@ -103,13 +104,19 @@ impl ConsentCheck {
         // Most rows of a list for marketing have no objection, and need not be read twice.
         let may_say_no = objection.is_some() || self.wanted == Wanted::ForService;
         let mut no = answers.filter(|_| may_say_no).filter_map(refusal).max();
-        if self.wanted == Wanted::Contacts {
-            self.has_agreed = cells.clone().any(is_agreement);
-        } else if unmet.is_some()
-            && cells
-                .clone()
-                .any(|(column, text)| only.is_declined(column, text))
-        {
+        // An import stores a no for all campaigns, so a question such as `Member?` is not enough.
+        let is_import = self.wanted == Wanted::Contacts;
+        self.has_agreed = is_import && cells.clone().any(|cell| is_agreement(cell, only));
+        self.has_widened_scope |= self.wanted == Wanted::OptedOut(OptOutScope::All)
+            && unmet.is_none()
+            && cells.clone().any(|(column, text)| {
+                only.decides(column, text) && column.consent.is_some_and(ConsentColumn::is_certain)
+            })
+            && cells.clone().filter_map(refusal).max() == Some(OptOutScope::Marketing);
+        let is_declined = |(column, text): (&Column, &str)| {
+            only.is_declined(column, text) && (!is_import || names_offers(&column.name))
+        };
+        if unmet.is_some() && cells.clone().any(is_declined) {
             no = no.or(Some(OptOutScope::Marketing));
         }
         if let Some(recipient) = recipient
@@ -256,10 +263,10 @@ fn refusal((column, text): (&Column, &str)) -> Option<OptOutScope> {
     }
 }
 
-/// An empty cell under `Unsubscribed` lets a row pass, but does not take back a no.
-fn is_agreement((column, text): (&Column, &str)) -> bool {
-    let consent = column.consent.and_then(|kind| kind.read(text));
-    !text.is_empty() && matches!(consent, Some(Consent::Given | Consent::Dated))
+/// A yes also counts in any column in which `only` makes a no count.
+fn is_agreement((column, text): (&Column, &str), only: &Only) -> bool {
+    column.consent.is_some_and(|kind| kind.is_agreement(text))
+        || (only.is_declined(column, "no") && names_offers(&column.name) && says_yes(text))
 }
 
 fn medium(column: &Column) -> Option<Medium> {

@@ -192,6 +192,13 @@ impl RowReader {
         }
         let cells = self.columns.with_cells(row);
         let (objection, no) = self.consent.check(cells, &mut self.only, recipient);
+        // A row of an earlier batch brings the no of its person's other rows, unless `only` takes a no.
+        let takes_no = |(column, _)| self.only.decides(column, "no");
+        let earlier = source
+            .says_no
+            .take()
+            .filter(|_| !self.columns.with_cells(row).any(takes_no));
+        let no = no.max(earlier.map(|(_, scope)| scope));
         source.says_no = no.and_then(|scope| Some((recipient?.clone(), scope)));
         source.is_left_out = objection.as_ref().is_some_and(Objection::is_left_out);
         objection

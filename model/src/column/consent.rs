@@ -112,6 +112,12 @@ impl ConsentColumn {
         matches!(self.kind, Kind::OptIn | Kind::OptOut | Kind::OptOutTime)
     }
 
+    /// Whether a cell takes an earlier no back. A "no" under `Unsubscribed` is the default of many
+    /// tools, and a date of consent may be older than the refusal.
+    pub fn is_agreement(self, cell: &str) -> bool {
+        matches!(self.kind, Kind::OptIn | Kind::Status) && self.read(cell) == Some(Consent::Given)
+    }
+
     /// Returns `None` if the cell says nothing about consent.
     pub fn read(self, cell: &str) -> Option<Consent> {
         if self.kind == Kind::Other {
@@ -167,7 +173,12 @@ pub fn says_no(cell: &str) -> bool {
 /// Returns whether a cell is a no to marketing, given that the sender takes only those who say yes
 /// in its column. In a column such as `Paid`, the no is only about its row.
 pub fn declines_offers(column: &str, cell: &str) -> bool {
-    says_no(cell) && (is_question(column) || MARKETING.occurs_in(&key(column)))
+    says_no(cell) && (is_question(column) || names_offers(column))
+}
+
+/// Returns whether the name of a column mentions marketing, as `Want offers?` does.
+pub fn names_offers(column: &str) -> bool {
+    MARKETING.occurs_in(&key(column))
 }
 
 /// Returns whether a cell is a date in a column such as `Opted in at`. A batch does not obey such a

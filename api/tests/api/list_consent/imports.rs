@@ -130,3 +130,21 @@ async fn export_brings_back_a_contact_with_any_label() {
 
     assert!(server.get("/contact-groups").await.text.contains("Club"));
 }
+
+#[tokio::test(start_paused = true)]
+async fn only_answers_about_offers_change_a_contact() {
+    let server = with_club(2).await;
+
+    for (query, column, answer, people) in [
+        ("?only=Member%3F=Yes", "Member?", "No", &[1, 2][..]),
+        ("?only=Offers%3F=Yes", "Offers?", "No", &[2]),
+        ("", "Unsubscribed", "false", &[2]),
+        ("", "Opt in", "2019-05-01", &[2]),
+        ("?only=Offers%3F=Yes", "Offers?", "Yes", &[1, 2]),
+    ] {
+        let list = format!("phone,{column}\n{},{answer}\n", number(1));
+        import(&server, &format!("{CONTACTS}{query}"), &list).await;
+
+        assert_eq!(club_reached(&server, "marketing").await, people, "{column}");
+    }
+}

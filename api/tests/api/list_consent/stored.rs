@@ -192,3 +192,18 @@ async fn other_rows_at_known_positions_are_refused() {
     add(&server, id, 1, &list(&[(2, "yes"), (5, "yes")])).await;
     assert_eq!(reached(&server, id).await, [1, 2, 5]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn offer_to_the_people_of_a_notice_obeys_its_list() {
+    let server = TestServer::new().await;
+    let mut notice = batch("We have moved");
+    notice["purpose"] = "service".into();
+    let notice = filled(&server, notice, &list(&[(1, "yes"), (2, "yes"), (1, "no")])).await;
+    assert_eq!(reached(&server, notice).await, [1, 2]);
+
+    let offer = create(&server, batch("Sale")).await;
+    take(&server, offer, rows_of(notice, "all")).await;
+
+    assert_eq!(reached(&server, offer).await, [2]);
+    assert_eq!(declined(&server, offer).await, [1]);
+}

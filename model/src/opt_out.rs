@@ -287,6 +287,17 @@ static BUILT_IN: LazyLock<BuiltIn> = LazyLock::new(|| BuiltIn {
     polite: Phrases::of(phrases::POLITE),
 });
 
+/// Whether the text of a message is a name or data, such as "Stop & Shop" or `{"opt_out":false}`.
+pub fn has_generated_text(message: &InboundMessage) -> bool {
+    [
+        "location",
+        "contacts",
+        "interactive",
+        InboundMessage::NOTICE,
+    ]
+    .contains(&&*message.kind)
+}
+
 /// In a group, a stop word may be meant for anybody. Polls, votes, templates and what the business
 /// itself wrote are no replies, though they may offer to stop.
 fn is_reply(message: &InboundMessage) -> bool {
@@ -300,15 +311,7 @@ fn is_reply(message: &InboundMessage) -> bool {
 
 /// Returns the text of a reply, if the person has typed it.
 fn typed_text(message: &InboundMessage) -> Option<&str> {
-    // Their text is a name or data, such as "Stop & Shop" or `{"opt_out":false}`.
-    let generated = [
-        "location",
-        "contacts",
-        "interactive",
-        InboundMessage::NOTICE,
-    ];
-    let is_typed =
-        is_reply(message) && message.selected.is_none() && !generated.contains(&&*message.kind);
+    let is_typed = is_reply(message) && message.selected.is_none() && !has_generated_text(message);
     message.text.as_deref().filter(|_| is_typed)
 }
 

@@ -1,6 +1,7 @@
 //! Doubtful opt-outs: those that only a word such as "Cancel" has caused, which the account may lift.
 //! The same holds if a mistaken declaration was applied to an earlier reply, and is removed again.
-//! It also holds for a keyword that a message had offered, which version 0.5 took for a clear stop.
+//! It also holds for a keyword that a message had offered, and for the name of a place or a
+//! contact, which version 0.5 took for clear stops.
 //!
 //! An opt-out does not store its cause. So these are found by reading the stored replies again, and
 //! an opt-out whose reply is deleted counts as a clear one.
@@ -8,7 +9,7 @@
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::inbound::InboundMessage;
-use zajil_model::opt_out::StopWords;
+use zajil_model::opt_out::{StopWords, has_generated_text};
 use zajil_model::phone::Phone;
 use zajil_model::suppression::{OptOutRequest, OptOutScope, PersonRequests, Wish};
 use zajil_model::time::Timestamp;
@@ -112,6 +113,7 @@ impl Callbacks {
         let mut guessed = Vec::new();
         for reply in &replies {
             if words.is_ambiguous(&reply.message)
+                || has_generated_text(&reply.message)
                 || (words.may_be_keyword(&reply.message)
                     && Box::pin(self.may_have_been_offered(account, reply, &addresses)).await?)
             {

@@ -8,7 +8,7 @@ use crate::hold::{HeldContent, Hold, Holds};
 use crate::instance::{CloseReason, SessionState};
 use crate::pace::CapWait;
 use crate::time::Timestamp;
-use crate::wait::WaitStatus;
+use crate::wait::{WaitReason, WaitStatus};
 
 /// A wait up to this long is never too long. It is the shortest life of a login code at Meta.
 const BRIEF: Duration = Duration::from_secs(30);
@@ -57,6 +57,12 @@ impl Deadline {
             ..MessageFacts::default()
         })?;
         explain(&NumberFacts::default(), &message)
+    }
+
+    /// Returns the obstacle of a number whose rate limit allows the next message only at this time.
+    pub fn obstacle_of_pace(self, paced_at: Timestamp) -> Option<WaitStatus> {
+        self.is_missed_at(paced_at)
+            .then(|| WaitStatus::new(WaitReason::Pace, Some(paced_at)))
     }
 
     fn lasts(self, hold: &Hold) -> bool {

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use zajil_model::address::Address;
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::{MessageEvent, MessageState, Status};
 use zajil_model::message::{Chunk, MessageRef, Queue};
@@ -106,10 +107,7 @@ impl InstanceState {
         let message = &item.message;
         // A person asks for a new code because the unconfirmed one has not arrived.
         let is_unordered = message.message().is_login_code
-            && (item.undecided
-                || self
-                    .outbox
-                    .hangs_for(&message.message().recipient, self.me.mono()));
+            && (item.undecided || self.has_unconfirmed(&message.message().recipient));
         let ready = WindowEntry {
             id,
             queue,
@@ -123,6 +121,14 @@ impl InstanceState {
             item,
         };
         self.window.push(ready, now)
+    }
+
+    fn has_unconfirmed(&self, recipient: &Address) -> bool {
+        let mut lost = self
+            .awaited_reports
+            .iter()
+            .filter_map(|(_, id)| self.window.get(*id));
+        self.outbox.has_flight_to(recipient) || lost.any(|entry| entry.recipient == *recipient)
     }
 
     /// Returns `true` if the message was cancelled after a former actor had submitted it. No actor

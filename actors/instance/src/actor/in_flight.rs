@@ -15,9 +15,6 @@ use crate::actor::outbox::PreparedMessage;
 /// Divisor of the moving average of the latency: each answer counts for a sixteenth.
 const LATENCY_DIVISOR: u32 = 16;
 
-/// Time in which a request reaches the channel as a rule, so that a later one does not overtake it.
-const ARRIVES_WITHIN: Duration = Duration::from_secs(1);
-
 #[derive(Debug)]
 struct Submission {
     id: MessageId,
@@ -108,11 +105,10 @@ impl InFlightMessages {
         Some(self.answered_at.max(*submitted_at))
     }
 
-    /// Whether a message to this recipient has been without an answer for unusually long.
-    pub(super) fn hangs_for(&self, recipient: &Address, mono: Mono) -> bool {
-        self.by_id.values().any(|(prepared, submitted_at)| {
-            mono.since(*submitted_at) >= ARRIVES_WITHIN && prepared.ready.recipient == *recipient
-        })
+    pub(super) fn has_flight_to(&self, recipient: &Address) -> bool {
+        self.by_id
+            .values()
+            .any(|(prepared, _)| prepared.ready.recipient == *recipient)
     }
 
     pub(super) fn remove(&mut self, id: MessageId) -> Option<(PreparedMessage, Mono)> {

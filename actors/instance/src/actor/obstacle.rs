@@ -30,6 +30,8 @@ impl InstanceState {
             self.holds.saved(),
             &request.content(),
         );
+        let paced_at = self.me.wall(self.outbox.paced_at(self.me.mono()));
+        let known = known.or_else(|| deadline.obstacle_of_pace(paced_at));
         let Some(code) = request
             .code
             .filter(|_| known.is_none() && self.shares_count())

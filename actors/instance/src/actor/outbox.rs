@@ -239,8 +239,8 @@ impl Outbox {
         since.is_some_and(|since| mono.since(since) >= SLOW_AFTER)
     }
 
-    pub(super) fn hangs_for(&self, recipient: &Address, mono: Mono) -> bool {
-        self.flights.hangs_for(recipient, mono)
+    pub(super) fn has_flight_to(&self, recipient: &Address) -> bool {
+        self.flights.has_flight_to(recipient)
     }
 
     pub(super) fn is_in_flight(&self, id: MessageId) -> bool {

@@ -155,7 +155,7 @@ fn refuse_code(api: &ApiState, instance: &Instance, wait: &WaitStatus) -> ApiErr
     let (sentence, remedy) = explain_obstacle(api, instance, wait);
     let reason = match (wait.hold(), wait.reason) {
         (Some(hold), _) if !hold.is_own_limit() => return error::of_hold(hold.failure, remedy),
-        (Some(_), _) | (None, WaitReason::Cap) => Reason::Throttled,
+        (Some(_), _) | (None, WaitReason::Cap | WaitReason::Pace) => Reason::Throttled,
         (None, WaitReason::Offline) => Reason::Session,
         (None, _) => Reason::Temporary,
     };

@@ -1,5 +1,9 @@
 //! What a clock that was ahead leaves behind holds up no message.
 
+use std::sync::atomic::Ordering;
+
+use zajil_model::wait::NewerDetail;
+
 use super::rules::per_minute;
 use super::*;
 use crate::support::{fast_forward, phone, text};
@@ -95,4 +99,25 @@ async fn row_is_sent_after_an_erasure_that_is_dated_ahead() {
     seconds(5).await;
 
     assert_eq!(world.whatsapp.frames().len(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_batches_wait_while_the_clock_is_in_doubt() {
+    let (world, clock) = World::with_wrong_clock(0).await;
+    clock.is_in_doubt.store(true, Ordering::Relaxed);
+    let id = world
+        .start_batch(new_batch(std::slice::from_ref(&world.instance)), 3)
+        .await;
+    world.send(vec![text("+966501234567", "Hi")]).await;
+    seconds(30).await;
+    assert_eq!(world.whatsapp.frames().len(), 1);
+    assert_eq!(
+        world.batch(id).await.waiting[0].wait.newer_detail,
+        Some(NewerDetail::Clock)
+    );
+
+    clock.is_in_doubt.store(false, Ordering::Relaxed);
+
+    seconds(10).await;
+    assert_eq!(world.whatsapp.frames().len(), 4);
 }

@@ -1,6 +1,6 @@
 //! Clocks for tests: tokio's paused time, and a wall clock that tests can set wrong.
 
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
 
 use zajil_model::time::{Clock, Mono, Timestamp};
@@ -31,6 +31,7 @@ pub(crate) struct WrongClock {
     time: TokioClock,
     /// Microseconds by which the wall clock is ahead.
     ahead: AtomicI64,
+    pub(crate) is_in_doubt: AtomicBool,
 }
 
 impl WrongClock {
@@ -38,6 +39,7 @@ impl WrongClock {
         Self {
             time: TokioClock::new(),
             ahead: AtomicI64::new(0),
+            is_in_doubt: AtomicBool::new(false),
         }
     }
 
@@ -55,6 +57,10 @@ impl Clock for WrongClock {
 
     fn mono(&self) -> Mono {
         self.time.mono()
+    }
+
+    fn is_in_doubt(&self) -> bool {
+        self.is_in_doubt.load(Ordering::Relaxed)
     }
 }
 

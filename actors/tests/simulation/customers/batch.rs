@@ -196,6 +196,8 @@ impl SimulatedBatch {
             }
         }
         let progress = Progress {
+            overruled: 0,
+            withdrawn: 0,
             rows_received: rows,
             accepted: accepted.len() as u64,
             excluded: 0,

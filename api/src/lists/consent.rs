@@ -78,7 +78,7 @@ impl ConsentCheck {
     /// Also returns the messages to which the row says no, whether or not this list is for those.
     pub(super) fn check<'r>(
         &mut self,
-        cells: impl Iterator<Item = (&'r Column, &'r str)> + Clone,
+        mut cells: impl Iterator<Item = (&'r Column, &'r str)> + Clone,
         only: &mut Only,
         recipient: Option<&Address>,
     ) -> (Option<Objection>, Option<OptOutScope>) {
@@ -116,7 +116,7 @@ impl ConsentCheck {
         let is_declined = |(column, text): (&Column, &str)| {
             only.is_declined(column, text) && (!is_import || names_offers(&column.name))
         };
-        if unmet.is_some() && cells.clone().any(is_declined) {
+        if unmet.is_some() && cells.any(is_declined) {
             no = no.or(Some(OptOutScope::Marketing));
         }
         if let Some(recipient) = recipient

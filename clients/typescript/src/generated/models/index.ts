@@ -8109,6 +8109,7 @@ export const WaitCause = {
     Restricted: 'restricted',
     Stalled: 'stalled',
     AudienceCheck: 'audience_check',
+    ClockJump: 'clock_jump',
     DiskFull: 'disk_full',
     CallbacksStopped: 'callbacks_stopped',
     Database: 'database',

@@ -30,6 +30,7 @@ class WaitCause(str, Enum):
     RESTRICTED = 'restricted'
     STALLED = 'stalled'
     AUDIENCE_CHECK = 'audience_check'
+    CLOCK_JUMP = 'clock_jump'
     DISK_FULL = 'disk_full'
     CALLBACKS_STOPPED = 'callbacks_stopped'
     DATABASE = 'database'

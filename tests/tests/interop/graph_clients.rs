@@ -116,6 +116,15 @@ async fn check_conversation(library: Library, person: Person) -> Result<()> {
     scenario.node.kill().await;
     assert_eq!(meta.request_count(), 0);
     scenario.node.start_again().await?;
+    // After a restart, the other messages would overtake the marketing template.
+    let (operator, path) = (
+        scenario.node.operator(),
+        format!("/instances/{}/skip-wait", scenario.instance),
+    );
+    operator
+        .dashboard(scenario.account.id, Method::POST, &path, None)
+        .await
+        .expect_status(200);
     scenario.customer.resume(scenario.instance).await;
     let transcript = answer_offer(meta, &bot, person).await;
 

@@ -23,7 +23,7 @@ impl Business {
         let messages = self.messages()?;
         messages
             .iter()
-            .try_for_each(|record| self.check_status(record))?;
+            .try_for_each(|record| self.check_status(record, &messages))?;
         for person in (0..CONTACTS).map(|person| Address::from(phone(person))) {
             let is_own = |record: &&MessageRecord| record.message().recipient == person;
             let own: Vec<_> = messages.iter().filter(is_own).collect();
@@ -56,13 +56,22 @@ impl Business {
         Ok(page?.messages)
     }
 
-    fn check_status(&self, record: &MessageRecord) -> Result<(), String> {
+    fn check_status(&self, record: &MessageRecord, all: &[MessageRecord]) -> Result<(), String> {
         let (meta, id, state) = (&self.campaign.meta, record.id(), &record.state);
         let is_delivered = meta.delivered.lock().contains(&id);
         let has_stopped = self.stops.written.contains_key(&record.message().recipient);
         let fits = match state.status {
             Status::Sent | Status::Delivered => is_delivered,
             Status::Failed if state.by_channel => meta.failed.lock().contains(&id),
+            // The batch to all rows has overtaken the retry.
+            Status::Failed if state.failure == Some(Failure::ALREADY_SENT) => {
+                let is_repetition = |other: &MessageRecord| {
+                    other.chunk.queue.batch() == Some(self.drafts.to_all)
+                        && other.message().recipient == record.message().recipient
+                        && other.state.attempts > 0
+                };
+                !is_delivered && all.iter().any(is_repetition)
+            }
             Status::Failed => state.failure == Some(Failure::CAPPED) && !is_delivered,
             Status::Suppressed => has_stopped && !is_delivered,
             Status::Unknown => true,

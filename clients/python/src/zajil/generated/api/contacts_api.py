@@ -2150,8 +2150,8 @@ class ContactsApi:
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
-        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
         only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
+        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2183,10 +2183,10 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
-        :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text
-        :type import_id: str
         :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
+        :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text
+        :type import_id: str
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -2217,8 +2217,8 @@ class ContactsApi:
             country=country,
             hidden_rows=hidden_rows,
             update_names=update_names,
-            import_id=import_id,
             only=only,
+            import_id=import_id,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -2260,8 +2260,8 @@ class ContactsApi:
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
-        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
         only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
+        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2293,10 +2293,10 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
-        :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text
-        :type import_id: str
         :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
+        :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text
+        :type import_id: str
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -2327,8 +2327,8 @@ class ContactsApi:
             country=country,
             hidden_rows=hidden_rows,
             update_names=update_names,
-            import_id=import_id,
             only=only,
+            import_id=import_id,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -2370,8 +2370,8 @@ class ContactsApi:
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
-        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
         only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
+        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2403,10 +2403,10 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
-        :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text
-        :type import_id: str
         :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
+        :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text
+        :type import_id: str
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -2437,8 +2437,8 @@ class ContactsApi:
             country=country,
             hidden_rows=hidden_rows,
             update_names=update_names,
-            import_id=import_id,
             only=only,
+            import_id=import_id,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -2475,8 +2475,8 @@ class ContactsApi:
         country,
         hidden_rows,
         update_names,
-        import_id,
         only,
+        import_id,
         _request_auth,
         _content_type,
         _headers,
@@ -2524,13 +2524,13 @@ class ContactsApi:
             
             _query_params.append(('update_names', update_names))
             
-        if import_id is not None:
-            
-            _query_params.append(('import_id', import_id))
-            
         if only is not None:
             
             _query_params.append(('only', only))
+            
+        if import_id is not None:
+            
+            _query_params.append(('import_id', import_id))
             
         # process the header parameters
         # process the form parameters

@@ -19,10 +19,6 @@ from typing import Any
 document: dict[str, Any] = json.load(sys.stdin)
 
 
-def move_to_end(parameters: list[dict[str, Any]], name: str) -> None:
-    parameters.sort(key=lambda parameter: parameter.get("name") == name)
-
-
 def properties(schema: dict[str, Any]) -> Any:
     if "$ref" in schema:
         schema = document["components"]["schemas"][schema["$ref"].split("/")[-1]]
@@ -52,8 +48,7 @@ form = "multipart/form-data"
 for path in document["paths"].values():
     for operation in path.values():
         mark_paged_list(operation)
-        for later in ("only", "import_id"):
-            move_to_end(operation.get("parameters", []), later)
+        operation.get("parameters", []).sort(key=lambda it: it.get("name") == "only")
         for response in operation["responses"].values():
             if "*/*" in response.get("content", {}):
                 response["content"]["*/*"]["schema"] = file

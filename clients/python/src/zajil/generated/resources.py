@@ -1363,15 +1363,15 @@ class AsyncContactsResource:
         hidden_rows: Optional[Union[HiddenRows, Literal['skip', 'include']]] = None,
         update_names: Optional[bool] = None,
         only: Optional[List[str]] = None,
-        import_id: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
+        import_id: Optional[str] = None,
     ) -> ImportedResponse:
         'Adds all people of a list as contacts, and to a group.'
-        return await self._threads.wrap(self._resource.import_contacts)(body=body, group_id=group_id, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, only=only, import_id=import_id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return await self._threads.wrap(self._resource.import_contacts)(body=body, group_id=group_id, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, only=only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, import_id=import_id)
 
     async def list_contact_groups(
         self,

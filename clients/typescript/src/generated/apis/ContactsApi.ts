@@ -110,13 +110,13 @@ export interface ImportContactsRequest {
      */
     update_names?: boolean;
     /**
-     * Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
-     */
-    only?: Array<string>;
-    /**
      * For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text
      */
     import_id?: string;
+    /**
+     * Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+     */
+    only?: Array<string>;
 }
 
 export interface ListContactsRequest {
@@ -638,12 +638,12 @@ export class ContactsApi extends runtime.BaseAPI {
             queryParameters['update_names'] = requestParameters['update_names'];
         }
 
-        if (requestParameters['only'] != null) {
-            queryParameters['only'] = requestParameters['only'];
-        }
-
         if (requestParameters['import_id'] != null) {
             queryParameters['import_id'] = requestParameters['import_id'];
+        }
+
+        if (requestParameters['only'] != null) {
+            queryParameters['only'] = requestParameters['only'];
         }
 
         const headerParameters: runtime.HTTPHeaders = {};

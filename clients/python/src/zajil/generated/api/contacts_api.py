@@ -2151,7 +2151,6 @@ class ContactsApi:
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
         only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
-        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2164,6 +2163,7 @@ class ContactsApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
     ) -> ImportedResponse:
         """Adds all people of a list as contacts, and to a group.
 
@@ -2183,10 +2183,10 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
-        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
-        :type only: List[str]
         :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text
         :type import_id: str
+        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -2217,8 +2217,8 @@ class ContactsApi:
             country=country,
             hidden_rows=hidden_rows,
             update_names=update_names,
-            only=only,
             import_id=import_id,
+            only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -2261,7 +2261,6 @@ class ContactsApi:
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
         only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
-        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2274,6 +2273,7 @@ class ContactsApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
     ) -> ApiResponse[ImportedResponse]:
         """Adds all people of a list as contacts, and to a group.
 
@@ -2293,10 +2293,10 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
-        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
-        :type only: List[str]
         :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text
         :type import_id: str
+        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -2327,8 +2327,8 @@ class ContactsApi:
             country=country,
             hidden_rows=hidden_rows,
             update_names=update_names,
-            only=only,
             import_id=import_id,
+            only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -2371,7 +2371,6 @@ class ContactsApi:
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
         only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
-        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2384,6 +2383,7 @@ class ContactsApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
     ) -> RESTResponseType:
         """Adds all people of a list as contacts, and to a group.
 
@@ -2403,10 +2403,10 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
-        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
-        :type only: List[str]
         :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text
         :type import_id: str
+        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -2437,8 +2437,8 @@ class ContactsApi:
             country=country,
             hidden_rows=hidden_rows,
             update_names=update_names,
-            only=only,
             import_id=import_id,
+            only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -2475,8 +2475,8 @@ class ContactsApi:
         country,
         hidden_rows,
         update_names,
-        only,
         import_id,
+        only,
         _request_auth,
         _content_type,
         _headers,
@@ -2524,13 +2524,13 @@ class ContactsApi:
             
             _query_params.append(('update_names', update_names))
             
-        if only is not None:
-            
-            _query_params.append(('only', only))
-            
         if import_id is not None:
             
             _query_params.append(('import_id', import_id))
+            
+        if only is not None:
+            
+            _query_params.append(('only', only))
             
         # process the header parameters
         # process the form parameters

@@ -1,4 +1,5 @@
-//! What instances ask of the batches whose rows they send.
+//! Lets an instance read the state of a batch, request a check of its audience, and find the
+//! originals of its rows.
 
 use std::sync::{Arc, OnceLock, Weak};
 

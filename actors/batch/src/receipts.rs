@@ -1,5 +1,5 @@
-//! What a batch remembers of each uploaded block besides its messages: a digest of every row, which
-//! tells a repeated upload from another list, and the people who said no.
+//! Stores a receipt for each uploaded block of rows. A receipt lists the people who said no, and
+//! has a digest of every row, which tells a repeated upload from a different list.
 
 use std::ops::Range;
 

@@ -223,6 +223,6 @@ pub trait StoredBatches: Send + Sync + fmt::Debug {
     async fn originals(&self, rows: &[MessageId]) -> Result<Vec<Originals>, StoreError>;
 }
 
-/// A row holds its originals one after the other, in this order. So two rows cannot each win one
-/// and lose another.
+/// The originals that a row must hold before it is sent. Every row asks for them in the order of
+/// their ids. Otherwise two rows could each hold one original, and neither row would be sent.
 pub type Originals = BTreeMap<MessageId, Tolerance>;

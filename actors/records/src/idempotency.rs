@@ -246,8 +246,8 @@ impl Idempotency {
         }
     }
 
-    /// Compares a request with the stored responses of a key. Also returns whether the one that
-    /// counts [is separate](StoredResponse::is_separate).
+    /// Compares a request with the stored responses of a key. Also returns whether the deciding
+    /// response belongs only to callers that are limited to the same instances.
     async fn check_stored(
         &self,
         responses: &[Vec<u8>],

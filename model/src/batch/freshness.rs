@@ -1,6 +1,7 @@
 //! Decides whether the rows of a batch may leave an instance without another check of the audience.
 //!
-//! A check stays fresh while rows keep leaving. So every wait ends with a check, whatever its cause.
+//! A check stays fresh while rows keep leaving. A longer gap between two rows ends with another
+//! check, whatever has caused the gap.
 
 use std::time::Duration;
 

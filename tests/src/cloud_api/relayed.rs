@@ -14,14 +14,21 @@ impl CloudApi {
     pub async fn assert_relayed(&self, posted: &[Value]) {
         let has_all = async || (self.request_count() >= posted.len()).then_some(());
         until("Meta gets the messages", seconds(60), has_all).await;
-        let ledger = self.ledger();
+        // A login code may overtake the message before it (P4). The others keep their order.
+        let (mut ledger, mut posted) = (self.ledger(), posted.to_vec());
+        ledger.sort_by_key(|line| is_login_code(&line.body));
+        posted.sort_by_key(is_login_code);
         assert_eq!(ledger.len(), posted.len());
         for (line, posted) in ledger.into_iter().zip(posted) {
-            let mut expected = with_documented_differences(posted.clone());
+            let mut expected = with_documented_differences(posted);
             expected["biz_opaque_callback_data"] = json!(line.id);
             assert_eq!(line.body, expected);
         }
     }
+}
+
+fn is_login_code(body: &Value) -> bool {
+    body["template"].to_string().contains("login_code")
 }
 
 fn with_documented_differences(mut body: Value) -> Value {

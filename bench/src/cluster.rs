@@ -18,7 +18,7 @@ use zajil_tests::operator::Pace;
 use zajil_tests::program::Program;
 
 use crate::concurrent;
-use crate::measure::{cpu_of, now};
+use crate::measure::cpu_of;
 use crate::progress::step;
 use crate::server::Server;
 use crate::workload::instance_name;
@@ -31,12 +31,6 @@ use cpu_usage::ClusterCpuUsage;
 
 /// The hidden subcommand that makes this executable behave like `zajil`.
 pub(crate) const ZAJIL_SUBCOMMAND: &str = "zajil";
-
-/// Number of shards in a cluster.
-const SHARDS: u64 = 1_024;
-
-/// Poll interval for the distribution of shards.
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Time limit for the start of all nodes, until their shards are balanced.
 const START_TIMEOUT: Duration = Duration::from_secs(240);
@@ -65,12 +59,15 @@ pub(crate) type RequestCounts = BTreeMap<String, f64>;
 impl Cluster {
     /// Starts this many nodes and waits until each owns its share of the shards.
     pub(crate) async fn start(count: u8) -> Result<Self> {
-        Self::start_with(ClusterBuilder::new(), count).await
+        Self::start_on(Server::start().await?, ClusterBuilder::new(), count).await
     }
 
-    /// Like [`Self::start`], with the settings of a builder.
-    pub(crate) async fn start_with(builder: ClusterBuilder, count: u8) -> Result<Self> {
-        let server = Server::start().await?;
+    /// Like [`Self::start`], with this database and the settings of a builder.
+    pub(crate) async fn start_on(
+        server: Server,
+        builder: ClusterBuilder,
+        count: u8,
+    ) -> Result<Self> {
         let (min, max) = LATENCY_MS;
         let start = builder
             .run_as(Program::CurrentExecutable(ZAJIL_SUBCOMMAND))
@@ -135,47 +132,20 @@ impl Cluster {
         owners
     }
 
-    /// Returns how many shards each running node owns, as reported by that node.
-    pub(crate) async fn owned(&self) -> BTreeMap<u8, u64> {
-        let mut owned = BTreeMap::new();
-        for node in self.nodes.running() {
-            let status = self.nodes.node(node).get("/cluster").await.data();
-            let own = status["nodes"].as_array().into_iter().flatten();
-            let own = own.filter(|one| one["here"] == json!(true));
-            owned.insert(
-                node,
-                own.filter_map(|one| one["shards_owned"].as_u64()).sum(),
-            );
+    /// Returns the database requests of some nodes since their start, and how many partitions those
+    /// requests have read or written.
+    pub(crate) async fn requests(&self, nodes: &[u8]) -> (RequestCounts, f64) {
+        let (mut pages, mut partitions) = (String::new(), 0.0);
+        for number in nodes {
+            let node = self.nodes.node(*number);
+            pages += &node.get("/metrics").await.text();
+            let own = node.metric("zajil_cql_partitions_total").await;
+            partitions += own.expect("a running node has used the database");
         }
-        owned
-    }
-
-    /// Waits until every running node owns its share of the shards. Returns how long that took, or
-    /// `None` after the timeout.
-    pub(crate) async fn balanced(&self, timeout: Duration) -> Option<Duration> {
-        let began = now();
-        loop {
-            let owned = self.owned().await;
-            if is_even(&owned) {
-                return Some(now() - began);
-            }
-            if now() - began > timeout {
-                return None;
-            }
-            tokio::time::sleep(POLL_INTERVAL).await;
-        }
-    }
-
-    /// Returns the database requests of the running nodes since their start, by kind.
-    pub(crate) async fn requests(&self) -> Result<RequestCounts> {
-        let mut all = RequestCounts::new();
-        for node in self.nodes.running() {
-            let text = self.nodes.node(node).get("/metrics").await.text();
-            for (kind, count) in counted(&text, "zajil_cql_requests_total", "kind") {
-                *all.entry(kind).or_default() += count;
-            }
-        }
-        Ok(all)
+        (
+            counted(&pages, "zajil_cql_requests_total", "kind"),
+            partitions,
+        )
     }
 
     /// Returns the CPU time of all running nodes since their start.
@@ -192,14 +162,6 @@ impl Cluster {
     pub(crate) async fn statuses(&self) -> Value {
         self.nodes.customer.get("/stats").await.data()["by_status"].take()
     }
-}
-
-/// Returns whether all shards have an owner, and all nodes own equally many: counts may differ by
-/// one.
-fn is_even(owned: &BTreeMap<u8, u64>) -> bool {
-    let nodes = owned.len() as u64;
-    let share = SHARDS / nodes..=SHARDS.div_ceil(nodes);
-    owned.values().all(|count| share.contains(count)) && owned.values().sum::<u64>() == SHARDS
 }
 
 /// Sums the samples of a metric by the value of one label.
@@ -241,14 +203,5 @@ mod tests {
             sums,
             [("lwt".to_owned(), 2.0), ("read".to_owned(), 4.0)].into()
         );
-    }
-
-    #[test]
-    fn shards_are_balanced_if_every_node_has_its_share() {
-        let of = |counts: [u64; 3]| is_even(&(1..).zip(counts).collect());
-
-        assert!(of([341, 342, 341]));
-        assert!(!of([341, 341, 341]), "one shard has no owner");
-        assert!(!of([340, 342, 342]), "one node has too few shards");
     }
 }

@@ -19,6 +19,9 @@ use crate::bare::Client;
 use crate::tls::TlsFront;
 use crate::worker::{ChildProcess, ChildTask, next_command};
 
+/// Name of the file in which the simulator records each message.
+pub(crate) const LEDGER: &str = "ledger.ndjson";
+
 /// Time in which Meta usually responds to a message, in milliseconds.
 const RESPONSE_MS: u32 = 150;
 
@@ -128,7 +131,7 @@ impl Graph {
         certificate: Option<PathBuf>,
     ) -> Result<Self> {
         let plan = GraphPlan {
-            ledger: folder.join("ledger.ndjson"),
+            ledger: folder.join(LEDGER),
             numbers: u32::try_from(numbers)?,
             certificate,
         };

@@ -58,7 +58,7 @@ struct Arguments {
     /// Number of rows in the benchmarks `cql_campaign` and `cql_limits`.
     #[arg(long)]
     rows: Option<u32>,
-    /// Number of instances in the benchmarks `cql_campaign` and `cql_limits`.
+    /// Number of instances in the benchmarks whose names begin with `cql_`.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     numbers: Option<u32>,
     /// Folder for temporary data. Its disk is the one that is measured.

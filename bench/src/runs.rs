@@ -108,8 +108,18 @@ const OF_CLUSTERS: &[Benchmark] = &[
         run: |run| Box::pin(cql::many_numbers::campaign(run)),
     },
     Benchmark {
+        name: "cql_rate",
+        what: "the highest rate of a campaign on three nodes, and which processes use the CPU",
+        run: |run| Box::pin(cql::many_numbers::rate::run(run)),
+    },
+    Benchmark {
+        name: "cql_slow",
+        what: "300 numbers with a daily limit and a cap, a slow database and a killed node",
+        run: |run| Box::pin(cql::many_numbers::slow_database::run(run)),
+    },
+    Benchmark {
         name: "failover",
-        what: "kill a node under load: time until others send, lost messages",
+        what: "kill a node under load: CQL requests, time until others send, lost messages",
         run: |run| Box::pin(failover::run(run)),
     },
     Benchmark {

@@ -1,4 +1,8 @@
-//! Benchmarks of what a message costs nodes that store their data in a CQL database.
+//! Benchmarks of the work that a cluster causes in its CQL database.
 
 pub(super) mod many_numbers;
 mod requests;
+pub(super) mod takeover;
+
+/// The nodes of each cluster.
+const NODES: [u8; 3] = [1, 2, 3];

@@ -9,6 +9,7 @@ use zajil_tests::clock::wall_micros;
 
 use crate::measure::micros;
 use crate::result::{BenchResult, Goal};
+use crate::runs::cql::takeover;
 use crate::runs::rounds::{FailoverBench, NODES, RATE, Round, rounds, run_round};
 use crate::runs::{BenchOptions, print_result};
 
@@ -23,6 +24,7 @@ const QUEUED: f64 = 12.0;
 const RESUME_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) async fn run(run: BenchOptions) -> Result<()> {
+    Box::pin(takeover::run()).await?;
     let mut bench = FailoverBench::set_up(INSTANCES, QUEUED).await?;
     let measurement = bench.cluster.cpu_usage()?;
     let posting = bench.post();
@@ -53,7 +55,7 @@ pub(super) async fn run(run: BenchOptions) -> Result<()> {
     details["ended"] = end_result.details.clone();
     let p99 = waits.value_at_quantile(0.99) as f64 / 1e6;
     let result = BenchResult::new(BENCH, "first_send_p99", p99, "s", details.clone());
-    print_result(&result.with_goal(Goal::AtMost(10.0)));
+    print_result(&result.with_goal(Goal::AtMost(9.0)));
     end_result.print_losses(BENCH, &details);
     Ok(())
 }

@@ -28,7 +28,7 @@ pub(super) const RATE: f64 = 10.0;
 /// Single messages per second that clients submit, to any node.
 const SINGLE_RATE: f64 = 50.0;
 
-/// Time limit for balancing the shards. The goal is one minute.
+/// Time limit for the next move of shards, while they are not balanced.
 const BALANCE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Time limit for all instances to send again.
@@ -84,12 +84,7 @@ impl FailoverBench {
 
     /// Waits until the shards are balanced, fills the queues, and waits until all instances send.
     pub(super) async fn begin(&mut self, round: usize) -> Result<Round> {
-        let balanced = self.cluster.balanced(BALANCE_TIMEOUT).await;
-        ensure!(
-            balanced.is_some(),
-            "after {BALANCE_TIMEOUT:?} the nodes own {:?} shards",
-            self.cluster.owned().await
-        );
+        self.cluster.nodes.await_balanced(BALANCE_TIMEOUT).await;
         let all = self.cluster.nodes.instances.clone();
         let count = self.refill_size(&all)?;
         let refill_started_at = wall_micros();

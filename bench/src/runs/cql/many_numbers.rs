@@ -14,15 +14,22 @@ use zajil_tests::operator::Pace;
 use zajil_tests::wait::{await_with_progress, seconds};
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 
-use super::requests::{FLUSHED, RequestCounter, at_rest};
+use super::NODES;
+use super::requests::{DatabaseRequests, FLUSHED, count_during, count_for};
 use crate::cluster::Cluster;
 use crate::graph::{self, Graph};
 use crate::measure::{cpu_of, each};
 use crate::progress::{LOAD_MARGIN, step};
-use crate::result::BenchResult;
+use crate::result::{BenchResult, Goal};
 use crate::runs::{BenchOptions, print_result};
+use crate::server::Server;
 
 pub(in crate::runs) mod limits;
+pub(in crate::runs) mod rate;
+pub(in crate::runs) mod slow_database;
+
+/// A marketing template of the simulator.
+const TEMPLATE: &str = "autumn_offer";
 
 /// Statuses of each message: `sent`, `delivered` and `read`.
 const STATUSES: u64 = 3;
@@ -38,7 +45,7 @@ const QUIET: Duration = seconds(2);
 struct Sender {
     cluster: Cluster,
     graph: Graph,
-    _folder: TempDir,
+    folder: TempDir,
 }
 
 pub(in crate::runs) async fn campaign(run: BenchOptions) -> Result<()> {
@@ -59,41 +66,39 @@ pub(in crate::runs) async fn campaign(run: BenchOptions) -> Result<()> {
         sender.send(0..first, rate).await?;
 
         let began = sender.cpu()?;
-        let idle = at_rest(cluster, run.count(15.0, 2.0)).await?;
-        let (rested, counting) = (sender.cpu()?, RequestCounter::begin(cluster).await?);
-        sender.send(first..first + rows, rate).await?;
-        let (ended, loaded) = (sender.cpu()?, counting.end(cluster, rows.into()).await?);
+        let idle = count_for(cluster, &NODES, run.count(FLUSHED, QUIET)).await?;
+        let rested = sender.cpu()?;
+        let loaded = sender.send(first..first + rows, rate).await?;
+        let ended = sender.cpu()?;
 
         let statuses = cluster.statuses().await;
         let refused = sender.graph.counts().await?.failed_callbacks;
-        let print = |figure, unit, total: f64, at_rest: f64| {
-            let details = json!({
-                "numbers": numbers, "rows": rows, "seconds": loaded.seconds, "refused_callbacks": refused,
-                "statuses": statuses,
-                "per_second_at_rest": at_rest / idle.seconds,
-                "above_rest": loaded.above(total, at_rest / idle.seconds),
-                "requests_per_message": loaded.by_kind(f64::from(rows)),
-            });
-            print_result(&BenchResult::new(
-                "cql_campaign",
-                figure,
-                total / f64::from(rows),
-                unit,
-                details,
-            ));
+        let details = json!({
+            "numbers": numbers, "rows": rows, "seconds": loaded.seconds, "refused_callbacks": refused,
+            "statuses": statuses, "idle_per_second": idle.by_kind(idle.seconds),
+            "per_message_with_idle": loaded.by_kind(rows.into()),
+        });
+        let result = |figure, value, unit| {
+            BenchResult::new("cql_campaign", figure, value, unit, details.clone())
         };
-        print("requests", "requests/message", loaded.total(), idle.total());
-        for (at, figure) in ["nodes_cpu", "database_cpu"]
-            .into_iter()
-            .enumerate()
-            .take(ended.len())
-        {
-            print(
-                figure,
-                "us/message",
-                each(ended[at] - rested[at], 1),
-                each(rested[at] - began[at], 1),
-            );
+        let cost = loaded.cost_above(&idle, rows.into());
+        for (figure, value, unit, most) in [
+            (
+                "idle_requests",
+                idle.cost(idle.seconds).requests,
+                "1/s",
+                15.0,
+            ),
+            ("requests", cost.requests, "1/message", 6.0),
+            ("paxos_rounds", cost.paxos_rounds, "1/message", 0.1),
+        ] {
+            print_result(&result(figure, value, unit).with_goal(Goal::AtMost(most)));
+        }
+        print_result(&result("partitions", cost.partitions, "1/message"));
+        for (at, figure) in (0..ended.len()).zip(["nodes_cpu", "database_cpu"]) {
+            let idle_cpu = (rested[at] - began[at]).mul_f64(loaded.seconds / idle.seconds);
+            let cpu = (ended[at] - rested[at]).saturating_sub(idle_cpu);
+            print_result(&result(figure, each(cpu, rows.into()), "us/message"));
         }
     }
     Ok(())
@@ -101,10 +106,13 @@ pub(in crate::runs) async fn campaign(run: BenchOptions) -> Result<()> {
 
 impl Sender {
     async fn start(run: &BenchOptions, numbers: u32) -> Result<Self> {
-        Self::start_with_limit(run, numbers, None).await
+        let server = Server::start().await?;
+        Self::start_on(server, ClusterBuilder::new(), run, numbers, None).await
     }
 
-    async fn start_with_limit(
+    async fn start_on(
+        server: Server,
+        builder: ClusterBuilder,
         run: &BenchOptions,
         numbers: u32,
         people_a_day: Option<u32>,
@@ -119,10 +127,10 @@ impl Sender {
         let keys = folder.path().join("secrets.key");
         std::fs::write(&keys, SecretKeys::file_text([7; KEY_BYTES]))
             .context("cannot store a key")?;
-        let builder = ClusterBuilder::new()
+        let builder = builder
             .with("cloud.base_url", format!("http://{}", graph.address))
             .with("secrets.keys", keys.to_string_lossy());
-        let mut cluster = Cluster::start_with(builder, 3).await?;
+        let mut cluster = Cluster::start_on(server, builder, 3).await?;
         let creating = async {
             many::create_instances(
                 &mut cluster.nodes,
@@ -140,33 +148,38 @@ impl Sender {
         Ok(Self {
             cluster,
             graph,
-            _folder: folder,
+            folder,
         })
     }
 
     /// Sends to the next people, and waits until their statuses are stored and flushed.
-    async fn send(&self, people: Range<u32>, rate: f64) -> Result<()> {
+    async fn send(&self, people: Range<u32>, rate: f64) -> Result<DatabaseRequests> {
         let name = format!("send {} messages", people.len());
         let all = u64::from(people.end);
-        let sending = async {
-            many::start_campaign(&self.cluster.nodes, "autumn_offer", people, rate).await;
-            await_with_progress("all are sent", LOAD_MARGIN, async || {
-                let before = self.graph.counts().await.map_err(|_| None)?.accepted;
-                sleep(QUIET).await;
-                let counts = self.graph.counts().await.map_err(|_| None)?;
-                // After a lost lease, some settle as `unknown`, and never arrive.
-                let is_done = counts.accepted == before
-                    && counts.events >= STATUSES * before
-                    && (before >= all || self.is_settled().await);
-                is_done
-                    .then_some(())
-                    .ok_or(Some((counts.accepted, counts.events)))
-            })
-            .await;
+        let sending = step(name, SETUP_TIMEOUT, async {
+            many::start_campaign(&self.cluster.nodes, TEMPLATE, people, rate).await;
+            self.await_sent(all).await;
             sleep(FLUSHED).await;
             Ok(())
-        };
-        step(name, SETUP_TIMEOUT, sending).await
+        });
+        count_during(&self.cluster, &NODES, sending).await
+    }
+
+    /// Waits until `all` messages since the start are sent, and their statuses are stored.
+    async fn await_sent(&self, all: u64) {
+        await_with_progress("all are sent", LOAD_MARGIN, async || {
+            let before = self.graph.counts().await.map_err(|_| None)?.accepted;
+            sleep(QUIET).await;
+            let counts = self.graph.counts().await.map_err(|_| None)?;
+            // After a lost lease, some settle as `unknown`, and never arrive.
+            let is_done = counts.accepted == before
+                && counts.events >= STATUSES * before
+                && (before >= all || self.is_settled().await);
+            is_done
+                .then_some(())
+                .ok_or(Some((counts.accepted, counts.events)))
+        })
+        .await;
     }
 
     async fn is_settled(&self) -> bool {

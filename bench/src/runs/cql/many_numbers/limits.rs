@@ -1,35 +1,27 @@
 //! Benchmark `cql_limits`: what the daily limit and the marketing cap add to the database's work
 //! for a message of a slow number, with user ids and statuses.
-//!
-//! It counts partitions as well as requests, because a request with ten partitions saves the
-//! database little.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::Result;
 use http::Method;
-use scylla::client::session_builder::SessionBuilder;
 use serde_json::json;
+use zajil_tests::cluster::ClusterBuilder;
 use zajil_tests::tcp_proxy::{LoadBalancer, ProxyTarget, TcpProxy};
 
 use super::Sender;
 use crate::result::{BenchResult, Goal};
-use crate::runs::cql::requests::{RequestCounter, at_rest};
+use crate::runs::cql::NODES;
+use crate::runs::cql::requests::{Cost, count_for};
 use crate::runs::{BenchOptions, print_result};
+use crate::server::Server;
 
 /// Messages a second of all numbers together. With 40 numbers, hardly two share a request.
 const RATE: f64 = 30.0;
 
 /// Meta's highest daily limit.
-const DAILY_LIMIT: u32 = 100_000;
-
-/// What a message costs above idle nodes.
-#[derive(Clone, Copy)]
-struct Cost {
-    requests: f64,
-    /// Reads and writes of partitions, if the server reports them.
-    partitions: Option<f64>,
-}
+pub(super) const DAILY_LIMIT: u32 = 100_000;
 
 pub(in crate::runs) async fn run(run: BenchOptions) -> Result<()> {
     let (numbers, rows) = (
@@ -41,26 +33,18 @@ pub(in crate::runs) async fn run(run: BenchOptions) -> Result<()> {
         let _balancer = sender.receive_statuses().await?;
         sender.cost(&run, 0, rows).await?
     };
-    let sender = Sender::start_with_limit(&run, numbers, Some(DAILY_LIMIT)).await?;
+    let (server, builder) = (Server::start().await?, ClusterBuilder::new());
+    let sender = Sender::start_on(server, builder, &run, numbers, Some(DAILY_LIMIT)).await?;
     let _balancer = sender.receive_statuses().await?;
     let limited = sender.cost(&run, 0, rows).await?;
-    let (nodes, cap) = (
-        &sender.cluster.nodes,
-        json!({ "marketing_cap": { "messages": 2, "days": 7 } }),
-    );
-    let operator = nodes.node(1).operator();
-    let set = operator.dashboard(nodes.account.id, Method::PATCH, "/account", Some(cap));
-    set.await.expect_status(200);
+    sender.set_marketing_cap().await;
     let capped = sender.cost(&run, 1, rows).await?;
 
     for (figure, without, with, goal) in [
         ("daily_limit", plain, limited, 1.5),
         ("marketing_cap", limited, capped, 2.5),
     ] {
-        let details = json!({
-            "numbers": numbers, "rows": rows, "requests": [without.requests, with.requests],
-            "partitions": [without.partitions, with.partitions],
-        });
+        let details = json!({ "numbers": numbers, "rows": rows, "without": without, "with": with });
         let added = with.requests - without.requests;
         let result = BenchResult::new("cql_limits", figure, added, "requests/message", details);
         print_result(&result.with_goal(Goal::AtMost(goal)));
@@ -78,52 +62,23 @@ impl Sender {
         Ok(balancer)
     }
 
+    pub(super) async fn set_marketing_cap(&self) {
+        let nodes = &self.cluster.nodes;
+        let cap = json!({ "marketing_cap": { "messages": 2, "days": 7 } });
+        let operator = nodes.node(1).operator();
+        let set = operator.dashboard(nodes.account.id, Method::PATCH, "/account", Some(cap));
+        set.await.expect_status(200);
+    }
+
     /// Measures a campaign to new people. A smaller campaign before it starts the actors.
     async fn cost(&self, run: &BenchOptions, earlier_campaigns: u32, rows: u32) -> Result<Cost> {
         let (warm_up, cluster) = (rows / 4, &self.cluster);
         let first = earlier_campaigns * (warm_up + rows) + warm_up;
         self.send(first - warm_up..first, RATE).await?;
 
-        let began = self.partitions().await?;
-        let idle = at_rest(cluster, run.seconds(30.0, 15.0)).await?;
-        let (rested, counting) = (
-            self.partitions().await?,
-            RequestCounter::begin(cluster).await?,
-        );
-        self.send(first..first + rows, RATE).await?;
-        let (loaded, ended) = (
-            counting.end(cluster, rows.into()).await?,
-            self.partitions().await?,
-        );
-
-        let above_rest = |total: f64, at_rest: f64| loaded.above(total, at_rest / idle.seconds);
-        Ok(Cost {
-            requests: above_rest(loaded.total(), idle.total()),
-            partitions: (began.zip(rested).zip(ended))
-                .map(|((began, rested), ended)| above_rest(ended - rested, rested - began)),
-        })
-    }
-
-    /// Returns how many partitions of the cluster's tables the server has read and written so far.
-    /// Only Cassandra reports that.
-    async fn partitions(&self) -> Result<Option<f64>> {
-        let (config, mut sum) = (self.cluster.nodes.config(), 0);
-        let builder = SessionBuilder::new().known_nodes(config.cql().contact_points());
-        let session = builder.build().await?;
-        for view in ["local_read_latency", "local_write_latency"] {
-            let text = format!("SELECT keyspace_name, count FROM system_views.{view}");
-            let Ok(result) = session.query_unpaged(text, ()).await else {
-                return Ok(None);
-            };
-            for row in result.into_rows_result()?.rows::<(String, i64)>()? {
-                let (keyspace, count) = row?;
-                sum += if keyspace == config.keyspace() {
-                    count
-                } else {
-                    0
-                };
-            }
-        }
-        Ok(Some(sum as f64))
+        let time = Duration::from_secs_f64(run.seconds(30.0, 15.0));
+        let idle = count_for(cluster, &NODES, time).await?;
+        let loaded = self.send(first..first + rows, RATE).await?;
+        Ok(loaded.cost_above(&idle, rows.into()))
     }
 }

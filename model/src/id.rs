@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::problem::{self, Problem};
 use crate::time::Timestamp;
 
-/// Number of shards, the units of ownership. It can never change: stored ids contain shards.
+/// Number of shards. It can never change: stored ids contain shards.
 pub const SHARDS: u16 = 1_024;
 
 pub const SHARD_BITS: u32 = 10;

@@ -53,6 +53,7 @@ pub mod results;
 pub mod retry;
 pub mod search;
 pub mod send_window;
+pub mod shard_group;
 pub mod suppression;
 pub mod template;
 pub mod time;

@@ -35,7 +35,8 @@ pub trait ChangeFeed: Send + Sync + fmt::Debug {
         Ok(())
     }
 
-    /// Returns the served shards whose own log has or had items of an account.
+    /// Returns the served shards whose own log has or had items of an account, and perhaps a few
+    /// others.
     fn shards_with_feed(&self, _: AccountId) -> Vec<Shard> {
         Vec::new()
     }

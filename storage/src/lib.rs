@@ -29,8 +29,8 @@ pub use dated::DatedPartition;
 pub use disk_pressure::DiskPressure;
 pub use error::StoreError;
 pub use message_log::{
-    Append, AppendCallback, Entry, ExpiryRange, LeaseCheck, MessageLog, QueueBacklog, QueuedChunk,
-    ShardOpened, initial_state,
+    Append, AppendCallback, Entry, ExpiryRange, MessageLog, OwnLease, QueueBacklog, QueuedChunk,
+    ShardOpened, WRITE_INTERVAL, initial_state,
 };
 pub use message_queries::MessageQueries;
 pub use query::{

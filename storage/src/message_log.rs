@@ -9,13 +9,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use zajil_model::id::{AccountId, Epoch, InstanceId, MessageId, Shard, Tick};
+use zajil_model::lease::LeaseRow;
+use zajil_model::lease::shard::ShardOwner;
 use zajil_model::lifecycle::{MessageState, Outcome};
 use zajil_model::message::limits::is_scheduled;
 use zajil_model::message::{Chunk, Queue};
+use zajil_model::shard_group::ShardGroup;
 use zajil_model::time::Timestamp;
-use zajil_tasks::boxed;
+use zajil_tasks::{boxed, try_join_all};
 
-use crate::{Cursor, FeedItem, LoggedEvent, MessageRecord, RowWrite, StoreError};
+use crate::{Cursor, FeedItem, LoggedEvent, MessageRecord, RowKey, RowWrite, StoreError};
+
+/// Interval at which a node writes the appends that can wait to a database. A request costs about as
+/// much as fifty more records in it. A longer interval would use up the time by which claims are
+/// recorded ahead.
+pub const WRITE_INTERVAL: Duration = Duration::from_millis(50);
 
 /// What the owner of a shard needs to send its messages: appends to the log, and reads of queues.
 #[warn(missing_docs)]
@@ -35,6 +43,22 @@ pub trait MessageLog: Send + Sync + fmt::Debug {
         shard: Shard,
         epoch: Option<Epoch>,
     ) -> Result<ShardOpened, StoreError>;
+
+    /// Like [`open_shard`](Self::open_shard), for a group that a node of a cluster has acquired.
+    /// Returns a result for each shard, in their order.
+    ///
+    /// A database keeps one log for the group. So it opens, closes and drops only groups, whichever
+    /// of their shards a call names. When it first opens a whole group, it merges the singles that
+    /// came before, whose epochs must all be below `epoch`. They can never be opened again.
+    async fn open_group(
+        &self,
+        group: ShardGroup,
+        epoch: Epoch,
+        _lease: OwnLease,
+    ) -> Result<Vec<ShardOpened>, StoreError> {
+        let open = |shard| self.open_shard(shard, Some(epoch));
+        try_join_all(Vec::from_iter(group.shards().map(open))).await
+    }
 
     /// Finishes waiting appends, flushes the projection and releases the shard, so that the next
     /// owner has almost no log to replay. Does nothing if the shard is not open.
@@ -69,19 +93,9 @@ pub trait MessageLog: Send + Sync + fmt::Debug {
     fn append(&self, append: Append, done: AppendCallback);
 
     /// Like [`append`](Self::append), for a caller that does not wait for the result. The store may
-    /// delay the append by up to [`GATHER_TIME`](zajil_model::pace::GATHER_TIME), so that more
-    /// appends share a write.
+    /// delay the append by up to [`GATHER_TIME`](zajil_model::pace::GATHER_TIME), or a database by
+    /// [`WRITE_INTERVAL`], so that more appends share a write.
     fn append_soon(&self, append: Append, done: AppendCallback) {
-        self.append(append, done);
-    }
-
-    /// Like [`append`](Self::append), for rows that only record what a channel has said, such as
-    /// its id for a message. Such a row is true whichever node writes it.
-    ///
-    /// Before a shared store writes the rows of an append, it normally asks the database whether the
-    /// caller still owns the shard. Here it saves that request if `has_lease` returns `true` after
-    /// the log record is durable, because no other node can have taken the shard by then.
-    fn append_facts(&self, append: Append, _has_lease: LeaseCheck, done: AppendCallback) {
         self.append(append, done);
     }
 
@@ -95,7 +109,7 @@ pub trait MessageLog: Send + Sync + fmt::Debug {
     /// certain to see these attempts, so that none repeats them unknowingly.
     ///
     /// If only the owner can write the log, this is the same as [`append`](Self::append). Other
-    /// stores check after the write whether the caller still owns the shard.
+    /// stores read the [lease](OwnLease) of the caller after the write.
     fn append_claim(&self, append: Append, done: AppendCallback) {
         self.append(append, done);
     }
@@ -162,8 +176,18 @@ pub trait MessageLog: Send + Sync + fmt::Debug {
 /// caller, so it must not block: send a message or wake a task.
 pub type AppendCallback = Box<dyn FnOnce(Result<(), StoreError>) + Send + 'static>;
 
-/// Returns whether the caller of an append has a valid lease for its shard at this moment.
-pub type LeaseCheck = Box<dyn Fn() -> bool + Send + Sync + 'static>;
+/// The lease under which a node owns a group. No other node takes the group before this row says
+/// that the lease has ended. So if a read that begins after an append finds the lease held, every
+/// later owner finds the append.
+#[derive(Clone, Debug)]
+pub struct OwnLease {
+    /// Key of the lease row of the node.
+    pub key: RowKey,
+    /// The incarnation that has acquired the group.
+    pub owner: ShardOwner,
+    /// Decodes the value of the row.
+    pub decode: fn(&[u8]) -> Result<LeaseRow, StoreError>,
+}
 
 /// Entries that are stored completely or not at all.
 #[derive(Debug)]

@@ -36,6 +36,9 @@ zajil_model::metric_names! {
          or the database are not reflected.";
     counter CQL_SENT = "zajil_cql_requests_total",
         "Requests to the cluster's database, by `kind` and `outcome`.";
+    counter CQL_PARTITIONS = "zajil_cql_partitions_total",
+        "Partitions that requests to the cluster's database have read or written. One request can \
+         cover several partitions, and the database has work for each of them.";
     histogram CQL_SECONDS = "zajil_cql_request_duration_seconds",
         "Duration of requests to the cluster's database, by `kind`.";
     counter CQL_UNKNOWN = "zajil_cql_unknown_outcomes_total",
@@ -86,7 +89,8 @@ pub fn describe() {
     describe_metrics();
 }
 
-pub fn cql_sent(kind: &'static str) {
+pub fn cql_sent(kind: &'static str, partitions: usize) {
+    counter!(CQL_PARTITIONS).increment(partitions as u64);
     gauge!(CQL_IN_FLIGHT, "kind" => kind).increment(1);
 }
 

@@ -59,7 +59,7 @@ pub trait RowStore: Send + Sync + fmt::Debug {
 
     /// Reads for each key up to `limit` rows of its partition whose sort keys begin with its own.
     /// That must be empty, or shorter than theirs. A database reads many partitions with one
-    /// request. The tables must be ones that are never written with conditions.
+    /// request. It sees acknowledged writes, but may miss a conditional one that is in progress.
     async fn rows_with_prefixes(
         &self,
         prefixes: Vec<RowKey>,

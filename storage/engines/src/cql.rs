@@ -1,43 +1,49 @@
 //! CQL store: stores all data in ScyllaDB or a compatible database, which several nodes share.
 //!
 //! ```text
-//! append ─► writer of the shard ─► log (one mutation) ─► projection (memory) ─► callback
-//!                                                        └► flush every 5 s ─► table
+//! append ─► writer of the group ─► log (one row) ─► projection of the shard (memory) ─► callback
+//!                                                   └► flush of the group ─► table
 //! ```
 
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::sync::{Arc, mpsc};
 
 use parking_lot::{Mutex, RwLock};
 use rustc_hash::FxHashMap;
 use tokio::runtime::Runtime;
 use zajil_model::id::{Epoch, SHARDS, Shard};
+use zajil_model::shard_group::ShardGroup;
 use zajil_tasks::SpawnBoxed as _;
 
 mod config;
+mod context;
 mod dated;
 mod db;
 mod either_values;
 pub mod feed;
+mod group;
+mod group_head;
+mod group_log;
 mod intents;
 mod kv_table;
 mod lifetime;
 mod log_clock;
 mod log_table;
 mod merge;
-mod open_shards;
+mod open_groups;
 mod person_index;
 mod queries;
 mod random;
 mod read_view;
 mod redo_log;
+mod replay;
 mod request_error;
 mod retention;
 mod retry;
 mod row_table;
 mod schema;
 mod shard;
-mod shard_head;
+mod shared_requests;
 mod silent_servers;
 mod source;
 mod split_range;
@@ -55,10 +61,12 @@ pub use log_clock::LogClock;
 pub use source::KeyspaceContents;
 pub use tls::{ClientCertificate, TlsConfig, TlsError};
 
+use context::OpenContext;
 use db::CqlDatabase;
-use lifetime::ShardLifetime;
-use open_shards::FailedOpening;
-use shard::{OpenContext, OpenShard, ShardProjection};
+use group::OpenGroup;
+use lifetime::GroupLifetime;
+use open_groups::FailedOpening;
+use shard::ShardProjection;
 use writer::WriterMsg;
 
 /// Number of threads that send database requests. Two are enough, because they only transfer data.
@@ -71,8 +79,8 @@ const RUNTIME_THREADS: usize = 2;
 const MAX_BLOCKING_THREADS: usize = 4 * SHARDS as usize;
 
 #[derive(Clone, Debug)]
-struct ServedShard {
-    open: Arc<OpenShard>,
+struct ServedGroup {
+    open: Arc<OpenGroup>,
     writer: tokio::sync::mpsc::Sender<WriterMsg>,
 }
 
@@ -81,20 +89,18 @@ struct CqlInner {
     db: Arc<CqlDatabase>,
     open_context: OpenContext,
     config: CqlConfig,
-    shards: RwLock<FxHashMap<Shard, ServedShard>>,
-    /// Shards that are being opened or closed, by epoch. `drop_shard` finds them here and ends the
+    /// The group of each shard that this node serves.
+    shards: RwLock<FxHashMap<Shard, ServedGroup>>,
+    /// Groups that are being opened or closed, by epoch. `drop_group` finds them here and ends the
     /// operation without waiting.
-    changing: Mutex<FxHashMap<(Shard, Epoch), Arc<ShardLifetime>>>,
-    /// Shards that recently could not be opened.
-    failed_openings: Mutex<FxHashMap<Shard, FailedOpening>>,
+    changing: Mutex<FxHashMap<(ShardGroup, Epoch), Arc<GroupLifetime>>>,
+    /// Groups that recently could not be opened.
+    failed_openings: Mutex<FxHashMap<ShardGroup, FailedOpening>>,
     /// Recently read projections of shards that other nodes serve.
     views: Mutex<FxHashMap<Shard, Arc<ShardProjection>>>,
-    /// One lock for each shard, held while the shard is opened or closed. So a shard that opens
+    /// A group holds the lock of its first shard while it is opened or closed. So a group that opens
     /// slowly does not delay others.
     open_locks: Vec<tokio::sync::Mutex<()>>,
-    /// Highest tick (the time part of a log position) of an item of the change feed that a reader
-    /// has asked for. New log records get later positions.
-    seen_tick: Arc<AtomicU64>,
     /// Bytes of all waiting appends.
     waiting: Arc<AtomicUsize>,
     closed: AtomicBool,
@@ -103,9 +109,9 @@ struct CqlInner {
 
 /// A store in a database that several nodes share.
 ///
-/// Each shard has its own log, projection and head. The head is a row with the epoch and the limits
-/// of the shard. Only the owner of the shard may write these data, and late writes of former owners
-/// have no effect:
+/// Each shard has its own projection, and each group of shards has a log and a head. The head is a
+/// row with the epoch and the limits of the group. Only the owner of the group may write these data,
+/// and late writes of former owners have no effect:
 /// - The head is written by compare-and-set on the epoch. Every flush is committed by such a write.
 /// - A takeover seals the log: records that a former owner writes later are ignored.
 /// - Flushed data has timestamps that rise with each flush and each owner. So a late write of an
@@ -169,14 +175,8 @@ impl CqlStore {
         zajil_storage::metrics::describe_cql();
         let db = Arc::new(CqlDatabase::connect(&config).await?);
         tasks::finish_intents(&db).await;
-        let open_context = OpenContext {
-            db: Arc::clone(&db),
-            handle,
-            budgets: config.budgets,
-            seen_tick: Arc::default(),
-        };
+        let open_context = OpenContext::new(Arc::clone(&db), handle, config.budgets);
         Ok(CqlInner {
-            seen_tick: Arc::clone(&open_context.seen_tick),
             db,
             open_context,
             config,

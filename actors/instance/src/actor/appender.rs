@@ -42,8 +42,6 @@ pub(super) struct AppendContent {
     /// What is noted beside the outcomes, such as channel ids. After a failure, only callers that
     /// wait report it again.
     pub(super) rows: Vec<RowWrite>,
-    /// Whether any of the rows is state of the actor, and not only something that the channel said.
-    pub(super) has_own_rows: bool,
     /// Messages whose acknowledgement and channel id are both in the append.
     pub(super) confirms: Vec<MessageId>,
     pub(super) checkpoint: Option<RowWrite>,
@@ -125,8 +123,6 @@ impl Appender {
         let (statuses, finish_statuses) = statuses.unzip();
         entries.extend(statuses);
         let mut rows = std::mem::take(&mut content.rows);
-        let has_only_facts =
-            !rows.is_empty() && !content.has_own_rows && content.checkpoint.is_none();
         rows.extend(content.checkpoint.take());
         if !rows.is_empty() {
             entries.push(Entry::Rows(rows));
@@ -136,7 +132,12 @@ impl Appender {
             epoch,
             entries,
         };
-        let (claimed, can_wait) = (content.claimed, content.can_wait);
+        // In a cluster, every write is a request to the database. There, an append is urgent only if
+        // a single message waits for it, or attempts that are not recorded as early as claims.
+        let claimed = content.claimed;
+        let has_time = |message: &PreparedMessage| claimed && message.ready.queue.batch().is_some();
+        let can_wait = content.can_wait
+            || (!node.ownership.is_alone() && content.prepared.iter().all(has_time));
         let appender = Arc::clone(self);
         let done = move |result: Result<(), StoreError>| {
             confirm(&result);
@@ -148,11 +149,6 @@ impl Appender {
         self.results.lock().pending += 1;
         if claimed {
             append_claims(&context, append, can_wait, done);
-        } else if has_only_facts && !node.ownership.is_alone() {
-            let (ownership, clock) = (node.ownership.clone(), Arc::clone(&node.clock));
-            let has_lease = move || ownership.may_answer_for(shard, epoch, clock.mono());
-            node.store
-                .append_facts(append, Box::new(has_lease), Box::new(done));
         } else if can_wait {
             node.store.append_soon(append, Box::new(done));
         } else {

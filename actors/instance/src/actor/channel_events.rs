@@ -110,7 +110,7 @@ impl InstanceState {
             TransportEvent::Explained { wa_id, error } => {
                 if let Some(id) = self.me.message_of(wa_id) {
                     let rows = self.notes.on_explained(self.me.id(), id, *error);
-                    self.outcomes.add_facts(rows);
+                    self.outcomes.add_rows(rows);
                 }
             }
             TransportEvent::Refused {

@@ -61,7 +61,7 @@ impl InstanceState {
             }
         }
         if !rows.rows.is_empty() {
-            self.outcomes.add_facts(rows);
+            self.outcomes.add_rows(rows);
             self.linked.0.push(addresses);
         }
     }

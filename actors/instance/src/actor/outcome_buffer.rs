@@ -170,12 +170,6 @@ impl OutcomeBuffer {
 
     /// Adds rows that are lost if the append fails.
     pub(super) fn add_rows(&mut self, group: RowGroup) {
-        self.add_facts(group);
-        self.open().has_own_rows = true;
-    }
-
-    /// Like [`Self::add_rows`], for rows that only record what the channel has said.
-    pub(super) fn add_facts(&mut self, group: RowGroup) {
         let rows = group.with_periods(&mut self.periods);
         self.open().rows.extend(rows);
     }
@@ -183,7 +177,7 @@ impl OutcomeBuffer {
     /// Adds the rows with the channel's id of a message. If they follow its acknowledgement, the
     /// append confirms the message.
     pub(super) fn add_channel_id(&mut self, id: MessageId, rows: RowGroup) {
-        self.add_facts(rows);
+        self.add_rows(rows);
         let open = self.open();
         let last = open.outcomes.last().map(|last| (last.id, last.event));
         if last == Some((id, MessageEvent::Acked)) {
@@ -245,7 +239,6 @@ impl OutcomeBuffer {
             content.ends.clear();
             content.resolved_claims.clear();
             (content.claimed, content.can_wait, content.due) = (false, false, None);
-            content.has_own_rows = false;
             self.spare = Some(content);
         }
     }
@@ -257,7 +250,7 @@ impl OutcomeBuffer {
         self.periods.clear();
         content.prepared.clear();
         content.confirms.clear();
-        (content.claimed, content.has_own_rows) = (false, false);
+        content.claimed = false;
         content
             .outcomes
             .retain(|outcome| !matches!(outcome.event, MessageEvent::Attempt(_)));
@@ -275,7 +268,6 @@ impl OutcomeBuffer {
             content.resolved_claims.append(&mut newer.resolved_claims);
             content.waiting.append(&mut newer.waiting);
             (content.rows, content.confirms) = (newer.rows, newer.confirms);
-            content.has_own_rows = newer.has_own_rows;
             content.claimed = newer.claimed;
             content.checkpoint = newer.checkpoint.take();
         }

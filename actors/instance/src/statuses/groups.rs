@@ -124,14 +124,17 @@ impl InstanceContext {
         if let Some((entry, finish)) = group.close() {
             let entries = vec![entry];
             let done = Box::new(move |result: Result<(), _>| finish(result.is_ok()));
-            self.node.store.append(
-                Append {
-                    shard,
-                    epoch,
-                    entries,
-                },
-                done,
-            );
+            let append = Append {
+                shard,
+                epoch,
+                entries,
+            };
+            // With one log, the group already has the statuses of all shards.
+            if self.node.store.has_one_log() {
+                self.node.store.append(append, done);
+            } else {
+                self.node.store.append_soon(append, done);
+            }
         }
     }
 }

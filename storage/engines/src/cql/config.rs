@@ -29,7 +29,7 @@ pub struct CqlConfig {
     /// deletes older log records. Records that it has not deleted expire automatically three weeks
     /// after this time.
     pub retention: Duration,
-    /// Interval between flushes of a shard.
+    /// Interval between flushes of a shard group. A busy group flushes sooner.
     pub flush_every: Duration,
     /// Memory limits for the projection of one shard. They are small, because a node may own all
     /// 1,024 shards.
@@ -52,8 +52,8 @@ pub struct Credentials {
     pub password: String,
 }
 
-/// Timeouts of database requests. The timeouts in the configuration of the database should not be
-/// longer than these. Otherwise the database continues requests for which no node waits any more.
+/// Timeouts of database requests. None is shorter than the default of ScyllaDB and Cassandra, because
+/// a server would otherwise continue requests for which no node waits any more.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timeouts {
     pub connect: Duration,
@@ -73,16 +73,16 @@ impl Default for Timeouts {
             connect: Duration::from_secs(5),
             append: Duration::from_secs(2),
             conditional: Duration::from_secs(5),
-            read: Duration::from_secs(2),
+            read: Duration::from_secs(5),
             scan: Duration::from_secs(10),
         }
     }
 }
 
-/// Interval between flushes of a shard with changes. Each flush needs a conditional write, which
-/// costs the database as much as several appends. After a crash, the next owner replays the messages
-/// of this time from the log.
-const FLUSH_INTERVAL: Duration = Duration::from_secs(5);
+/// Longest interval between flushes of a shard group with changes. Each flush needs a conditional
+/// write, and requests for each changed shard. After a crash, the next owner replays the log of this
+/// time, so a longer interval would slow takeovers down.
+const FLUSH_INTERVAL: Duration = Duration::from_secs(30);
 
 impl CqlConfig {
     /// Creates a configuration with default settings.

@@ -153,7 +153,7 @@ impl CqlDatabase {
         prepared: &Prepared,
         values: impl SerializeRow,
     ) -> Result<QueryResult, RequestError> {
-        let timer = RequestTimer::start(self, prepared.kind);
+        let timer = RequestTimer::start(self, prepared.kind, 1);
         let result = self
             .session
             .execute_unpaged(&prepared.statement, values)
@@ -161,14 +161,15 @@ impl CqlDatabase {
         timer.answered(result)
     }
 
-    /// Executes several writes to one partition in one batch. Returns whether their conditions
-    /// held.
+    /// Executes several writes to this number of partitions in one batch. Returns whether their
+    /// conditions held.
     pub(super) async fn batch<V: SerializeRow>(
         &self,
         kind: RequestKind,
+        partitions: usize,
         writes: Vec<(&Prepared, V)>,
     ) -> Result<bool, RequestError> {
-        let timer = RequestTimer::start(self, kind);
+        let timer = RequestTimer::start(self, kind, partitions);
         let mut batch = Batch::new(BatchType::Unlogged);
         batch.set_execution_profile_handle(Some(self.profiles.handle(kind)));
         batch.set_is_idempotent(kind != RequestKind::Conditional);
@@ -200,9 +201,24 @@ impl CqlDatabase {
     }
 
     /// Visits the rows of a read until `visit` breaks. Pages begin with `first_page` rows and grow.
-    pub(super) async fn scan<R>(
+    pub(super) fn scan<R>(
         &self,
         prepared: &Prepared,
+        first_page: usize,
+        values: impl SerializeRow,
+        visit: impl FnMut(R) -> ControlFlow<()>,
+    ) -> impl Future<Output = Result<(), RequestError>>
+    where
+        R: for<'frame> DeserializeRow<'frame, 'frame>,
+    {
+        self.scan_partitions(prepared, 1, first_page, values, visit)
+    }
+
+    /// Like [`scan`](Self::scan), for a read that names this number of partitions.
+    pub(super) async fn scan_partitions<R>(
+        &self,
+        prepared: &Prepared,
+        partitions: usize,
         first_page: usize,
         values: impl SerializeRow,
         mut visit: impl FnMut(R) -> ControlFlow<()>,
@@ -216,7 +232,7 @@ impl CqlDatabase {
         let mut paging = PagingState::start();
         loop {
             statement.set_page_size(page);
-            let timer = RequestTimer::start(self, prepared.kind);
+            let timer = RequestTimer::start(self, prepared.kind, partitions);
             let answer = self
                 .session
                 .execute_single_page(&statement, &values, paging)
@@ -253,8 +269,8 @@ struct RequestTimer<'a> {
 }
 
 impl<'a> RequestTimer<'a> {
-    fn start(db: &'a CqlDatabase, kind: RequestKind) -> Self {
-        metrics::cql_sent(kind.label());
+    fn start(db: &'a CqlDatabase, kind: RequestKind, partitions: usize) -> Self {
+        metrics::cql_sent(kind.label(), partitions);
         db.sent[kind as usize].fetch_add(1, Ordering::Relaxed);
         Self {
             db,

@@ -15,8 +15,9 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{ChangePage, Cursor, FeedItem, FeedKey, FeedQuery, FeedStream, StoreError};
 use zajil_tasks::{boxed, try_join_all};
 
+use super::CqlInner;
+use super::group::OpenGroup;
 use super::log_clock::LogClock;
-use super::{CqlInner, ServedShard};
 
 /// Maximum number of shards that one query reads, or whose log ceiling it raises, at the same time.
 /// With this limit, a query takes 100 ms for a third of all shards, and the database has capacity
@@ -95,7 +96,7 @@ pub async fn advance_logs<T: FeedSource>(
     let low = shards.iter().filter(|shard| !shard.log().covers(tick));
     let raises: Vec<_> = low.map(|shard| shard.extend_log()).collect();
     let raised = stream::iter(raises).buffer_unordered(MAX_CONCURRENT_SHARDS);
-    // Wait for all updates, even if one fails. If an update of a stored shard head were
+    // Wait for all updates, even if one fails. If an update of a stored head were
     // interrupted, the next update would mistake it for a change by another node.
     let raised: Vec<Result<(), StoreError>> = raised.collect().await;
     raised.into_iter().collect::<Result<(), _>>()?;
@@ -108,7 +109,12 @@ pub async fn advance_logs<T: FeedSource>(
 impl CqlInner {
     pub(super) async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
         let shards = self.feed_sources(query.shards.as_deref())?;
-        merge_changes(&shards, (&self.seen_tick, self.db.clock.now()), query).await
+        merge_changes(
+            &shards,
+            (&self.open_context.seen_tick, self.db.clock.now()),
+            query,
+        )
+        .await
     }
 
     pub(super) async fn advance_logs(
@@ -116,34 +122,39 @@ impl CqlInner {
         shards: Option<&[Shard]>,
         record: u64,
     ) -> Result<(), StoreError> {
-        advance_logs(&self.feed_sources(shards)?, &self.seen_tick, record).await
+        advance_logs(
+            &self.feed_sources(shards)?,
+            &self.open_context.seen_tick,
+            record,
+        )
+        .await
     }
 
     pub(super) fn shards_with_feed(&self, account: AccountId) -> Vec<Shard> {
         let keys = FeedStream::ALL.map(|stream| stream.of(account));
-        let has_items = |served: &ServedShard| {
-            let mut ends = keys.iter().map(|key| served.open.projection.feed_end(*key));
+        let mut sources = self.feed_sources(None).unwrap_or_default();
+        sources.retain(|source| {
+            let mut ends = keys.iter().map(|key| source.feed_end(*key));
             ends.any(|end| end > Cursor::default())
-        };
-        let shards = self.shards.read();
-        let with_items = shards.iter().filter(|(_, served)| has_items(served));
-        with_items.map(|(shard, _)| *shard).collect()
+        });
+        sources.iter().map(|source| source.shard).collect()
     }
 
     fn feed_sources(&self, shards: Option<&[Shard]>) -> Result<Vec<ShardFeed<'_>>, StoreError> {
         self.check()?;
-        let served: Vec<ServedShard> = match shards {
-            Some(shards) => {
-                let served = shards.iter().map(|shard| self.serving(*shard));
-                served.collect::<Result<_, _>>()?
-            }
-            None => self.shards.read().values().cloned().collect(),
+        let served = self.shards.read();
+        let source = |&shard: &Shard| {
+            let group = served.get(&shard).ok_or(StoreError::NotOpen(shard))?;
+            Ok(ShardFeed {
+                shared: self,
+                group: Arc::clone(&group.open),
+                shard,
+            })
         };
-        let source = |serving| ShardFeed {
-            shared: self,
-            serving,
-        };
-        Ok(served.into_iter().map(source).collect())
+        match shards {
+            Some(shards) => shards.iter().map(source).collect(),
+            None => served.keys().map(source).collect(),
+        }
     }
 }
 
@@ -201,21 +212,22 @@ impl FirstItems {
 
 struct ShardFeed<'a> {
     shared: &'a CqlInner,
-    serving: ServedShard,
+    group: Arc<OpenGroup>,
+    shard: Shard,
 }
 
 #[boxed]
 impl FeedSource for ShardFeed<'_> {
     fn log(&self) -> &LogClock {
-        &self.serving.open.log
+        &self.group.log
     }
 
     fn feed_end(&self, key: FeedKey) -> Cursor {
-        self.serving.open.projection.feed_end(key)
+        self.group.feed_end(self.shard, key)
     }
 
     async fn extend_log(&self) -> Result<(), StoreError> {
-        self.serving.open.raise_log().await
+        self.group.raise_log().await
     }
 
     fn items_in_memory(
@@ -223,15 +235,17 @@ impl FeedSource for ShardFeed<'_> {
         query: &FeedQuery,
         items: &mut Vec<(Cursor, FeedItem)>,
     ) -> Result<Option<Cursor>, StoreError> {
-        self.serving.open.projection.feed_in_memory(query, items)
+        match self.group.loaded(self.shard) {
+            Some(open) => open.projection.feed_in_memory(query, items),
+            None => Ok(Some(query.from.unwrap_or_default())),
+        }
     }
 
     async fn items(&self, query: &FeedQuery) -> Result<Vec<(Cursor, FeedItem)>, StoreError> {
         let query = FeedQuery::new(query.key, query.from, query.limit);
-        let projection = Arc::clone(&self.serving.open.projection);
-        let page = self
-            .shared
-            .run_blocking(projection, move |p| p.read_feed_ahead(&query));
+        let page = self.shared.read_owned(self.shard, move |projection| {
+            projection.read_feed_ahead(&query)
+        });
         page.await
     }
 }

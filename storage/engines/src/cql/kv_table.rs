@@ -11,21 +11,18 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
-use tokio::runtime::Handle;
-use zajil_model::id::{SHARD_BITS, Shard, Tick};
+use tokio::sync::oneshot;
+use zajil_model::id::Shard;
 use zajil_storage::StoreError;
 
-use super::db::CqlDatabase;
-use super::lifetime::ShardLifetime;
-use super::log_clock::LogClock;
+use super::context::ShardContext;
+use super::lifetime::GroupLifetime;
 use super::redo_log::{self, number};
 use super::retry::{Retries, retry_until_success};
-use super::shard_head::HeadWriter;
 use super::split_range;
 use super::statements::RequestKind;
 use crate::kv::{Direction, KeyRange, Kv, KvSpace, KvWrite, Visit};
 use crate::projection::key;
-use crate::projection::load::ProjectionPosition;
 use range_cache::RangeCache;
 
 mod range_cache;
@@ -41,52 +38,73 @@ const BLOCK_BYTES: usize = 256 << 10;
 /// Initial page size of a scan. Most scans need one or two rows.
 const INITIAL_PAGE_SIZE: usize = 4;
 
-/// A shard with the resources for its database requests.
-#[derive(Clone, derive_more::Debug)]
-#[debug("ShardContext({shard})")]
-pub(super) struct ShardContext {
-    pub(super) shard: Shard,
-    pub(super) db: Arc<CqlDatabase>,
-    pub(super) handle: Handle,
-    pub(super) lifetime: Arc<ShardLifetime>,
-}
-
 #[derive(Debug)]
 pub(super) struct CqlKv {
     context: ShardContext,
-    /// `None` if the store is read-only.
-    flush_context: Option<FlushContext>,
+    access: Access,
+    /// Whether no record of the shard was ever flushed, so that there is nothing to read.
+    is_blank: AtomicBool,
     periods: Mutex<BTreeSet<u32>>,
     summaries: RangeCache,
     blocks: RangeCache,
-    /// Whether the log of the shard has ended. If so, the next flush that covers the whole log is
-    /// the last flush.
-    is_releasing: AtomicBool,
-    /// Whether the last flush is committed.
-    is_released: AtomicBool,
+    /// The running flush of the group, which waits for the changes of this shard.
+    flush: Mutex<Option<oneshot::Sender<ShardChanges>>>,
+    last_commit: Mutex<Option<Commit>>,
 }
 
-#[derive(Clone, Debug)]
-pub(super) struct FlushContext {
-    pub(super) head_writer: Arc<HeadWriter>,
-    pub(super) log: Arc<LogClock>,
-    /// Former owners wrote no record above this tick, which is the time part of a log position.
-    pub(super) previous_log_end: Tick,
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Access {
+    Owner,
+    ReadView,
+}
+
+/// The part of a shard in a flush of its group.
+#[derive(Debug)]
+pub(super) struct ShardChanges {
+    pub(super) shard: Shard,
+    pub(super) encoded: Vec<u8>,
+    pub(super) committed: oneshot::Sender<Commit>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Commit {
+    /// Timestamp for the writes of the flush.
+    pub(super) at: i64,
+    pub(super) kind: FlushKind,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum FlushKind {
+    Ordinary,
+    /// Releases the group. It is only committed, and the next owner writes it to the table.
+    Last,
+}
+
+/// Ends the wait of the group when it is dropped, in case the shard fails before its commit.
+#[derive(Debug)]
+pub(super) struct JoinedFlush<'a>(&'a CqlKv);
+
+impl Drop for JoinedFlush<'_> {
+    fn drop(&mut self) {
+        self.0.flush.lock().take();
+    }
 }
 
 impl CqlKv {
     pub(super) fn open(
         context: ShardContext,
-        flush_context: Option<FlushContext>,
+        access: Access,
+        is_blank: bool,
     ) -> Result<Self, StoreError> {
         let kv = Self {
             context,
-            flush_context,
+            access,
+            is_blank: is_blank.into(),
             periods: Mutex::default(),
             summaries: RangeCache::new(SUMMARY_BYTES),
             blocks: RangeCache::new(BLOCK_BYTES),
-            is_releasing: AtomicBool::default(),
-            is_released: AtomicBool::default(),
+            flush: Mutex::default(),
+            last_commit: Mutex::default(),
         };
         let mut periods = BTreeSet::new();
         kv.scan(
@@ -102,90 +120,40 @@ impl CqlKv {
         Ok(kv)
     }
 
-    pub(super) const fn lifetime(&self) -> &Arc<ShardLifetime> {
+    pub(super) const fn lifetime(&self) -> &Arc<GroupLifetime> {
         &self.context.lifetime
     }
 
-    /// Declares that the log has ended and is fully applied. The next flush that covers the whole
-    /// log then also releases the shard.
-    pub(super) fn release_with_next_flush(&self) {
-        self.is_releasing.store(true, Ordering::Release);
+    /// Makes the next commit a part of a flush of the group.
+    pub(super) fn join_flush(&self, group: oneshot::Sender<ShardChanges>) -> JoinedFlush<'_> {
+        *self.flush.lock() = Some(group);
+        JoinedFlush(self)
     }
 
-    pub(super) fn is_released(&self) -> bool {
-        self.is_released.load(Ordering::Acquire)
-    }
-
-    /// Returns the last tick of the log if a flush up to `position` releases the shard, and `None`
-    /// for every other flush.
-    fn last_tick_on_release(
-        &self,
-        flush_context: &FlushContext,
-        position: Option<u64>,
-    ) -> Option<Tick> {
-        let covers_log = self.is_releasing.load(Ordering::Acquire)
-            && position == flush_context.log.next_lsn_if_idle();
-        let last_lsn = position?.checked_sub(1 << SHARD_BITS)?;
-        covers_log.then_some(Tick(last_lsn >> SHARD_BITS))
-    }
-
-    /// Commits a flush and writes it to the table. If the flush releases the shard, it is only
-    /// committed, and the next owner writes it to the table.
-    async fn flush(
-        &self,
-        flush_context: &FlushContext,
-        changes: redo_log::KvChanges,
-    ) -> Result<(), StoreError> {
-        let ShardContext {
-            shard,
-            db,
-            lifetime,
-            ..
-        } = &self.context;
-        let body = redo_log::encode(&changes);
-        let parts = redo_log::parts(&body);
-        let head = flush_context.head_writer.current().await;
-        let flush = head.next_flush(flush_context.head_writer.epoch(), parts.len() as u32);
-        redo_log::write_parts(db, lifetime, *shard, flush, &parts).await?;
-        let position = changes
-            .get(&(KvSpace::Main, key::PROJECTED.to_vec()))
-            .and_then(Option::as_deref)
-            .map(ProjectionPosition::decode)
-            .transpose()?
-            .map(|projected| projected.position);
-        let last_tick = self.last_tick_on_release(flush_context, position);
-        let ceiling = flush_context.log.next_ceiling(db.clock.now());
-        let inline = if parts.is_empty() { &body[..] } else { &[] };
-        let head = flush_context
-            .head_writer
-            .update(db, lifetime, Some(inline), |head| {
-                head.commit(flush, db.clock.now());
-                head.log_ceiling = last_tick.unwrap_or(head.log_ceiling.max(ceiling));
-                // `flushed_to` advances with the time even if there are no records, so it may
-                // already be above `position`.
-                head.flushed_to =
-                    position.map_or(head.flushed_to, |position| position.max(head.flushed_to));
-                // When all records of former owners are flushed, they are not read again. So their
-                // seals, which limit the valid records, are no longer needed.
-                if head.flushed_to > flush_context.previous_log_end.id(*shard) {
-                    head.seals.prune_below(flush.epoch);
-                }
-            })
-            .await?;
-        if last_tick.is_some() {
-            self.is_released.store(true, Ordering::Release);
+    /// Waits until the group has committed the changes, and writes them to the table.
+    async fn flush(&self, changes: redo_log::KvChanges) -> Result<(), StoreError> {
+        let (committed, commit) = oneshot::channel();
+        let own = ShardChanges {
+            shard: self.context.shard,
+            encoded: redo_log::encode(&changes),
+            committed,
+        };
+        let group = self.flush.lock().take().ok_or(StoreError::Closed)?;
+        group.send(own).map_err(|_| StoreError::Closed)?;
+        let commit: Commit = commit.await.map_err(|_| StoreError::Closed)?;
+        *self.last_commit.lock() = Some(commit);
+        if commit.kind == FlushKind::Last {
             return Ok(());
         }
-        flush_context.log.raise(head.log_ceiling);
+        self.is_blank.store(false, Ordering::Release);
         let changes = Arc::new(changes);
         // The projection has the new heads and counts until the flush has ended. But readers of
         // blocks and indexes rely on the order in which their rows reach the table.
         self.summaries.begin_write(Arc::default());
         self.blocks.begin_write(Arc::clone(&changes));
-        redo_log::apply(db, lifetime, *shard, flush, &changes).await?;
+        redo_log::apply(&self.context, commit.at, &changes).await?;
         self.summaries.end_write(&changes);
         self.blocks.end_write(&changes);
-        flush_context.head_writer.on_flush_applied(flush.seq);
         Ok(())
     }
 
@@ -196,7 +164,7 @@ impl CqlKv {
             KvSpace::Main => key::is_summary(key).then_some(&self.summaries)?,
             KvSpace::Period(_) => &self.blocks,
         };
-        (self.flush_context.is_some() && self.lifetime().queries.is_running()).then_some(cache)
+        (self.access == Access::Owner && self.lifetime().queries.is_running()).then_some(cache)
     }
 
     fn get_stored(&self, space: KvSpace, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
@@ -206,6 +174,9 @@ impl CqlKv {
             handle,
             lifetime,
         } = &self.context;
+        if self.is_blank.load(Ordering::Acquire) {
+            return Ok(None);
+        }
         let values = (shard.number() as i16, number(space), key);
         let read = retry_until_success(lifetime, "read a key", move || async move {
             db.read_first::<(Vec<u8>,)>(&db.statements.kv.get, values)
@@ -235,7 +206,7 @@ impl CqlKv {
         let mut ranges = vec![range.clone()];
         while let Some(mut range) = ranges.pop() {
             lifetime.ensure_open()?;
-            if range.from >= range.to {
+            if range.from >= range.to || self.is_blank.load(Ordering::Acquire) {
                 continue;
             }
             let (from, to) = (range.from.clone(), range.to.clone());
@@ -313,9 +284,6 @@ impl Kv for CqlKv {
     }
 
     fn commit(&self, writes: Vec<KvWrite>) -> Result<(), StoreError> {
-        let Some(flush_context) = &self.flush_context else {
-            return Err(StoreError::Invalid("a read view cannot be written".into()));
-        };
         let changes = redo_log::changes(writes);
         let periods: Vec<u32> = changes
             .keys()
@@ -324,15 +292,14 @@ impl Kv for CqlKv {
                 KvSpace::Period(period) => Some(*period),
             })
             .collect();
-        self.context
-            .handle
-            .block_on(self.flush(flush_context, changes))?;
+        self.context.handle.block_on(self.flush(changes))?;
         self.periods.lock().extend(periods);
         Ok(())
     }
 
     fn reads_see_last_commit(&self) -> bool {
-        !self.is_released()
+        let last = *self.last_commit.lock();
+        last.is_none_or(|commit| commit.kind == FlushKind::Ordinary)
     }
 
     fn periods(&self) -> Vec<u32> {
@@ -340,9 +307,7 @@ impl Kv for CqlKv {
     }
 
     fn drop_period(&self, period: u32) -> Result<(), StoreError> {
-        let Some(flush_context) = &self.flush_context else {
-            return Err(StoreError::Invalid("a read view cannot be written".into()));
-        };
+        let timestamp = self.last_commit.lock().ok_or(StoreError::Closed)?.at;
         let ShardContext {
             shard,
             db,
@@ -350,7 +315,6 @@ impl Kv for CqlKv {
             lifetime,
         } = &self.context;
         handle.block_on(async {
-            let timestamp = flush_context.head_writer.current().await.last_flush.at;
             let values = (
                 timestamp,
                 shard.number() as i16,
@@ -359,7 +323,7 @@ impl Kv for CqlKv {
             retry_until_success(lifetime, "delete a period", move || async move {
                 // ScyllaDB accepts timestamps in the future only in a batch, see `redo_log`.
                 let dropped = vec![(&db.statements.kv.drop, values)];
-                db.batch(RequestKind::Append, dropped).await.map(drop)
+                db.batch(RequestKind::Append, 1, dropped).await.map(drop)
             })
             .await
         })?;
@@ -368,11 +332,6 @@ impl Kv for CqlKv {
         Ok(())
     }
 }
-
-/// How far the log ceiling (the highest position that may be assigned) is raised ahead of the
-/// clock: a minute. So an idle shard rarely has to store a new ceiling. After a crash, the next
-/// owner continues above the ceiling, which is at most a minute ahead of the clock.
-pub(super) const CEILING_AHEAD: Tick = Tick(60 * 4_000);
 
 #[cfg(test)]
 mod tests;

@@ -1,4 +1,4 @@
-//! Lifetime of a shard on this node. When it ends, all waits and retries for the shard stop.
+//! Lifetime of a group on this node. When it ends, all waits and retries for the group stop.
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -10,9 +10,9 @@ use zajil_storage::StoreError;
 
 use super::queries::Queries;
 
-/// Ends once, with an error as the reason: the shard was closed, or another node owns it.
+/// Ends once, with an error as the reason: the group was closed, or another node owns it.
 #[derive(Debug, Default)]
-pub(super) struct ShardLifetime {
+pub(super) struct GroupLifetime {
     ended: OnceLock<StoreError>,
     end_notify: Notify,
     /// Requests that have failed for a while, with the last error of each.
@@ -20,7 +20,7 @@ pub(super) struct ShardLifetime {
     pub(super) queries: Queries,
 }
 
-impl ShardLifetime {
+impl GroupLifetime {
     /// Ends the lifetime, unless it has already ended.
     pub(super) fn end(&self, why: StoreError) {
         if self.ended.set(why).is_ok() {

@@ -1,4 +1,4 @@
-//! Clock that assigns the log positions (LSNs) of the records of a shard.
+//! Clock that assigns the log positions (LSNs) of the records of a group.
 //!
 //! `lsn = tick << 10 | shard`, as for message ids. A tick is a quarter of a millisecond. So
 //! positions are unique across all shards and ordered by time. The hour of a position selects the
@@ -11,10 +11,14 @@ use parking_lot::Mutex;
 use zajil_model::id::{SHARD_BITS, Shard, TICKS_PER_BUCKET, Tick};
 use zajil_model::time::Timestamp;
 
-use super::kv_table::CEILING_AHEAD;
+/// How far the log ceiling (the highest position that may be assigned) is raised ahead of the
+/// clock: a minute. So an idle group rarely has to store a new ceiling. After a crash, the next
+/// owner continues above the ceiling, which is at most a minute ahead of the clock.
+pub(super) const CEILING_AHEAD: Tick = Tick(60 * 4_000);
 
 #[derive(Debug)]
 pub struct LogClock {
+    /// The first shard of the group, which has the lowest position of each tick.
     shard: Shard,
     /// Highest tick of an item of the change feed that a reader has asked for. No shard of this
     /// node assigns it or a lower tick any more, so even a shard that is never idle passes it.
@@ -36,6 +40,15 @@ struct LogClockState {
 /// Hour of a record, which selects its partition.
 pub(super) const fn hour(lsn: u64) -> u32 {
     ((lsn >> SHARD_BITS) / TICKS_PER_BUCKET) as u32
+}
+
+pub(super) const fn shard_of(lsn: u64) -> Shard {
+    Shard::new((lsn % (1 << SHARD_BITS)) as u16).expect("all values of these bits are shards")
+}
+
+/// Last tick before a log position.
+pub(super) const fn last_before(position: u64) -> Tick {
+    Tick((position >> SHARD_BITS).saturating_sub(1))
 }
 
 impl LogClock {
@@ -78,14 +91,6 @@ impl LogClock {
     pub(super) fn first_lsn(&self, now: Timestamp) -> u64 {
         let last = self.state.lock().last;
         Tick(self.tick_for(now).max(last + 1)).id(self.shard)
-    }
-
-    /// Lowest possible position of the next record; `None` if an assigned record is not applied
-    /// yet.
-    pub(super) fn next_lsn_if_idle(&self) -> Option<u64> {
-        let state = self.state.lock();
-        let next = Tick(state.last + 1).id(self.shard);
-        state.first_unapplied.is_none().then_some(next)
     }
 
     /// Returns the tick that a record would get at this time if the log had no earlier records.
@@ -163,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn records_of_a_group_share_one_hour() {
+    fn records_of_a_write_share_one_hour() {
         let clock = clock(TICKS_PER_BUCKET - 3, TICKS_PER_BUCKET * 2);
 
         let lsns = clock.allocate(5, at(0)).unwrap();

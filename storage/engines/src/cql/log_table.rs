@@ -1,38 +1,36 @@
-//! CQL table with the log of a shard: writes groups of records, and reads them for a replay.
+//! CQL table with the logs of groups and shards. Each has a partition for each hour.
 //!
 //! Single records are read to load chunks, which are messages that were accepted together.
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
+use std::time::Duration;
 
-use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
-use zajil_model::id::{Epoch, SHARD_BITS, SHARDS};
+use zajil_model::id::Epoch;
 use zajil_model::message::Chunk;
+use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 
+use super::context::{GroupContext, ShardContext};
 use super::db::CqlDatabase;
-use super::kv_table::ShardContext;
-use super::log_clock::hour;
+use super::either_values::EitherValues;
+use super::group_log::LogWrite;
+use super::log_clock::{hour, shard_of};
 use super::retry::retry_until_success;
-use super::shard_head::ShardHead;
-use super::statements::RequestKind;
+use super::row_table::ROW_OVERHEAD;
+use super::shared_requests::PlainRequest;
 use crate::codec::{self, Record};
 use crate::projection::chunk_cache::ChunkSource;
+use crate::projection::key::PERIOD_DAYS;
 
-/// Initial page size of a replay. Most replays are short.
-const INITIAL_PAGE_SIZE: usize = 64;
+/// Page size of a replay. Flushes limit how many bytes it can find.
+const PAGE_SIZE: usize = 256;
 
-/// Maximum number of hours that are read at the same time. Most replays need one or two.
-const MAX_CONCURRENT_HOURS: usize = 16;
+/// Upper limit for what the database adds to a payload. A row of the log has three values.
+const LOG_ROW_OVERHEAD: usize = 3 * ROW_OVERHEAD;
 
-#[derive(Debug)]
-pub(super) struct LogRow<'a> {
-    pub(super) lsn: u64,
-    pub(super) payload: &'a [u8],
-}
-
-/// Columns of a record, its timestamp and its time to live.
-type LogColumns<'a> = (i16, i32, i64, i64, i64, &'a [u8], i64, i32);
+/// Columns of a row, its timestamp and its time to live.
+pub(super) type LogColumns = (i16, i32, i64, i64, i64, Vec<u8>, i64, i32);
 
 #[derive(Clone, Debug)]
 pub(super) struct LogRecord {
@@ -43,75 +41,38 @@ pub(super) struct LogRecord {
     pub(super) payload: Vec<u8>,
 }
 
-/// Writes records of one hour in one mutation, and retries until they are durable.
-///
-/// # Errors
-/// The reason why this node no longer serves the shard. In that case, the outcome of the write is
-/// unknown.
-pub(super) async fn write<'a>(
-    context: &ShardContext,
-    epoch: Epoch,
-    at: i64,
-    ttl: i32,
-    rows: &[LogRow<'a>],
+/// Writes positions and payloads to one partition, and retries until they are durable.
+pub(super) async fn write(
+    context: &GroupContext,
+    number: i16,
+    write: LogWrite,
+    rows: Vec<(u64, Vec<u8>)>,
 ) -> Result<(), StoreError> {
-    let ShardContext {
-        shard,
-        db,
-        lifetime,
-        ..
-    } = context;
-    let (number, epoch) = (shard.number() as i16, epoch.0 as i64);
-    let values = |row: &LogRow<'a>| -> LogColumns<'a> {
-        let (lsn, hour) = (row.lsn as i64, hour(row.lsn) as i32);
-        (number, hour, lsn, epoch, at, row.payload, at, ttl)
+    let (epoch, at, mut bytes) = (write.epoch.0 as i64, write.at, 0);
+    let columns = |(lsn, payload): (u64, Vec<u8>)| {
+        bytes += payload.len() + LOG_ROW_OVERHEAD;
+        let (hour, lsn) = (hour(lsn) as i32, lsn as i64);
+        EitherValues::Left((number, hour, lsn, epoch, at, payload, at, write.ttl))
     };
-    let values: Vec<LogColumns<'a>> = rows.iter().map(values).collect();
-    let values = &values[..];
-    retry_until_success(lifetime, "append to the log", move || async move {
-        let put = &db.statements.log.put;
-        match values {
-            [] => Ok(()),
-            [row] => db.write(put, *row).await,
-            many => {
-                let writes = many.iter().map(|row| (put, *row));
-                db.batch(RequestKind::Append, writes.collect())
-                    .await
-                    .map(drop)
-            }
-        }
-    })
-    .await
+    let request = PlainRequest {
+        values: rows.into_iter().map(columns).collect(),
+        partitions: 1,
+        bytes,
+    };
+    let (requests, lifetime) = (&context.requests, &context.lifetime);
+    let written = requests.write(lifetime, "append to the log", request, write.urgency);
+    written.await
 }
 
-/// Reads all records after the last flush, in order.
-pub(super) async fn tail(
-    context: &ShardContext,
-    head: &ShardHead,
-) -> Result<Vec<LogRecord>, StoreError> {
-    let first = hour(head.flushed_to).max(head.floor);
-    let hours = first..=hour(head.log_ceiling.id(context.shard));
-    let reads = hours.map(|hour| records(context, hour, head.flushed_to));
-    let parts: Vec<_> = stream::iter(reads)
-        .buffered(MAX_CONCURRENT_HOURS)
-        .try_collect()
-        .await?;
-    Ok(parts.into_iter().flatten().collect())
-}
-
-/// Reads the records of an hour, starting at a position.
-async fn records(
-    context: &ShardContext,
+/// Reads the rows of an hour, starting at a position.
+pub(super) async fn records(
+    context: &GroupContext,
+    number: i16,
     hour: u32,
     from: u64,
 ) -> Result<Vec<LogRecord>, StoreError> {
-    let ShardContext {
-        shard,
-        db,
-        lifetime,
-        ..
-    } = context;
-    let values = (shard.number() as i16, hour as i32, from as i64);
+    let GroupContext { db, lifetime, .. } = context;
+    let values = (number, hour as i32, from as i64);
     retry_until_success(lifetime, "read the log", move || async move {
         let mut part = Vec::new();
         let visit = |(lsn, epoch, at, payload): (i64, i64, i64, Vec<u8>)| {
@@ -123,34 +84,49 @@ async fn records(
             });
             ControlFlow::Continue(())
         };
-        db.scan(
-            &db.statements.log.read_from,
-            INITIAL_PAGE_SIZE,
-            values,
-            visit,
-        )
-        .await?;
+        db.scan(&db.statements.log.read_from, PAGE_SIZE, values, visit)
+            .await?;
         Ok(part)
     })
     .await
 }
 
 pub(super) async fn drop_hour(
-    context: &ShardContext,
-    at: i64,
+    context: &GroupContext,
+    number: i16,
     hour: u32,
 ) -> Result<(), StoreError> {
-    let ShardContext {
-        shard,
-        db,
-        lifetime,
-        ..
-    } = context;
-    let values = (at, shard.number() as i16, hour as i32);
+    let GroupContext { db, lifetime, .. } = context;
+    let values = (db.stamp(), number, hour as i32);
     retry_until_success(lifetime, "delete an hour of the log", move || async move {
         db.write(&db.statements.log.drop, values).await
     })
     .await
+}
+
+/// Time to live of log records in seconds, after which the database removes message texts from its
+/// disks; 0 means never.
+///
+/// The log is also deleted hour by hour, but that alone frees no space: the database merges a
+/// deletion with the deleted data only if both were written in the same week. No record expires
+/// while its message still waits to be sent: the shortest retention, 45 days, is longer than any
+/// message waits.
+///
+/// Cassandra refuses records that expire after January 2038, unless its storage compatibility mode
+/// is off.
+pub(super) fn time_to_live(retention: Duration, now: Timestamp) -> i32 {
+    const DAY: Duration = Duration::from_secs(86_400);
+    /// Additional time in which a cluster may be switched off without losing unsettled messages.
+    const MARGIN: Duration = DAY.saturating_mul(14);
+    const LAST_EXPIRY: Timestamp = Timestamp::from_seconds(i32::MAX as i64);
+    /// Maximum expected uptime of a node. The time to live is calculated when a group is opened,
+    /// and the node may use it until it stops.
+    const UPTIME: Duration = DAY.saturating_mul(365);
+    let kept = retention + DAY * PERIOD_DAYS as u32 + MARGIN;
+    if now + kept + UPTIME > LAST_EXPIRY {
+        return 0;
+    }
+    i32::try_from(kept.as_secs()).unwrap_or(0)
 }
 
 /// Reads chunks from the log.
@@ -180,11 +156,26 @@ async fn read_one(
     db: &CqlDatabase,
     lsn: u64,
 ) -> Result<Option<Vec<u8>>, super::request_error::RequestError> {
-    let shard = (lsn % u64::from(SHARDS)) as i16;
-    const { assert!(SHARDS == 1 << SHARD_BITS) };
+    let shard = shard_of(lsn).number() as i16;
     let values = (shard, hour(lsn) as i32, lsn as i64);
     let row = db
         .read_first::<(Vec<u8>,)>(&db.statements.log.read_record, values)
         .await?;
     Ok(row.map(|(payload,)| payload))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn records_expire_three_weeks_after_their_retention() {
+        let days = |retention: u64, year: i64| {
+            let now = Timestamp::from_seconds((year - 1970) * 31_556_952);
+            time_to_live(Duration::from_secs(retention * 86_400), now) / 86_400
+        };
+
+        assert_eq!(days(90, 2027), 90 + 7 + 14);
+        assert_eq!(days(3_650, 2028), 0, "databases take no expiry after 2038");
+    }
 }

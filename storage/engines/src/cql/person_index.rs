@@ -38,9 +38,8 @@ impl CqlInner {
         // Memory before the table, because entries move in that direction.
         let mut covered = BTreeMap::new();
         for shard in BTreeSet::from_iter(filter.instances.iter().map(|id| id.shard())) {
-            if let Ok(served) = self.serving(shard)
-                && served.open.context.lifetime.ensure_open().is_ok()
-                && let Some(ids) = served.open.unindexed.lock().ids_of(person)
+            if let Some(open) = self.loaded(shard)
+                && let Some(ids) = open.unindexed.lock().ids_of(person)
             {
                 covered.insert(shard, ids);
             }

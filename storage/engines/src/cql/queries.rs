@@ -1,8 +1,8 @@
-//! Concurrency limit and deadlines for the queries of a shard.
+//! Concurrency limit and deadlines for the queries of a group.
 //!
-//! A query occupies a thread until the database responds, and all shards of a node share the
-//! threads. Without limits, the failing queries of one shard could occupy all threads, and stop all
-//! other shards.
+//! A query occupies a thread until the database responds, and all groups of a node share the
+//! threads. Without limits, the failing queries of one group could occupy all threads, and stop all
+//! other groups.
 
 use std::sync::Arc;
 use std::thread::{self, ThreadId};
@@ -12,7 +12,7 @@ use rustc_hash::FxHashMap;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
-/// Maximum number of concurrent queries of a shard. That is more than a busy shard needs, and less
+/// Maximum number of concurrent queries of a group. That is more than a busy group needs, and less
 /// than a hundredth of all threads.
 const MAX_QUERIES: usize = 32;
 
@@ -55,7 +55,7 @@ impl Queries {
         self.deadlines.lock().contains_key(&thread::current().id())
     }
 
-    /// Whether this thread runs a query whose deadline has passed. Other work of the shard has no
+    /// Whether this thread runs a query whose deadline has passed. Other work of the group has no
     /// deadline.
     pub(super) fn must_give_up(&self) -> bool {
         let deadlines = self.deadlines.lock();

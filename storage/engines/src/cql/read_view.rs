@@ -9,14 +9,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use zajil_model::id::{MessageId, Shard, Tick};
+use zajil_model::shard_group::ShardGroup;
 use zajil_storage::StoreError;
 use zajil_tasks::SpawnBoxed as _;
 
-use super::kv_table::ShardContext;
-use super::lifetime::ShardLifetime;
-use super::shard::{ShardProjection, apply_last_flush, build_projection};
-use super::shard_head::StoredHead;
-use super::{CqlInner, log_table, shard_head};
+use super::context::index_in;
+use super::group_head::{self, GroupHead, StoredHead};
+use super::kv_table::Access;
+use super::lifetime::GroupLifetime;
+use super::replay::Replay;
+use super::shard::{ShardProjection, build_projection};
+use super::statements::Prepared;
+use super::{CqlInner, group_log, redo_log};
 use crate::codec::Record;
 use crate::projection::Positioned;
 
@@ -62,15 +66,6 @@ pub(super) async fn read_view(
     Ok(view)
 }
 
-fn context(shared: &Arc<CqlInner>, shard: Shard) -> ShardContext {
-    ShardContext {
-        shard,
-        db: Arc::clone(&shared.db),
-        handle: shared.open_context.handle.clone(),
-        lifetime: Arc::new(ShardLifetime::default()),
-    }
-}
-
 /// Returns the contents of a shard that no node serves any more, and the highest tick for which the
 /// shard may have issued ids; `None` if the shard was never served. Unlike a view, the result does
 /// not time out.
@@ -78,11 +73,14 @@ pub(super) async fn read_final(
     shared: &Arc<CqlInner>,
     shard: Shard,
 ) -> Result<Option<(ShardProjection, Tick)>, StoreError> {
-    let Some(stored) = shard_head::read(&shared.db, shard).await? else {
+    let (group, stored) = read_head(shared, &shared.db.statements.shards.row, shard).await?;
+    let Some(stored) = stored else {
         return Ok(None);
     };
-    let (ids, log_ceiling) = (stored.head.ids, stored.head.log_ceiling);
-    let projection = assemble(shared, &context(shared, shard), stored).await?;
+    let GroupHead {
+        ids, log_ceiling, ..
+    } = stored.head;
+    let projection = assemble(shared, group, shard, &stored, Arc::default()).await?;
     // The next log record must come after the ceiling. Readers of the change feed may already have
     // reached the ceiling, even if the last record is far below it. They would miss new changes
     // below the ceiling.
@@ -110,35 +108,49 @@ fn apply_pending_cancels(projection: &ShardProjection, shard: Shard) -> Result<(
 }
 
 async fn build_view(shared: &Arc<CqlInner>, shard: Shard) -> Result<ShardProjection, StoreError> {
-    let context = context(shared, shard);
-    let lifetime = Arc::clone(&context.lifetime);
+    let lifetime = Arc::new(GroupLifetime::default());
+    let ending = Arc::clone(&lifetime);
     shared.open_context.handle.spawn_boxed(async move {
         tokio::time::sleep(VIEW_TIMEOUT).await;
-        lifetime.end(StoreError::io(
+        ending.end(StoreError::io(
             "read a shard of another node",
             "the database does not respond",
         ));
     });
-    let stored = shard_head::read(&shared.db, shard)
-        .await?
-        .unwrap_or_default();
-    assemble(shared, &context, stored).await
+    // A serial read would compete with the takeover for the same row.
+    let (group, stored) = read_head(shared, &shared.db.statements.shards.row_quorum, shard).await?;
+    assemble(shared, group, shard, &stored.unwrap_or_default(), lifetime).await
+}
+
+/// Returns the group that has the data of a shard, and its head.
+async fn read_head(
+    shared: &CqlInner,
+    statement: &Prepared,
+    shard: Shard,
+) -> Result<(ShardGroup, Option<StoredHead>), StoreError> {
+    let (whole, single) = (ShardGroup::of(shard), ShardGroup::single(shard));
+    let read = |group| Box::pin(group_head::read_by(&shared.db, statement, group));
+    Ok(match read(whole).await? {
+        Some(stored) if !stored.head.awaits_merge() => (whole, Some(stored)),
+        _ => (single, read(single).await?),
+    })
 }
 
 async fn assemble(
-    shared: &Arc<CqlInner>,
-    context: &ShardContext,
-    stored: StoredHead,
+    shared: &CqlInner,
+    group: ShardGroup,
+    shard: Shard,
+    stored: &StoredHead,
+    lifetime: Arc<GroupLifetime>,
 ) -> Result<ShardProjection, StoreError> {
+    let (node, head) = (&shared.open_context, &stored.head);
+    let context = node.of(group, lifetime);
     // The flush is committed, so any node may write it to the table.
-    apply_last_flush(context, &stored).await?;
-    let tail = log_table::tail(context, &stored.head).await?;
-    build_projection(
-        context,
-        None,
-        shared.open_context.budgets,
-        &stored.head,
-        tail,
-    )
-    .await
+    redo_log::apply_last(&context, stored, Some(shard)).await?;
+    let tail = group_log::tail(&context, head, Some(shard)).await?;
+    let appends = Replay::of(&tail)?.appends.remove(&shard);
+    let summary = head.shards.get(index_in(group, shard)).copied();
+    let (summary, appends) = (summary.unwrap_or_default(), appends.unwrap_or_default());
+    let context = context.of(shard);
+    build_projection(context, Access::ReadView, node.budgets, summary, appends).await
 }

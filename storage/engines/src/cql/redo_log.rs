@@ -1,6 +1,6 @@
 //! Redo log: makes a flush atomic, although it writes to several partitions of the database.
 //!
-//! The changes are first stored together: in the row of the shard if they are small, otherwise in
+//! The changes are first stored together: in the row of the head if they are small, otherwise in
 //! parts in a separate table. A compare-and-set of that row then commits the flush. From then on,
 //! any node may write the changes to the table of the projection, even several times.
 
@@ -8,21 +8,23 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use zajil_model::id::Shard;
+use zajil_model::shard_group::ShardGroup;
 use zajil_storage::StoreError;
+use zajil_tasks::try_join_all;
 
-use super::db::CqlDatabase;
+use super::context::{GroupContext, ShardContext, stored_number};
 use super::either_values::EitherValues;
-use super::lifetime::ShardLifetime;
+use super::group_head::{FlushRecord, StoredHead};
+use super::kv_table::ShardChanges;
 use super::retry::retry_until_success;
 use super::row_table::{MAX_SHARED_BYTES, ROW_OVERHEAD};
-use super::shard_head::FlushRecord;
 use super::statements::RequestKind;
-use crate::codec::varint::Reader;
+use crate::codec::varint::{self, Reader};
 use crate::kv::{self, KvSpace, KvWrite};
 
 const VERSION: u8 = 1;
 
-/// Maximum size of a flush that is stored in the row of its shard, which saves a request. A larger
+/// Maximum size of a flush that is stored in the row of the head, which saves a request. A larger
 /// flush is stored separately, because that row is written conditionally, and the database writes
 /// the data of a conditional write twice.
 const MAX_INLINE_BYTES: usize = 32 << 10;
@@ -61,7 +63,7 @@ pub(super) fn encode(changes: &KvChanges) -> Vec<u8> {
     out
 }
 
-pub(super) fn decode(bytes: &[u8]) -> Result<KvChanges, StoreError> {
+fn decode(bytes: &[u8]) -> Result<KvChanges, StoreError> {
     let mut reader = Reader::versioned("flush", VERSION, bytes)?;
     let plain = lz4_flex::decompress_size_prepended(reader.rest());
     let plain = plain.map_err(|error| reader.fault(error.to_string()))?;
@@ -74,7 +76,61 @@ pub(super) fn decode(bytes: &[u8]) -> Result<KvChanges, StoreError> {
     Ok(changes)
 }
 
-/// Splits a flush into parts. Returns an empty list if the flush fits into the row of its shard.
+/// Returns the flush of a group: for each changed shard, its number and what [`encode`] returns. A
+/// single has only the latter.
+pub(super) fn join(group: ShardGroup, shards: &[ShardChanges]) -> Vec<u8> {
+    let mut out = Vec::new();
+    for changes in shards {
+        if !group.is_single() {
+            varint::put(&mut out, changes.shard.number().into());
+            varint::put(&mut out, changes.encoded.len() as u64);
+        }
+        out.extend_from_slice(&changes.encoded);
+    }
+    out
+}
+
+/// Reverses [`join`].
+fn split(group: ShardGroup, body: &[u8]) -> Result<Vec<(Shard, &[u8])>, StoreError> {
+    if group.is_single() {
+        return Ok(vec![(group.first(), body)]);
+    }
+    let (mut reader, mut shards) = (Reader::new("flush", body), Vec::new());
+    while !reader.is_empty() {
+        let shard = u16::try_from(reader.number()?).ok().and_then(Shard::new);
+        let shard = shard.ok_or_else(|| reader.fault("invalid shard"))?;
+        shards.push((shard, reader.bytes()?));
+    }
+    Ok(shards)
+}
+
+/// Writes the last flush of a head to the table, unless it is known to be there. `only` leaves out
+/// the changes of other shards.
+pub(super) async fn apply_last(
+    context: &GroupContext,
+    stored: &StoredHead,
+    only: Option<Shard>,
+) -> Result<(), StoreError> {
+    let flush = stored.head.last_flush;
+    if flush.seq == 0 || flush.is_applied {
+        return Ok(());
+    }
+    let body = match flush.parts {
+        0 => stored.redo.clone(),
+        _ => read_parts(context, flush).await?,
+    };
+    let Some(body) = body else { return Ok(()) };
+    let mut writes = Vec::new();
+    for (shard, encoded) in split(context.group, &body)? {
+        if only.is_none_or(|only| only == shard) {
+            let (context, changes) = (context.of(shard), decode(encoded)?);
+            writes.push(async move { apply(&context, flush.at, &changes).await });
+        }
+    }
+    try_join_all(writes).await.map(drop)
+}
+
+/// Splits a flush into parts. Returns an empty list if the flush fits into the row of the head.
 pub(super) fn parts(body: &[u8]) -> Vec<&[u8]> {
     if body.len() <= MAX_INLINE_BYTES {
         return Vec::new();
@@ -90,20 +146,19 @@ const fn slot(seq: u64) -> i8 {
 
 /// Writes the parts of a flush. The flush is committed only afterwards.
 pub(super) async fn write_parts(
-    db: &CqlDatabase,
-    lifetime: &ShardLifetime,
-    shard: Shard,
+    context: &GroupContext,
     redo: FlushRecord,
     parts: &[&[u8]],
 ) -> Result<(), StoreError> {
-    let (number, seq) = (shard.number() as i16, redo.seq as i64);
+    let GroupContext { db, lifetime, .. } = context;
+    let (number, seq) = (stored_number(context.group), redo.seq as i64);
     for (index, body) in (0_i32..).zip(parts) {
         let values = (number, slot(redo.seq), index, seq, *body, redo.at);
         retry_until_success(lifetime, "write a flush", move || async move {
             // ScyllaDB accepts timestamps in the future only in a batch. Shards that have had more
             // than 1,630 owners in the first stored format have such timestamps.
             let part = vec![(&db.statements.shards.put_part, values)];
-            db.batch(RequestKind::Append, part).await.map(drop)
+            db.batch(RequestKind::Append, 1, part).await.map(drop)
         })
         .await?;
     }
@@ -112,13 +167,12 @@ pub(super) async fn write_parts(
 
 /// Reads the parts of a committed flush. Returns `None` if a later flush has replaced them, which
 /// happens only after they were written to the table.
-pub(super) async fn read_parts(
-    db: &CqlDatabase,
-    lifetime: &ShardLifetime,
-    shard: Shard,
+async fn read_parts(
+    context: &GroupContext,
     redo: FlushRecord,
 ) -> Result<Option<Vec<u8>>, StoreError> {
-    let values = (shard.number() as i16, slot(redo.seq));
+    let GroupContext { db, lifetime, .. } = context;
+    let values = (stored_number(context.group), slot(redo.seq));
     let parts = retry_until_success(lifetime, "read a flush", move || async move {
         let mut parts: BTreeMap<i32, Vec<u8>> = BTreeMap::new();
         let visit = |(index, seq, body): (i32, i64, Vec<u8>)| {
@@ -144,16 +198,14 @@ pub(super) async fn read_parts(
     ))
 }
 
-/// Writes a committed flush to the table.
+/// Writes the committed changes of a shard to the table, with the timestamp of their flush.
 pub(super) async fn apply(
-    db: &CqlDatabase,
-    lifetime: &ShardLifetime,
-    shard: Shard,
-    redo: FlushRecord,
+    context: &ShardContext,
+    at: i64,
     changes: &KvChanges,
 ) -> Result<(), StoreError> {
     for batch in batches(changes) {
-        write_keys(db, lifetime, shard, redo.at, &batch).await?;
+        write_keys(context, at, &batch).await?;
     }
     Ok(())
 }
@@ -188,13 +240,13 @@ type KeyChange<'a> = (KvSpace, &'a [u8], Option<&'a [u8]>);
 
 /// Writes keys with one request.
 async fn write_keys(
-    db: &CqlDatabase,
-    lifetime: &ShardLifetime,
-    shard: Shard,
+    context: &ShardContext,
     at: i64,
     keys: &[KeyChange<'_>],
 ) -> Result<(), StoreError> {
-    let shard = shard.number() as i16;
+    let ShardContext { db, lifetime, .. } = context;
+    let shard = context.shard.number() as i16;
+    let partitions = keys.chunk_by(|one, other| one.0 == other.0).count();
     retry_until_success(lifetime, "apply a flush", move || async move {
         let writes = keys.iter().map(|(space, key, value)| match value {
             Some(value) => {
@@ -206,7 +258,7 @@ async fn write_keys(
                 (&db.statements.kv.delete, EitherValues::Right(values))
             }
         });
-        db.batch(RequestKind::Append, writes.collect())
+        db.batch(RequestKind::Append, partitions, writes.collect())
             .await
             .map(drop)
     })

@@ -7,20 +7,20 @@ use tokio::time::{Duration, Instant};
 use zajil_storage::{StoreError, metrics};
 
 use super::db::{INITIAL_BACKOFF, next_backoff};
-use super::lifetime::ShardLifetime;
+use super::lifetime::GroupLifetime;
 use super::request_error::RequestError;
 
 /// Time after which a failing request counts as stalled. Long enough to switch from a failed
 /// database server to another one.
 pub(super) const STALLED_AFTER: Duration = Duration::from_secs(10);
 
-/// Repeats a request until it succeeds, or until this node no longer serves the shard. A request of
+/// Repeats a request until it succeeds, or until this node no longer serves the group. A request of
 /// a query is not repeated after the deadline of the query.
 ///
 /// # Errors
-/// The reason why this node no longer serves the shard, or the last error of a query.
+/// The reason why this node no longer serves the group, or the last error of a query.
 pub(super) async fn retry_until_success<T, F>(
-    lifetime: &ShardLifetime,
+    lifetime: &GroupLifetime,
     what: &'static str,
     request: impl Fn() -> F,
 ) -> Result<T, StoreError>
@@ -40,7 +40,7 @@ where
 
 /// Retries of one request, with growing pauses. Reports the request if it takes too long.
 pub(super) struct Retries<'a> {
-    lifetime: &'a ShardLifetime,
+    lifetime: &'a GroupLifetime,
     what: &'static str,
     begun: Instant,
     pause: Duration,
@@ -48,7 +48,7 @@ pub(super) struct Retries<'a> {
 }
 
 impl<'a> Retries<'a> {
-    pub(super) fn new(lifetime: &'a ShardLifetime, what: &'static str) -> Self {
+    pub(super) fn new(lifetime: &'a GroupLifetime, what: &'static str) -> Self {
         Self {
             lifetime,
             what,
@@ -89,7 +89,7 @@ mod tests {
     #[test]
     fn only_queries_give_up() {
         let runtime = Builder::new_current_thread().enable_time().build().unwrap();
-        let lifetime = ShardLifetime::default();
+        let lifetime = GroupLifetime::default();
         let read = || {
             let refused = || async { Err::<(), _>(RequestError::unreadable(&"no quorum")) };
             let read = retry_until_success(&lifetime, "read a key", refused);

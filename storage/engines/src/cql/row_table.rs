@@ -6,6 +6,8 @@ use zajil_storage::{
 
 use super::db::{CqlDatabase, INITIAL_BACKOFF, next_backoff};
 use super::either_values::EitherValues::{Left, Right};
+use super::request_error::RequestError;
+use super::shared_requests::{self, PlainRequest};
 use super::statements::{Prepared, RequestKind};
 
 mod listing;
@@ -79,7 +81,8 @@ pub(super) async fn row(db: &CqlDatabase, key: &RowKey) -> Result<Option<Vec<u8>
     } else {
         &db.statements.row_reads.get
     };
-    read_with(db, statement, key).await
+    let read = read_with(db, statement, key).await;
+    read.map_err(|failed| failed.of("read a row"))
 }
 
 /// Reads a row with serial consistency, so that no acknowledged conditional write is missed.
@@ -87,27 +90,22 @@ pub(super) async fn read_serial(
     db: &CqlDatabase,
     key: &RowKey,
 ) -> Result<Option<Vec<u8>>, StoreError> {
-    read_with(db, &db.statements.row_reads.get_serial, key).await
+    let read = read_with(db, &db.statements.row_reads.get_serial, key).await;
+    read.map_err(|failed| failed.of("read a row"))
 }
 
-async fn read_with(
+pub(super) async fn read_with(
     db: &CqlDatabase,
     statement: &Prepared,
     key: &RowKey,
-) -> Result<Option<Vec<u8>>, StoreError> {
+) -> Result<Option<Vec<u8>>, RequestError> {
     let columns = (key.table as i8, &key.partition[..], &key.sort[..]);
-    let row = db
-        .read_first::<(Option<Vec<u8>>,)>(statement, columns)
-        .await
-        .map_err(|failed| failed.of("read a row"))?;
-    Ok(row.and_then(|(value,)| value))
+    let row = db.read_first::<(Option<Vec<u8>>,)>(statement, columns);
+    Ok(row.await?.and_then(|(value,)| value))
 }
 
 /// New value of a row, with timestamp and time to live.
-type Put<'a> = (i64, i32, Option<&'a [u8]>, i8, &'a [u8], &'a [u8]);
-
-/// Like [`Put`], but with owned values, which a batch needs.
-type OwnedPut = (i64, i32, Option<Vec<u8>>, i8, Vec<u8>, Vec<u8>);
+pub(super) type OwnedPut = (i64, i32, Option<Vec<u8>>, i8, Vec<u8>, Vec<u8>);
 
 /// Writes rows without conditions, with one request: a part of what [`pack`] returns. The highest
 /// timestamp wins.
@@ -115,32 +113,26 @@ pub(super) async fn put(
     db: &CqlDatabase,
     rows: &[PlainWrite<'_>],
     stamp: i64,
-) -> Result<(), super::request_error::RequestError> {
-    let put = |(key, value): &(&RowKey, Option<&[u8]>)| -> OwnedPut {
-        (
+) -> Result<(), RequestError> {
+    shared_requests::send(db, &[request(rows, stamp).into()]).await
+}
+
+/// Returns the request that [`put`] would send.
+pub(super) fn request(rows: &[PlainWrite<'_>], stamp: i64) -> PlainRequest {
+    let put = |(key, value): &PlainWrite<'_>| {
+        Right((
             stamp,
             time_to_live(key),
             value.map(<[u8]>::to_vec),
             key.table as i8,
             key.partition.clone(),
             key.sort.clone(),
-        )
+        ))
     };
-    match rows {
-        [] => Ok(()),
-        [(key, value)] => {
-            let (table, ttl) = (key.table as i8, time_to_live(key));
-            let values: Put<'_> = (stamp, ttl, *value, table, &key.partition, &key.sort);
-            db.write(&db.statements.row_writes.put, values).await
-        }
-        many => {
-            let writes = many
-                .iter()
-                .map(|row| (&db.statements.row_writes.put, put(row)));
-            db.batch(RequestKind::Append, writes.collect())
-                .await
-                .map(drop)
-        }
+    PlainRequest {
+        values: rows.iter().map(put).collect(),
+        partitions: rows.chunk_by(packing::is_same_partition).count(),
+        bytes: rows.iter().map(packing::size_of_write).sum(),
     }
 }
 
@@ -225,7 +217,7 @@ async fn attempt(db: &CqlDatabase, rows: &[RowWrite]) -> Result<WriteAttempt, St
 async fn resolve_lost_write(
     db: &CqlDatabase,
     rows: &[RowWrite],
-    failed: super::request_error::RequestError,
+    failed: RequestError,
 ) -> Result<WriteAttempt, StoreError> {
     zajil_storage::metrics::cql_unknown("rows");
     let (mut is_there, mut may_be_repeated) = (true, true);
@@ -252,10 +244,7 @@ type Set = (Option<Vec<u8>>, i8, Vec<u8>, Vec<u8>);
 
 /// Writes rows of one partition by compare-and-set. If there are several rows, at least one must
 /// have a condition.
-pub(super) async fn swap(
-    db: &CqlDatabase,
-    rows: &[RowWrite],
-) -> Result<bool, super::request_error::RequestError> {
+pub(super) async fn swap(db: &CqlDatabase, rows: &[RowWrite]) -> Result<bool, RequestError> {
     let set = |row: &RowWrite| -> Set {
         let key = row.key.clone();
         (row.value.clone(), key.table as i8, key.partition, key.sort)
@@ -273,7 +262,7 @@ pub(super) async fn swap(
     };
     let [row] = rows else {
         let writes = rows.iter().map(write).collect();
-        return db.batch(RequestKind::Conditional, writes).await;
+        return db.batch(RequestKind::Conditional, 1, writes).await;
     };
     let (statement, values) = write(row);
     match row.condition {

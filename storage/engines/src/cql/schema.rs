@@ -9,14 +9,19 @@ use std::time::Duration;
 use scylla::client::session::Session;
 use scylla::errors::{DbError, ExecutionError, RequestAttemptError};
 use zajil_model::time::{Clock, Timestamp};
+use zajil_storage::StoreError;
 
 use super::config::{CqlConfig, CqlOpenError, IfMissing};
-use super::db::applied;
+use super::db::{CqlDatabase, applied};
 use super::table_options;
 
 /// All versions in order, starting with 1. Every statement can be repeated. Versions only add to
 /// the schema, so that old and new builds can run together during an upgrade.
 const VERSIONS: [&str; 1] = [include_str!("../migrations/001-tables.cql")];
+
+/// The version after [`VERSIONS`]. It changes no table, but says that shards are stored in groups,
+/// so that no earlier build starts. It is stored with the first group, and not when a node starts.
+const GROUPS_VERSION: u32 = 2;
 
 /// Age at which an unfinished version counts as abandoned by a dead node. Creating a table takes a
 /// second or two.
@@ -119,6 +124,17 @@ pub(super) async fn prepare(
     Ok(stored)
 }
 
+/// Stores [`GROUPS_VERSION`].
+pub(super) async fn mark_groups(db: &CqlDatabase) -> Result<(), StoreError> {
+    let (sum, now) = (checksum(""), db.clock.now().as_micros());
+    let statement = format!(
+        "INSERT INTO schema_version (version, sum, done, at) \
+         VALUES ({GROUPS_VERSION}, {sum}, true, {now})"
+    );
+    let marked = run(&db.session, &statement).await;
+    marked.map_err(|error| StoreError::io("store the schema version", error))
+}
+
 /// Waits for a keyspace or table that another node is creating. The database lists it in its
 /// catalogue before it can be used.
 struct SchemaWait {
@@ -164,7 +180,6 @@ async fn stored_copies(
 
 /// Executes the missing versions.
 async fn migrate(session: &Session, clock: &dyn Clock) -> Result<(), CqlOpenError> {
-    let supported = VERSIONS.len() as u32;
     let mut schema_wait = SchemaWait::begun();
     let started = loop {
         match versions(session).await {
@@ -173,10 +188,10 @@ async fn migrate(session: &Session, clock: &dyn Clock) -> Result<(), CqlOpenErro
         }
     };
     let newest = started.last().map_or(0, |version| version.number);
-    if newest > supported {
+    if newest > GROUPS_VERSION {
         return Err(CqlOpenError::NewerSchema {
             actual: newest,
-            max: supported,
+            max: GROUPS_VERSION,
         });
     }
     for (number, text) in (1..).zip(VERSIONS) {

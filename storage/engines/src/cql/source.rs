@@ -8,6 +8,7 @@ use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 use zajil_model::id::Shard;
+use zajil_model::shard_group::GROUP_SHARDS;
 use zajil_storage::transfer::unfinished_row_key;
 use zajil_storage::{Row, RowKey, RowStore as _, StoreError, Table, idempotency};
 
@@ -67,7 +68,10 @@ async fn source(shared: &Arc<CqlInner>) -> Result<ExportSource, StoreError> {
     intents::finish_older_than(&shared.db, Duration::ZERO).await?;
     let mut reading = JoinSet::new();
     let mut projections = Vec::new();
-    for shard in Shard::all() {
+    // Shards that are read together are of different groups, because reads of one head compete.
+    let mut shards = Vec::from_iter(Shard::all());
+    shards.sort_by_key(|shard| shard.number() % GROUP_SHARDS);
+    for shard in shards {
         if reading.len() >= MAX_CONCURRENT_READS
             && let Some(read) = reading.join_next().await
         {

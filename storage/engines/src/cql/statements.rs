@@ -31,7 +31,8 @@ zajil_model::listed_enum! {
         Append => "append",
         /// Conditional write. The driver never repeats it.
         Conditional => "lwt",
-        /// Read that sees all acknowledged conditional writes, and completes those in progress.
+        /// Read that sees all acknowledged conditional writes, and completes those in progress. It is
+        /// a whole Paxos round, and costs about as much as such a write.
         Serial => "serial",
         /// Read of a few rows.
         Read => "read",
@@ -73,8 +74,10 @@ impl Profiles {
             | RequestKind::Read
             | RequestKind::Scan => Consistency::LocalQuorum,
         };
-        // The driver sends a second request only for statements that are marked as idempotent.
-        // Conditional writes are not.
+        // A second Paxos round on another server would compete with the first. If the first server
+        // is frozen, it counts as silent before a renewal times out, so the read of the lease that
+        // follows goes to another server.
+        let is_paxos = matches!(kind, RequestKind::Conditional | RequestKind::Serial);
         let second_try = SimpleSpeculativeExecutionPolicy {
             max_retry_count: 1,
             retry_interval: SECOND_SERVER_AFTER,
@@ -82,10 +85,14 @@ impl Profiles {
         let policy = AvoidSilentServers {
             policy: Arc::clone(&self.policy),
             silent: Arc::clone(&self.silent),
-            may_probe: kind != RequestKind::Conditional,
+            may_probe: !is_paxos,
         };
         let builder = ExecutionProfile::builder()
-            .speculative_execution_policy(Some(Arc::new(second_try)))
+            .speculative_execution_policy(if is_paxos {
+                None
+            } else {
+                Some(Arc::new(second_try))
+            })
             .consistency(consistency)
             .serial_consistency(Some(SerialConsistency::LocalSerial))
             .request_timeout(Some(self.timeout(kind)))
@@ -216,7 +223,7 @@ statements! {
 
     ShardStatements {
         row: Serial = "SELECT epoch, seq, head, redo FROM KEYSPACE.shards WHERE shard = ?",
-        owner: Serial = "SELECT epoch, head FROM KEYSPACE.shards WHERE shard = ?",
+        epochs: Read = "SELECT epoch FROM KEYSPACE.shards WHERE shard IN ?",
         row_quorum: Read = "SELECT epoch, seq, head, redo FROM KEYSPACE.shards WHERE shard = ?",
         insert: Conditional =
             "INSERT INTO KEYSPACE.shards (epoch, seq, head, shard) VALUES (?, ?, ?, ?) \

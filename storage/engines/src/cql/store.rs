@@ -9,22 +9,24 @@ use tokio::sync::mpsc;
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
+use zajil_model::shard_group::ShardGroup;
 use zajil_model::time::Timestamp;
 use zajil_storage::{
     Append, AppendCallback, ChangeFeed, ChangePage, DatedPartition, ExpiryRange, FeedItem,
-    FeedQuery, Health, LeaseCheck, ListPage, ListRequest, MessageLog, MessageQueries,
-    MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store,
-    StoreError, Table, Totals, TotalsFilter, WriteResult,
+    FeedQuery, Health, ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord, OwnLease,
+    QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError,
+    Table, Totals, TotalsFilter, WriteResult,
 };
 use zajil_tasks::{SpawnBoxed as _, boxed};
 
 use super::shard::ShardProjection;
-use super::writer::{AppendCall, AppendReply, WriterMsg};
+use super::shared_requests::Urgency;
+use super::writer::{AppendCall, AppendReply, WaitingBytes, WriterMsg};
 use super::{CqlStore, intents, person_index, row_table};
 use crate::projection::key::QueueKey;
 
-/// Additional time that a claim needs under high load, compared with an append. A claim also checks
-/// the owner of the shard, which takes several round trips between database servers.
+/// Additional time that a claim needs under high load, compared with an append. A claim may wait for
+/// the commit before it and for the next beat, and is followed by a read of the lease.
 const CLAIM_DELAY: Duration = Duration::from_millis(200);
 
 /// Time after which the database counts as unavailable if every request fails.
@@ -52,32 +54,34 @@ impl CqlStore {
 
     /// Returns a message if this node serves its shard and has the message in memory.
     fn cached_message(&self, id: MessageId) -> Option<MessageRecord> {
-        let open = self.shared.serving(id.issuing_shard()).ok()?.open;
-        open.context.lifetime.ensure_open().ok()?;
+        let open = self.shared.loaded(id.issuing_shard())?;
         open.projection.cached_message(id)
     }
 
-    fn queue(&self, append: Append, reply: AppendReply) {
-        let begun = self.shared.db.clock.mono();
+    fn queue(&self, append: Append, reply: AppendReply, urgency: Urgency) {
+        let (shard, begun) = (append.shard, self.shared.db.clock.mono());
         let (serving, records) = match self.shared.prepare_append(append) {
             Ok(prepared) => prepared,
-            Err(error) => {
-                let call = AppendCall::new(Vec::new(), reply, begun, &self.shared.waiting);
-                return call.answer(Err(error));
-            }
+            Err(error) => return reply.answer(Err(error)),
         };
-        let call = AppendCall::new(records, reply, begun, &self.shared.waiting);
+        let call = AppendCall {
+            shard,
+            size: WaitingBytes::new(&records, Arc::clone(&self.shared.waiting)),
+            records,
+            reply,
+            urgency,
+            begun,
+        };
         let (job, error) = match serving.writer.try_send(WriterMsg::AppendCall(call)) {
             Ok(()) => return,
             Err(mpsc::error::TrySendError::Full(job)) => (job, StoreError::Overloaded),
             Err(mpsc::error::TrySendError::Closed(job)) => {
                 let reason = serving.open.context.lifetime.ensure_open().err();
-                let shard = serving.open.context.shard;
                 (job, reason.unwrap_or(StoreError::NotOpen(shard)))
             }
         };
         if let WriterMsg::AppendCall(call) = job {
-            call.answer(Err(error));
+            call.reply.answer(Err(error));
         }
     }
 
@@ -184,17 +188,27 @@ impl MessageLog for CqlStore {
         shard: Shard,
         epoch: Option<Epoch>,
     ) -> Result<ShardOpened, StoreError> {
-        self.run(Arc::clone(&self.shared).open_shard(shard, epoch))
+        self.run(Arc::clone(&self.shared).open_group(ShardGroup::of(shard), epoch, None))
             .await
     }
 
+    async fn open_group(
+        &self,
+        group: ShardGroup,
+        epoch: Epoch,
+        lease: OwnLease,
+    ) -> Result<Vec<ShardOpened>, StoreError> {
+        let opening = Arc::clone(&self.shared).open_group(group, Some(epoch), Some(lease));
+        Ok(vec![self.run(opening).await?; group.size().into()])
+    }
+
     async fn close_shard(&self, shard: Shard, epoch: Epoch) -> Result<(), StoreError> {
-        self.run(Arc::clone(&self.shared).close_shard(shard, epoch))
+        self.run(Arc::clone(&self.shared).close_group(shard, epoch))
             .await
     }
 
     fn drop_shard(&self, shard: Shard, epoch: Epoch) {
-        self.shared.drop_shard(shard, epoch);
+        self.shared.drop_group(shard, epoch);
     }
 
     fn check_shard(&self, shard: Shard, epoch: Epoch) -> Result<(), StoreError> {
@@ -216,15 +230,19 @@ impl MessageLog for CqlStore {
     }
 
     fn append(&self, append: Append, done: AppendCallback) {
-        self.queue(append, AppendReply::Append(done));
+        self.queue(append, AppendReply::Append(done), Urgency::Now);
     }
 
-    fn append_facts(&self, append: Append, has_lease: LeaseCheck, done: AppendCallback) {
-        self.queue(append, AppendReply::Facts(done, has_lease));
+    fn append_soon(&self, append: Append, done: AppendCallback) {
+        self.queue(append, AppendReply::Append(done), Urgency::Soon);
     }
 
     fn append_claim(&self, append: Append, done: AppendCallback) {
-        self.queue(append, AppendReply::Claim(done));
+        self.queue(append, AppendReply::Claim(done), Urgency::Now);
+    }
+
+    fn append_claim_soon(&self, append: Append, done: AppendCallback) {
+        self.queue(append, AppendReply::Claim(done), Urgency::Soon);
     }
 
     fn claim_delay(&self) -> Duration {
@@ -286,11 +304,10 @@ impl MessageLog for CqlStore {
 
     async fn backlogs(&self) -> Result<Vec<QueueBacklog>, StoreError> {
         self.shared.check()?;
-        let shards = self.shared.shards.read();
-        let mut work: Vec<QueueBacklog> = shards
-            .values()
-            .flat_map(|serving| serving.open.projection.backlogs())
-            .collect();
+        // A shard that is not loaded has no unsettled messages.
+        let groups = self.shared.groups().into_iter();
+        let shards = groups.flat_map(|served| served.open.loaded_shards());
+        let mut work = Vec::from_iter(shards.flat_map(|open| open.projection.backlogs()));
         work.sort_unstable_by_key(|work| (work.instance, work.queue));
         Ok(work)
     }

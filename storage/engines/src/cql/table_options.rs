@@ -3,10 +3,14 @@
 //! These options are not part of a schema version, because nodes of the previous version do not
 //! start if there is a newer one. Only defaults are replaced, so an operator may choose other values.
 
+use std::collections::HashMap;
+
 use scylla::client::session::Session;
 
 use super::config::CqlOpenError;
 use super::schema::{run, step};
+
+mod server_settings;
 
 /// Seconds for which the database keeps deletion markers of the log. If a server is unreachable for
 /// longer, deleted records can reappear. In the log, that is harmless: such records are older than
@@ -27,11 +31,16 @@ const THIRD_SERVER_AFTER: &str = "100ms";
 /// ScyllaDB adds tables such as `rows$paxos` to the keyspace, which nobody may alter.
 const OWN_TABLES: &str = "'intents', 'kv', 'log', 'redo', 'rows', 'schema_version', 'shards'";
 
+type Extensions = HashMap<String, Vec<u8>>;
+
 struct TableOptions {
     table: String,
     grace: i32,
     /// `speculative_retry`, as the database writes it.
     third_server_after: String,
+    /// Whether deletion markers stay until the next repair, whatever `grace` says. That is the
+    /// default of ScyllaDB.
+    waits_for_repair: bool,
 }
 
 impl TableOptions {
@@ -41,7 +50,10 @@ impl TableOptions {
             .then(|| format!("gc_grace_seconds = {LOG_GRACE}"));
         let third_server = is_default_retry(&self.third_server_after)
             .then(|| format!("speculative_retry = '{THIRD_SERVER_AFTER}'"));
-        let changes: Vec<_> = grace.into_iter().chain(third_server).collect();
+        let has_log_grace = self.table == "log" && matches!(self.grace, DEFAULT_GRACE | LOG_GRACE);
+        let mode = (has_log_grace && self.waits_for_repair)
+            .then(|| "tombstone_gc = {'mode': 'timeout'}".to_owned());
+        let changes: Vec<_> = grace.into_iter().chain(mode).chain(third_server).collect();
         (!changes.is_empty()).then(|| changes.join(" AND "))
     }
 }
@@ -55,14 +67,20 @@ fn is_default_retry(value: &str) -> bool {
     number.is_some_and(|number| number.parse() == Ok(99.0))
 }
 
-/// Replaces unsuitable defaults. If that fails, only logs a warning, because the node can work
-/// without it.
+/// ScyllaDB stores `tombstone_gc` as a serialized map of texts. Cassandra has no such option.
+fn waits_for_repair(extensions: &Extensions) -> bool {
+    let options = extensions.get("tombstone_gc");
+    options.is_some_and(|options| String::from_utf8_lossy(options).contains("repair"))
+}
+
+/// Replaces unsuitable defaults. Where it cannot, only logs a warning, because the node can work
+/// with them.
 pub(super) async fn replace_defaults(session: &Session, keyspace: &str) {
     let warn = |error: &CqlOpenError| {
         tracing::warn!(
             %error,
             "the options of a table are unchanged: a database server that hangs can stop all sending, and \
-             deleted messages stay on disk for 9 days longer"
+             deleted messages stay on disk for longer"
         );
     };
     let tables = read(session, keyspace).await.inspect_err(warn);
@@ -72,24 +90,26 @@ pub(super) async fn replace_defaults(session: &Session, keyspace: &str) {
             run(session, &statement).await.inspect_err(warn).ok();
         }
     }
+    server_settings::warn(session).await;
 }
 
 async fn read(session: &Session, keyspace: &str) -> Result<Vec<TableOptions>, CqlOpenError> {
     let failed = |error: &dyn std::fmt::Display| step("read the options of the tables", &error);
     let query = format!(
-        "SELECT table_name, gc_grace_seconds, speculative_retry FROM system_schema.tables \
-         WHERE keyspace_name = ? AND table_name IN ({OWN_TABLES})"
+        "SELECT table_name, gc_grace_seconds, speculative_retry, extensions \
+         FROM system_schema.tables WHERE keyspace_name = ? AND table_name IN ({OWN_TABLES})"
     );
     let rows = session.query_unpaged(query, (keyspace,)).await;
     let rows = rows.map_err(|error| failed(&error))?.into_rows_result();
     let rows = rows.map_err(|error| failed(&error))?;
-    let rows = rows.rows::<(String, i32, String)>();
+    let rows = rows.rows::<(String, i32, String, Option<Extensions>)>();
     let options = rows.map_err(|error| failed(&error))?.map(|row| {
-        let (table, grace, third_server_after) = row.map_err(|error| failed(&error))?;
+        let (table, grace, third_server_after, extensions) = row.map_err(|error| failed(&error))?;
         Ok(TableOptions {
             table,
             grace,
             third_server_after,
+            waits_for_repair: extensions.as_ref().is_some_and(waits_for_repair),
         })
     });
     options.collect()
@@ -115,6 +135,30 @@ mod tests {
         ] {
             assert!(!is_default_retry(chosen), "{chosen}");
         }
+    }
+
+    #[test]
+    fn only_the_log_stops_waiting_for_repairs() {
+        let changes = |table: &str, grace, mode: &str| {
+            let stored = format!(
+                "\x01\0\0\0\x04\0\0\0mode{}\0\0\0{mode}",
+                mode.len() as u8 as char
+            );
+            let extensions = [("tombstone_gc".to_owned(), stored.into_bytes())];
+            let options = TableOptions {
+                table: table.to_owned(),
+                grace,
+                third_server_after: THIRD_SERVER_AFTER.to_owned(),
+                waits_for_repair: waits_for_repair(&extensions.into()),
+            };
+            options.changes()
+        };
+
+        let changed = changes("log", LOG_GRACE, "repair").unwrap();
+        assert_eq!(changed, "tombstone_gc = {'mode': 'timeout'}");
+        assert_eq!(changes("log", LOG_GRACE, "timeout"), None);
+        assert_eq!(changes("log", 3_600, "repair"), None);
+        assert_eq!(changes("rows", DEFAULT_GRACE, "repair"), None);
     }
 
     #[test]

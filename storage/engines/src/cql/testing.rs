@@ -5,15 +5,19 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use tokio::runtime::{Handle, Runtime};
+use zajil_model::id::{InstanceId, MessageId, Shard};
+use zajil_model::message::Chunk;
+use zajil_model::shard_group::ShardGroup;
 use zajil_model::time::{Clock, Mono, Timestamp};
+use zajil_storage::{Append, Entry, MessageLog as _, MessageQueries as _, StoreError};
 use zajil_tasks::SpawnBoxed as _;
 
+use super::CqlStore;
 use super::config::{CqlConfig, CqlOpenError};
 use super::db::CqlDatabase;
+use super::group::OpenGroup;
 use super::random::random;
-use super::shard::OpenContext;
-use super::{CqlInner, CqlStore};
-use crate::SHARD_MEMORY_BUDGETS;
+use crate::projection::testing::{START, chunk};
 
 /// A clock that only tests move.
 #[derive(Debug)]
@@ -56,6 +60,8 @@ impl TestKeyspace {
             let own = Arc::clone(&clock) as Arc<dyn Clock>;
             let config = CqlConfig {
                 replication: 1,
+                // Each test decides when to flush.
+                flush_every: Duration::from_secs(86_400),
                 ..CqlConfig::new(vec![contact_point], name, own)
             };
             let keyspace = Self {
@@ -64,7 +70,7 @@ impl TestKeyspace {
                 config,
                 handle: Handle::current(),
             };
-            test(keyspace).await;
+            Box::pin(test(keyspace)).await;
         });
     }
 
@@ -82,29 +88,26 @@ impl TestKeyspace {
         CqlDatabase::connect(&self.config).await.unwrap_err()
     }
 
-    pub(super) fn open_context(&self) -> OpenContext {
-        OpenContext {
-            db: Arc::clone(&self.db),
-            handle: self.handle.clone(),
-            budgets: SHARD_MEMORY_BUDGETS,
-            seen_tick: Arc::default(),
-        }
+    /// Returns the store of a new node, without its background tasks.
+    pub(super) async fn store(&self) -> CqlStore {
+        self.store_with(self.config.clone()).await
     }
 
-    /// Returns the resources for opening a shard on a node whose clock is behind.
-    pub(super) async fn open_context_behind(&self, by: Duration) -> OpenContext {
+    /// Like [`Self::store`], for a node whose clock is behind.
+    pub(super) async fn store_behind(&self, by: Duration) -> CqlStore {
         let clock = ManualClock(AtomicI64::new((self.clock.now() - by).as_micros()));
         let mut config = self.config.clone();
         config.clock = Arc::new(clock);
-        OpenContext {
-            db: Arc::new(CqlDatabase::connect(&config).await.unwrap()),
-            ..self.open_context()
-        }
+        self.store_with(config).await
     }
 
-    pub(super) async fn shared(&self) -> Arc<CqlInner> {
-        let connected = CqlStore::connect(self.config.clone(), self.handle.clone());
-        Arc::new(connected.await.unwrap())
+    async fn store_with(&self, config: CqlConfig) -> CqlStore {
+        let connected = Box::pin(CqlStore::connect(config, self.handle.clone()));
+        CqlStore {
+            shared: Arc::new(connected.await.unwrap()),
+            runtime: None.into(),
+            handle: self.handle.clone(),
+        }
     }
 
     /// Runs a function on a blocking thread.
@@ -114,4 +117,55 @@ impl TestKeyspace {
     ) -> T {
         self.handle.spawn_blocking_boxed(query).await.unwrap()
     }
+}
+
+pub(super) fn whole(number: u16) -> ShardGroup {
+    ShardGroup::all().nth(number.into()).unwrap()
+}
+
+/// Takes a group over, unless the store serves it already.
+pub(super) async fn open(store: &CqlStore, group: ShardGroup) -> Arc<OpenGroup> {
+    let opening = Arc::clone(&store.shared).open_group(group, None, None);
+    opening.await.unwrap();
+    store.shared.serving(group.first()).unwrap().open
+}
+
+pub(super) async fn append(
+    store: &CqlStore,
+    shard: Shard,
+    entries: Vec<Entry>,
+) -> Result<(), StoreError> {
+    let (done, result) = tokio::sync::oneshot::channel();
+    let append = Append {
+        shard,
+        epoch: store.shared.serving(shard)?.open.epoch,
+        entries,
+    };
+    store.append(append, Box::new(|result| done.send(result).unwrap()));
+    result.await.unwrap()
+}
+
+/// Returns a chunk with one message. Each `number` stands for another id.
+pub(super) fn chunk_in(shard: Shard, number: u64) -> Arc<Chunk> {
+    let mut new = Arc::unwrap_or_clone(chunk(START, 0));
+    let mut instances = (1..).filter_map(InstanceId::new);
+    new.instance = instances.find(|id| id.shard() == shard).unwrap();
+    new.first = MessageId::from_tick(new.first.tick(), shard).plus(number);
+    new.messages.truncate(1);
+    new.into()
+}
+
+pub(super) async fn accept(store: &CqlStore, shard: Shard, number: u64) -> MessageId {
+    let chunk = chunk_in(shard, number);
+    let entries = vec![Entry::Accept(Arc::clone(&chunk))];
+    append(store, shard, entries).await.unwrap();
+    chunk.first
+}
+
+pub(super) async fn has(store: &CqlStore, id: MessageId) -> bool {
+    store.message(id).await.unwrap().is_some()
+}
+
+pub(super) fn requests(store: &CqlStore) -> u64 {
+    store.requests().iter().map(|(_, count)| count).sum()
 }

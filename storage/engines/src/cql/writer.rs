@@ -1,105 +1,47 @@
-//! Writer task of a shard in the CQL store: group commit of all waiting appends.
+//! Writer task of a group in the CQL store: commits all waiting appends of its shards together.
 //!
-//! The task writes the appends to the log as one group, applies them to the projection, and replies
-//! to the callers.
+//! A commit writes the appends to the log, reads the lease if they have claims or rows, writes the
+//! rows, applies the records to the projections, and replies to the callers.
 //!
-//! Only one group is written at a time. If the outcome of the write is unknown, the same group is
-//! written again until that succeeds. So the log has no gap before an acknowledged record.
+//! Only one commit runs at a time. If the outcome of a write is unknown, it is repeated until it
+//! succeeds. So the log has no gap before an acknowledged record, and the slower the database is,
+//! the more appends share a commit.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
 use tokio::sync::{mpsc, oneshot};
-use zajil_model::time::Mono;
-use zajil_storage::{AppendCallback, LeaseCheck, StoreError, metrics};
-use zajil_tasks::SpawnBoxed as _;
+use tokio::time::timeout_at;
+use zajil_model::id::{SHARD_BITS, Shard, Tick};
+use zajil_storage::{StoreError, metrics};
+use zajil_tasks::{SpawnBoxed as _, try_join_all, try_join_some_at_a_time};
 
-use super::log_table::{self, LogRow};
-use super::shard::{OpenShard, put_rows};
-use crate::codec::{Encoded, Record, RowChange, encode_single};
+use super::context::GroupContext;
+use super::group::OpenGroup;
+use super::group_log::{self, LogWrite, NewRecord};
+use super::replay::Appends;
+use super::row_table;
+use super::shared_requests::Urgency;
+use crate::codec::{Encoded, Record, RowChange};
 use crate::projection::Positioned;
 
-/// Maximum number of waiting calls for a shard: about a second of work.
-pub(super) const MAX_QUEUED_CALLS: usize = 1_024;
+mod call;
 
-/// Approximate size of a log mutation in bytes. Large enough that the cost of a request hardly
+pub(super) use call::{AppendCall, AppendReply, WaitingBytes};
+
+/// Maximum number of waiting calls for a group: some seconds of work.
+pub(super) const MAX_QUEUED_CALLS: usize = 8_192;
+
+/// Approximate size of a write to the log in bytes. Large enough that the cost of a request hardly
 /// matters, and far below what the database accepts.
-const GROUP_BYTES: usize = 512 << 10;
+const WRITE_BYTES: usize = 512 << 10;
 
-/// Maximum number of records in a mutation.
-const GROUP_RECORDS: usize = 512;
+/// Maximum number of records in a write. A group with 80 numbers has 250 in a second.
+const WRITE_RECORDS: usize = 1_024;
 
-/// Factor by which unflushed data may exceed the threshold for a flush. Above it, the writer waits
-/// for a flush before it applies more records.
-const FLUSH_BEHIND: usize = 3;
-
-/// Caller that gets the result of an append.
-pub(super) enum AppendReply {
-    Append(AppendCallback),
-    /// An append whose rows may be written as long as the caller has its lease.
-    Facts(AppendCallback, LeaseCheck),
-    /// A claim: an append that every later owner of the shard is certain to see.
-    Claim(AppendCallback),
-    /// A record that the store itself has created.
-    Own(oneshot::Sender<Result<(), StoreError>>),
-    Nobody,
-}
-
-pub(super) struct AppendCall {
-    records: Vec<Encoded>,
-    bytes: usize,
-    reply: AppendReply,
-    begun: Mono,
-    /// Bytes of waiting appends in all shards.
-    waiting: Arc<AtomicUsize>,
-}
-
-impl AppendCall {
-    pub(super) fn new(
-        records: Vec<Encoded>,
-        reply: AppendReply,
-        begun: Mono,
-        waiting: &Arc<AtomicUsize>,
-    ) -> Self {
-        let bytes = records.iter().map(|record| record.payload.len()).sum();
-        waiting.fetch_add(bytes, Ordering::AcqRel);
-        Self {
-            records,
-            bytes,
-            reply,
-            begun,
-            waiting: Arc::clone(waiting),
-        }
-    }
-
-    const fn is_claim(&self) -> bool {
-        matches!(self.reply, AppendReply::Claim(_))
-    }
-
-    fn is_covered_by_lease(&self) -> bool {
-        matches!(&self.reply, AppendReply::Facts(_, has_lease) if has_lease())
-    }
-
-    pub(super) fn answer(mut self, result: Result<(), StoreError>) {
-        if let Err(error) = &result {
-            metrics::failed("append", error);
-        }
-        match std::mem::replace(&mut self.reply, AppendReply::Nobody) {
-            AppendReply::Append(done) | AppendReply::Facts(done, _) | AppendReply::Claim(done) => {
-                done(result)
-            }
-            // The caller may have stopped waiting.
-            AppendReply::Own(reply) => drop(reply.send(result)),
-            AppendReply::Nobody => {}
-        }
-    }
-}
-
-impl Drop for AppendCall {
-    fn drop(&mut self) {
-        self.waiting.fetch_sub(self.bytes, Ordering::AcqRel);
-    }
-}
+/// Maximum number of requests with rows that a commit has in progress. The writer waits for them,
+/// and 1,000 replies need about 700.
+const MAX_CONCURRENT_PUTS: usize = 32;
 
 pub(super) enum WriterMsg {
     AppendCall(AppendCall),
@@ -107,74 +49,40 @@ pub(super) enum WriterMsg {
     End(oneshot::Sender<()>),
 }
 
-/// Serves a shard until it receives [`WriterMsg::End`] or loses the shard.
-pub(super) async fn run(open: Arc<OpenShard>, ttl: i32, mut jobs: mpsc::Receiver<WriterMsg>) {
-    let append_timer = metrics::AppendTimer::register();
-    let (claims, durable) = mpsc::channel(MAX_QUEUED_CALLS);
-    let confirming = open
-        .context
-        .handle
-        .spawn_boxed(confirm(Arc::clone(&open), durable));
-    let mut end_reply = None;
+/// Serves a group until it receives [`WriterMsg::End`] or loses the group.
+pub(super) async fn run(open: Arc<OpenGroup>, ttl: i32, mut jobs: mpsc::Receiver<WriterMsg>) {
+    let (append_timer, lifetime) = (metrics::AppendTimer::register(), &open.context.lifetime);
+    let (mut calls, mut end_reply) = (Vec::new(), None);
     while end_reply.is_none() {
-        let sweep = open.projection.pending_cancels().first().copied();
-        let first = match sweep {
-            Some(_) => jobs.try_recv().ok(),
-            None => tokio::select! {
-                job = jobs.recv() => match job {
-                    Some(job) => Some(job),
-                    None => return,
-                },
-                _ = open.context.lifetime.wait_ended() => break,
-            },
+        end_reply = tokio::select! {
+            biased;
+            _ = lifetime.wait_ended() => break,
+            end_reply = gather(&open, &mut jobs, &mut calls) => end_reply,
         };
-        let mut group = Vec::new();
-        let mut next = first;
-        let (mut bytes, mut records) = (0, 0);
-        while let Some(job) = next.take() {
-            match job {
-                WriterMsg::AppendCall(call) => {
-                    bytes += call.bytes;
-                    records += call.records.len();
-                    group.push(call);
-                }
-                WriterMsg::End(reply) => {
-                    end_reply = Some(reply);
-                    break;
-                }
+        let committed = Box::pin(commit(&open, ttl, &mut calls)).await;
+        // If an append is durable, the next owner may apply it. So its outcome is unknown.
+        let result = committed.map_err(|error| {
+            lifetime.end(error);
+            StoreError::Closed
+        });
+        for call in calls.drain(..) {
+            if result.is_ok() && !call.is_claim() {
+                append_timer.answered(open.context.db.clock.mono().since(call.begun));
             }
-            if bytes < GROUP_BYTES && records < GROUP_RECORDS {
-                next = jobs.try_recv().ok();
-            }
+            call.reply.answer(result.clone());
         }
-        if let (Some(instance), None) = (sweep, &end_reply) {
-            let record = vec![encode_single(Record::ApplyCancel(instance))];
-            let (now, own_counter) = (open.context.db.clock.mono(), Arc::default());
-            group.push(AppendCall::new(
-                record,
-                AppendReply::Nobody,
-                now,
-                &own_counter,
-            ));
-        }
-        if group.is_empty() {
-            continue;
-        }
-        match commit_group(&open, ttl, group, &append_timer).await {
-            Some(durable) => send_to_confirm(&claims, durable).await,
-            None => break,
-        }
+        open.flush_if_large().await;
     }
     jobs.close();
-    drop(claims);
-    // Wait until all claims have a reply.
-    confirming.await.ok();
     while let Some(job) = jobs.recv().await {
         if let WriterMsg::AppendCall(call) = job {
-            // These calls were never written.
-            let lost = open.context.lifetime.ensure_open().err();
-            call.answer(Err(lost.unwrap_or(StoreError::NotOpen(open.context.shard))));
+            calls.push(call);
         }
+    }
+    // These calls were never written.
+    for call in calls {
+        let closed = Err(StoreError::NotOpen(call.shard));
+        call.reply.answer(lifetime.ensure_open().and(closed));
     }
     // The caller may have stopped waiting.
     if let Some(reply) = end_reply {
@@ -182,188 +90,182 @@ pub(super) async fn run(open: Arc<OpenShard>, ttl: i32, mut jobs: mpsc::Receiver
     }
 }
 
-/// Replies to durable claims after checking that this node still owns the shard. One check covers
-/// all waiting claims.
-async fn confirm(open: Arc<OpenShard>, mut durable: mpsc::Receiver<AppendCall>) {
-    let mut claims = Vec::new();
-    while durable.recv_many(&mut claims, MAX_QUEUED_CALLS).await > 0 {
-        let confirmed = open.confirm().await;
-        for claim in claims.drain(..) {
-            claim.answer(confirmed.clone());
-        }
+/// Writes rows of the log to their table.
+pub(super) async fn put_rows(
+    context: &GroupContext,
+    at: i64,
+    changes: Vec<RowChange>,
+    urgency: Urgency,
+) -> Result<(), StoreError> {
+    // Keep only the last write of each row, because all have the same timestamp.
+    let last = BTreeMap::from_iter(changes);
+    let all = Vec::from_iter(last.iter().map(|(key, value)| (key, value.as_deref())));
+    let mut puts = Vec::new();
+    for rows in row_table::pack(&all) {
+        let (what, request) = ("write rows of an append", row_table::request(rows, at));
+        let requests = &context.requests;
+        puts.push(requests.write(&context.lifetime, what, request, urgency));
     }
+    let written = try_join_some_at_a_time(puts, MAX_CONCURRENT_PUTS);
+    written.await.map(drop)
 }
 
-async fn send_to_confirm(claims: &mpsc::Sender<AppendCall>, durable: Vec<AppendCall>) {
-    for claim in durable {
-        if let Err(mpsc::error::SendError(claim)) = claims.send(claim).await {
-            claim.answer(Err(StoreError::Closed));
-        }
+/// Collects the calls of the next commit: until the next beat, or until one of them cannot wait.
+/// Returns the reply of [`WriterMsg::End`] if that has arrived.
+async fn gather(
+    open: &OpenGroup,
+    jobs: &mut mpsc::Receiver<WriterMsg>,
+    calls: &mut Vec<AppendCall>,
+) -> Option<oneshot::Sender<()>> {
+    let sweeps = sweeps(open);
+    let (mut is_urgent, mut beat) = (!sweeps.is_empty(), None);
+    let (mut bytes, mut records) = (0, 0);
+    while bytes < WRITE_BYTES && records < WRITE_RECORDS {
+        let job = match beat {
+            _ if is_urgent => jobs.try_recv().ok(),
+            Some(beat) => timeout_at(beat, jobs.recv()).await.ok().flatten(),
+            None => jobs.recv().await,
+        };
+        let call = match job {
+            Some(WriterMsg::AppendCall(call)) => call,
+            Some(WriterMsg::End(reply)) => return Some(reply),
+            None => break,
+        };
+        bytes += call.size.bytes;
+        records += call.records.len();
+        is_urgent |= call.urgency == Urgency::Now;
+        beat.get_or_insert_with(|| open.context.requests.next_beat());
+        calls.push(call);
     }
+    calls.extend(sweeps);
+    if jobs.is_closed() {
+        open.context.lifetime.end(StoreError::Closed);
+    }
+    None
 }
 
-/// Writes and applies a group. Returns the claims in it, which need another check, and replies to
-/// all other callers. Returns `None` if the shard is lost.
-async fn commit_group(
-    open: &Arc<OpenShard>,
-    ttl: i32,
-    mut group: Vec<AppendCall>,
-    append_timer: &metrics::AppendTimer,
-) -> Option<Vec<AppendCall>> {
-    let written = write(open, ttl, &mut group).await;
-    // If the shard was lost during the write, the next owner may have read the log before these
-    // records were in it. In that case, they are ignored.
-    let valid = written.and_then(|calls| open.context.lifetime.ensure_open().map(|()| calls));
-    let applied = match valid {
-        Ok(calls) => {
-            for record in calls.iter().flatten() {
-                open.unindexed.lock().add(record, ttl);
-            }
-            apply(open, calls).await
+/// Returns the next step of a mass cancel for each shard that has one.
+fn sweeps(open: &OpenGroup) -> Vec<AppendCall> {
+    let (mut sweeps, now) = (Vec::new(), open.context.db.clock.mono());
+    for loaded in open.loaded_shards() {
+        if let Some(instance) = loaded.projection.pending_cancels().first() {
+            let (shard, record) = (loaded.context.shard, Record::ApplyCancel(*instance));
+            sweeps.push(AppendCall::own(shard, record, AppendReply::Nobody, now));
         }
-        Err(error) => Err(error),
+    }
+    sweeps
+}
+
+/// Writes and applies appends. After an error, the group is lost.
+async fn commit(open: &OpenGroup, ttl: i32, calls: &mut [AppendCall]) -> Result<(), StoreError> {
+    let Some(urgency) = calls.iter().map(|call| call.urgency).max() else {
+        return Ok(());
     };
-    match applied {
-        Ok(()) => {
-            let mut claims = Vec::new();
-            for call in group {
-                if call.is_claim() {
-                    claims.push(call);
-                    continue;
-                }
-                append_timer.answered(open.context.db.clock.mono().since(call.begun));
-                call.answer(Ok(()));
-            }
-            flush_if_due(open).await;
-            Some(claims)
-        }
-        Err(error) => {
-            open.context.lifetime.end(error);
-            for call in group {
-                // If the append is durable, the next owner may apply it. So its outcome is unknown.
-                call.answer(Err(StoreError::Closed));
-            }
-            None
+    let write = LogWrite {
+        epoch: open.epoch,
+        at: open.context.db.stamp(),
+        ttl,
+        urgency,
+    };
+    let (appends, rows) = write_log(open, write, calls).await?;
+    // A seal cannot exclude a message that is sent, or rows that are in their table. So both wait
+    // until every later owner finds their records.
+    if !rows.is_empty() || calls.iter().any(AppendCall::is_claim) {
+        open.confirm(urgency).await?;
+    }
+    put_rows(&open.context, write.at, rows, urgency).await?;
+    // If the group was lost during the write, the next owner may have read the log before these
+    // records were in it. In that case, they are ignored.
+    open.context.lifetime.ensure_open()?;
+    let mut by_shard: BTreeMap<Shard, Appends> = BTreeMap::new();
+    for (call, records) in calls.iter().zip(appends) {
+        if !records.is_empty() {
+            by_shard.entry(call.shard).or_default().push(records);
         }
     }
+    let apply = |(shard, appends)| apply(open, shard, appends, ttl);
+    try_join_all(by_shard.into_iter().map(apply)).await?;
+    open.on_applied(calls.iter().map(|call| call.size.bytes).sum());
+    Ok(())
 }
 
-/// Records of each call with their positions in the log.
-type PlacedRecords = Vec<Vec<Positioned>>;
-
-async fn write(
-    open: &OpenShard,
-    ttl: i32,
-    group: &mut [AppendCall],
-) -> Result<PlacedRecords, StoreError> {
-    let at = open.context.db.stamp();
-    let mut calls: PlacedRecords = Vec::with_capacity(group.len());
-    let mut rows: Vec<RowChange> = Vec::new();
-    let mut calls_with_rows = Vec::new();
-    let mut queued: Vec<(usize, Encoded)> = Vec::new();
-    for (number, call) in group.iter_mut().enumerate() {
-        calls.push(Vec::new());
-        let records = std::mem::take(&mut call.records);
-        queued.extend(records.into_iter().map(|record| (number, record)));
+/// Returns the records of each call with their positions, and the rows of all calls.
+async fn write_log(
+    open: &OpenGroup,
+    write: LogWrite,
+    calls: &mut [AppendCall],
+) -> Result<(Appends, Vec<RowChange>), StoreError> {
+    let (mut appends, mut rows) = (vec![Vec::new(); calls.len()], Vec::new());
+    let mut queued = Vec::new();
+    for (number, call) in calls.iter_mut().enumerate() {
+        queued.extend(call.records.drain(..).map(|record| (number, record)));
     }
     let mut rest = queued.into_iter().peekable();
     while rest.peek().is_some() {
-        let (mut part, mut bytes) = (Vec::new(), 0);
-        while let Some(item) = rest.next_if(|(_, record)| {
+        let (mut part, mut shards, mut bytes) = (Vec::new(), Vec::new(), 0);
+        while let Some((number, record)) = rest.next_if(|(_, record)| {
             part.is_empty()
-                || (bytes + record.payload.len() <= GROUP_BYTES && part.len() < GROUP_RECORDS)
+                || (bytes + record.payload.len() <= WRITE_BYTES && part.len() < WRITE_RECORDS)
         }) {
-            bytes += item.1.payload.len();
-            part.push(item);
+            bytes += record.payload.len();
+            shards.push(calls[number].shard);
+            part.push((number, record));
         }
-        let lsns = allocate_lsns(open, part.len() as u64).await?;
-        let written: Vec<LogRow<'_>> = part
-            .iter()
-            .zip(&lsns)
-            .map(|((_, record), lsn)| LogRow {
-                lsn: *lsn,
-                payload: &record.payload,
-            })
-            .collect();
-        log_table::write(&open.context, open.epoch, at, ttl, &written).await?;
+        let (lsns, mut new) = (allocate_lsns(open, &shards).await?, Vec::new());
         for ((number, Encoded { record, payload }), lsn) in part.into_iter().zip(lsns) {
-            let len = payload.len() as u32;
+            let (len, is_chunk) = (payload.len() as u32, matches!(record, Record::Accept(_)));
+            new.push(NewRecord {
+                lsn,
+                payload,
+                is_chunk,
+            });
             match record {
-                Record::Rows(changes) => {
-                    rows.extend(changes);
-                    calls_with_rows.push(number);
-                }
-                record => calls[number].push(Positioned { lsn, len, record }),
+                Record::Rows(changes) => rows.extend(changes),
+                record => appends[number].push(Positioned { lsn, len, record }),
             }
         }
+        group_log::write(&open.context, write, new).await?;
     }
-    if !rows.is_empty() {
-        // A seal cannot exclude rows that are already in their table. So write them only if every
-        // later owner finds their record. That owner writes them with the same timestamp.
-        let is_covered = |number: &usize| group[*number].is_covered_by_lease();
-        if !calls_with_rows.iter().all(is_covered) {
-            open.confirm().await?;
-        }
-        put_rows(&open.context, at, rows).await?;
-    }
-    Ok(calls)
+    Ok((appends, rows))
 }
 
-/// Assigns positions to the next records. Raises the ceiling if necessary.
-async fn allocate_lsns(open: &OpenShard, n: u64) -> Result<Vec<u64>, StoreError> {
+/// Assigns positions to records of these shards, and raises the ceiling if necessary. Records of
+/// different shards share their ticks, so that the log of a busy group does not outrun the clock.
+async fn allocate_lsns(open: &OpenGroup, shards: &[Shard]) -> Result<Vec<u64>, StoreError> {
+    let (mut counts, mut places) = (BTreeMap::new(), Vec::new());
+    for shard in shards {
+        let count = counts.entry(*shard).or_insert(0);
+        places.push((*count, *shard));
+        *count += 1;
+    }
+    let needed = counts.into_values().max().unwrap_or(1) as u64;
     loop {
-        if let Some(lsns) = open.log.allocate(n, open.context.db.clock.now()) {
-            return Ok(lsns);
+        if let Some(lsns) = open.log.allocate(needed, open.context.db.clock.now()) {
+            let lsn = |(place, shard): (usize, Shard)| Tick(lsns[place] >> SHARD_BITS).id(shard);
+            return Ok(places.into_iter().map(lsn).collect());
         }
         open.raise_log().await?;
     }
 }
 
-async fn apply(open: &Arc<OpenShard>, calls: PlacedRecords) -> Result<(), StoreError> {
-    let own = Arc::clone(open);
+async fn apply(
+    open: &OpenGroup,
+    shard: Shard,
+    appends: Appends,
+    ttl: i32,
+) -> Result<(), StoreError> {
+    let (shard, position) = (open.shard(shard).await?, open.log.next());
     let applied = open.context.handle.spawn_blocking_boxed(move || {
-        for records in calls {
-            if !records.is_empty() {
-                own.projection.apply(records)?;
+        for records in appends {
+            for record in &records {
+                shard.unindexed.lock().add(record, ttl);
             }
+            shard.projection.apply(records)?;
         }
-        // Advance the projection first. In the other order, the log would look completely flushed
-        // for a moment, although the projection does not have the new position yet.
-        own.projection.advance(own.log.next());
-        own.log.applied();
+        shard.projection.advance(position);
         Ok(())
     });
     applied.await.unwrap_or(Err(StoreError::Closed))
-}
-
-async fn flush_if_due(open: &Arc<OpenShard>) {
-    let (unflushed, due) = (
-        open.projection.unflushed_bytes(),
-        open.projection.budgets().flush_bytes,
-    );
-    if unflushed > due {
-        let flush = flush(Arc::clone(open));
-        if unflushed > FLUSH_BEHIND * due {
-            flush.await;
-        } else {
-            open.context.handle.spawn_boxed(flush);
-        }
-    }
-}
-
-/// Flushes all changes. After a failure, this node no longer serves the shard, because the changes
-/// of the failed flush are only in the log. The next owner replays them.
-pub(super) async fn flush(open: Arc<OpenShard>) {
-    let own = Arc::clone(&open);
-    let begun = open.context.db.clock.mono();
-    let flushed = open
-        .context
-        .handle
-        .spawn_blocking_boxed(move || own.projection.flush_if_behind());
-    match flushed.await.unwrap_or(Err(StoreError::Closed)) {
-        Ok(()) => metrics::cql_flushed(open.context.db.clock.mono().since(begun)),
-        Err(error) => open.context.lifetime.end(error),
-    }
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! Pages of the change feed, from memory and from stored rows.
 
+use zajil_model::id::AccountId;
 use zajil_storage::{ChangePage, Cursor, FeedItem, FeedKey, StoreError};
 
 use super::chunk_cache::ChunkSource;
@@ -15,6 +16,12 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     pub(crate) fn feed_end(&self, key: FeedKey) -> Cursor {
         let feed_range = self.state.read().feed_ranges.get(&key).copied();
         feed_range.map(|range| range.end).unwrap_or_default()
+    }
+
+    /// Returns the account of each stream that has or had items.
+    pub(crate) fn feed_accounts(&self) -> Vec<AccountId> {
+        let state = self.state.read();
+        state.feed_ranges.keys().map(|key| key.account).collect()
     }
 
     /// Returns items of a stream, starting at a cursor.

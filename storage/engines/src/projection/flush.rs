@@ -207,18 +207,6 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         self.write_out(&mut self.flushes.lock(), Some(pause))
     }
 
-    /// Waits for a running flush, then flushes the remaining changes, if there are any.
-    ///
-    /// # Errors
-    /// See [`flush`](Self::flush).
-    pub(crate) fn flush_if_behind(&self) -> Result<(), StoreError> {
-        let mut newest = self.flushes.lock();
-        if self.is_behind() {
-            self.write_out(&mut newest, None)?;
-        }
-        Ok(())
-    }
-
     fn write_out(
         &self,
         newest: &mut NewestRows,

@@ -106,6 +106,12 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         Ok(more)
     }
 
+    /// Returns the log position of the first chunk that is kept, or 0 if there is none.
+    pub(crate) fn first_chunk(&self) -> u64 {
+        let state = self.state.read();
+        state.periods.values().copied().min().unwrap_or_default()
+    }
+
     /// Returns the lowest log position that a stored period or a replay needs.
     pub(crate) fn log_floor(&self) -> u64 {
         let flushed = self.flushed.load(std::sync::atomic::Ordering::Acquire);

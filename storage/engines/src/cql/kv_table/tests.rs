@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use super::super::shard_head::FlushRecord;
 use super::super::testing::TestKeyspace;
 use super::*;
 
@@ -13,11 +12,10 @@ const DELETED: u64 = 120_000;
 #[ignore = "needs a CQL server: ./test cluster"]
 fn scan_finds_a_key_behind_many_deleted_ones() {
     TestKeyspace::with(async |keyspace| {
-        let open_context = keyspace.open_context();
         let context = ShardContext {
             shard: Shard::new(1).unwrap(),
-            db: Arc::clone(&open_context.db),
-            handle: open_context.handle.clone(),
+            db: Arc::clone(&keyspace.db),
+            handle: tokio::runtime::Handle::current(),
             lifetime: Arc::default(),
         };
         let lifetime = Arc::clone(&context.lifetime);
@@ -25,12 +23,11 @@ fn scan_finds_a_key_behind_many_deleted_ones() {
         let deleted = (0..DELETED).map(|number| ((KvSpace::Main, key(number)), None));
         let mut changes: redo_log::KvChanges = deleted.collect();
         changes.insert((KvSpace::Main, key(DELETED)), Some(b"due".to_vec()));
-        let flush = FlushRecord::default();
-        let applied = redo_log::apply(&context.db, &lifetime, context.shard, flush, &changes);
+        let applied = redo_log::apply(&context, 0, &changes);
         applied.await.unwrap();
 
         let scan = keyspace.run_blocking(move || {
-            let kv = CqlKv::open(context, None)?;
+            let kv = CqlKv::open(context, Access::ReadView, false)?;
             let (range, mut found) = (KeyRange::prefix(b"D"), Vec::new());
             kv.scan(KvSpace::Main, &range, Direction::Up, &mut |_, value| {
                 found.push(value.to_vec());

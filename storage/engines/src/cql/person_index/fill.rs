@@ -108,7 +108,7 @@ pub(super) async fn fill_step(open: Arc<OpenShard>) -> Result<(), StoreError> {
     let (db, shard) = (&open.context.db, open.context.shard);
     let gap = open.unindexed.lock().gap.clone();
     let next = if open.unindexed.lock().stored.is_some() {
-        index_records(&open, gap.start.max(open.projection.log_floor())).await?
+        index_records(&open, gap.start.max(open.projection.first_chunk())).await?
     } else {
         let stored = table::position(db, shard).await?;
         open.unindexed.lock().stored = Some(stored);

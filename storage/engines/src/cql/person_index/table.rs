@@ -93,7 +93,7 @@ pub(super) async fn put(db: &CqlDatabase, rows: &[IndexRow]) -> Result<(), Store
             rows.iter()
                 .map(|row| (&db.statements.kv.put_expiring, row.clone())),
         );
-        let written = db.batch(RequestKind::Append, writes).await;
+        let written = db.batch(RequestKind::Append, rows.len(), writes).await;
         written.map_err(|failed| failed.of("write the index of people"))?;
     }
     Ok(())
@@ -140,7 +140,7 @@ pub(in crate::cql) async fn forget(
     let values = (until.as_micros(), ENTRIES, space(person), from, to);
     // ScyllaDB accepts timestamps in the future only in a batch.
     let deletion = vec![(&db.statements.kv.delete_range, values)];
-    let deleted = db.batch(RequestKind::Append, deletion).await;
+    let deleted = db.batch(RequestKind::Append, 1, deletion).await;
     deleted
         .map(drop)
         .map_err(|failed| failed.of("delete from the index of people"))

@@ -5,14 +5,14 @@ use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::phone::Phone;
 use zajil_model::time::Timestamp;
 use zajil_storage::{
-    Append, Entry, ListFilter, MessageLog as _, MessageQueries as _, MessageRecord, RowStore as _,
+    Entry, ListFilter, MessageLog as _, MessageQueries as _, MessageRecord, RowStore as _,
     RowWrite, Store as _, idempotency,
 };
 use zajil_tasks::join_all;
 
 use super::*;
 use crate::cql::CqlStore;
-use crate::cql::testing::TestKeyspace;
+use crate::cql::testing::{TestKeyspace, append, requests};
 use crate::projection::testing::{START, chunk};
 
 const WEEK: Duration = Duration::from_secs(7 * 86_400);
@@ -36,13 +36,7 @@ fn person(number: u64) -> Address {
 impl Owner {
     /// Takes the shards over, as after a crash.
     async fn of(keyspace: &TestKeyspace, numbers: u64) -> Self {
-        let shared = keyspace.shared().await;
-        let (handle, runtime) = (shared.open_context.handle.clone(), None.into());
-        let store = CqlStore {
-            shared,
-            runtime,
-            handle,
-        };
+        let store = keyspace.store().await;
         let instances = Vec::from_iter((1..=numbers).filter_map(InstanceId::new));
         for some in instances.chunks(16) {
             let opened = join_all(some.iter().map(|id| store.open_shard(id.shard(), None))).await;
@@ -61,25 +55,13 @@ impl Owner {
         for (message, number) in new.messages.iter_mut().zip(people) {
             message.recipient = person(number);
         }
-        let epoch = self.store.shared.serving(shard).unwrap().open.epoch;
-        let (entries, (done, stored)) = (
-            vec![Entry::Accept(new.into())],
-            tokio::sync::oneshot::channel(),
-        );
-        self.store.append(
-            Append {
-                shard,
-                epoch,
-                entries,
-            },
-            Box::new(move |result| done.send(result).unwrap()),
-        );
-        stored.await.unwrap().unwrap();
+        let entries = vec![Entry::Accept(new.into())];
+        append(&self.store, shard, entries).await.unwrap();
         first
     }
 
     fn requests(&self) -> u64 {
-        self.store.requests().iter().map(|(_, count)| count).sum()
+        requests(&self.store)
     }
 
     async fn find(&self, number: u64) -> Vec<MessageId> {

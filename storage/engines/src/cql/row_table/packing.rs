@@ -19,12 +19,9 @@ pub(in crate::cql) type PlainWrite<'a> = (&'a RowKey, Option<&'a [u8]>);
 
 /// Divides rows that are sorted by table and partition.
 pub(in crate::cql) fn pack<'a, 'b>(rows: &'a [PlainWrite<'b>]) -> Vec<&'a [PlainWrite<'b>]> {
-    let is_same = |(write, _): &PlainWrite<'_>, (next, _): &PlainWrite<'_>| {
-        (write.table, &write.partition) == (next.table, &next.partition)
-    };
     let (mut requests, mut begin, mut end) = (Vec::new(), 0, 0);
     let (mut partitions, mut bytes) = (0, 0);
-    for partition in rows.chunk_by(is_same) {
+    for partition in rows.chunk_by(is_same_partition) {
         let size: usize = partition.iter().map(size_of_write).sum();
         if partitions == MAX_PARTITIONS || (partitions > 0 && bytes + size > MAX_SHARED_BYTES) {
             requests.push(&rows[begin..end]);
@@ -36,7 +33,11 @@ pub(in crate::cql) fn pack<'a, 'b>(rows: &'a [PlainWrite<'b>]) -> Vec<&'a [Plain
     requests
 }
 
-fn size_of_write((key, value): &PlainWrite<'_>) -> usize {
+pub(super) fn is_same_partition((one, _): &PlainWrite<'_>, (other, _): &PlainWrite<'_>) -> bool {
+    (one.table, &one.partition) == (other.table, &other.partition)
+}
+
+pub(super) fn size_of_write((key, value): &PlainWrite<'_>) -> usize {
     key.partition.len() + key.sort.len() + value.map_or(0, <[u8]>::len) + ROW_OVERHEAD
 }
 

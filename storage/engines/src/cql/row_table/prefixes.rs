@@ -115,6 +115,7 @@ async fn read(
     let (table, mut rows) = (keys[0].table, Vec::new());
     let partitions: BTreeSet<_> = keys.iter().map(|key| &key.partition).collect();
     let end = keys.iter().map(|key| wanted.end(key)).max();
+    let (statement, count) = (&db.statements.row_reads.range_of_many, partitions.len());
     let values = (table as i8, Vec::from_iter(partitions), &keys[0].sort, end);
     let visit = |(partition, sort, value): (Vec<u8>, Vec<u8>, Option<Vec<u8>>)| {
         let key = RowKey::new(table, partition, sort);
@@ -125,7 +126,7 @@ async fn read(
             ControlFlow::Break(())
         }
     };
-    let read = db.scan(&db.statements.row_reads.range_of_many, limit, values, visit);
+    let read = db.scan_partitions(statement, count, limit, values, visit);
     read.await.map_err(|failed| failed.of("read rows"))?;
     Ok(rows)
 }

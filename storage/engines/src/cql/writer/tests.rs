@@ -1,63 +1,97 @@
-//! Tests of the writer task of a shard. They need a database.
+//! Tests of the writer task of a group. They need a database.
 
 use futures_util::FutureExt as _;
-use zajil_model::id::{InstanceId, Shard};
-use zajil_storage::{RowKey, Table};
+use zajil_model::id::{Epoch, InstanceId};
+use zajil_model::lease::shard::ShardOwner;
+use zajil_model::lease::{Incarnation, LeaseRow, NodeId};
+use zajil_storage::{
+    Append, Entry, MessageLog as _, OwnLease, RowKey, RowStore as _, RowWrite, Table,
+};
+use zajil_tasks::join_all;
 
-use super::super::testing;
 use super::*;
+use crate::cql::CqlStore;
+use crate::cql::testing::{TestKeyspace, append, open, requests, whole};
 
 #[test]
 #[ignore = "needs a CQL server: ./test cluster"]
-fn group_fails_if_its_shard_is_lost_meanwhile() {
-    testing::TestKeyspace::with(async |keyspace| {
-        let (shard, open_context) = (Shard::new(1).unwrap(), keyspace.open_context());
-        let acquired = OpenShard::acquire(&open_context, shard, None, Arc::default());
-        let open = Arc::new(acquired.await.unwrap().0);
-        let (reply, answer) = oneshot::channel();
+fn commit_fails_if_its_group_is_lost_meanwhile() {
+    TestKeyspace::with(async |keyspace| {
+        let (store, shard) = (keyspace.store().await, whole(0).first());
+        let open = open(&store, whole(0)).await;
         // Applying this record needs no database request. Such a request would fail, and reveal
-        // that the shard is lost.
+        // that the group is lost.
         let record = Record::ApplyCancel(InstanceId::new(3).unwrap());
-        let record = vec![encode_single(record)];
         let begun = keyspace.db.clock.mono();
-        let call = AppendCall::new(record, AppendReply::Own(reply), begun, &Arc::default());
+        let mut calls = [AppendCall::own(shard, record, AppendReply::Nobody, begun)];
+        open.shard(shard).await.unwrap();
 
-        let append_timer = metrics::AppendTimer::register();
-        let mut written = Box::pin(commit_group(&open, 3_600, vec![call], &append_timer));
+        let mut written = Box::pin(commit(&open, 3_600, &mut calls));
         assert!(written.as_mut().now_or_never().is_none());
         // The record is being written. It becomes durable, but after the next owner has read the
         // log.
         open.context.lifetime.end(StoreError::NotOpen(shard));
-        let claims = written.await;
 
-        assert_eq!(answer.await, Ok(Err(StoreError::Closed)));
-        assert!(claims.is_none());
-        assert_eq!(open.projection.position().0, 0);
+        assert_eq!(written.await, Err(StoreError::NotOpen(shard)));
+        assert_eq!(open.applied(shard), 0);
     });
 }
 
-/// Returns the result of an append with a row, after another node has taken its shard. Only a check in
-/// the database can reveal that.
-async fn facts_after_a_takeover(keyspace: &testing::TestKeyspace, has_lease: bool) -> bool {
-    let (shard, context) = (
-        Shard::new(has_lease.into()).unwrap(),
-        keyspace.open_context(),
-    );
-    let acquire = async || OpenShard::acquire(&context, shard, None, Arc::default()).await;
-    let open = Arc::new(acquire().await.unwrap().0);
-    acquire().await.unwrap();
-    let key = RowKey::new(Table::ChannelIds, [u8::from(has_lease)], [1]);
-    let record = vec![encode_single(Record::Rows(vec![(key, Some(vec![2]))]))];
-    let reply = AppendReply::Facts(Box::new(drop), Box::new(move || has_lease));
-    let call = AppendCall::new(record, reply, keyspace.db.clock.mono(), &Arc::default());
-    write(&open, 3_600, &mut [call]).await.is_ok()
+/// Stores the lease row of the node, and returns the lease of its first incarnation.
+async fn set_lease(store: &CqlStore, row: LeaseRow) -> OwnLease {
+    let key = RowKey::new(Table::Leases, [1], []);
+    let write = RowWrite::put(key.clone(), rmp_serde::to_vec_named(&row).unwrap());
+    store.write(vec![write]).await.unwrap();
+    let (node, incarnation) = (NodeId(1), Incarnation(1));
+    OwnLease {
+        key,
+        owner: ShardOwner { node, incarnation },
+        decode: |value| Ok(zajil_msgpack::from_slice(value).unwrap()),
+    }
+}
+
+async fn claim(store: &CqlStore, group: u16, entries: Vec<Entry>) -> Result<(), StoreError> {
+    let (done, result) = oneshot::channel();
+    let append = Append {
+        shard: whole(group).first(),
+        epoch: Epoch(1),
+        entries,
+    };
+    store.append_claim_soon(append, Box::new(|result| done.send(result).unwrap()));
+    result.await.unwrap()
 }
 
 #[test]
 #[ignore = "needs a CQL server: ./test cluster"]
-fn facts_need_the_check_of_ownership_only_without_a_lease() {
-    testing::TestKeyspace::with(async |keyspace| {
-        assert!(facts_after_a_takeover(&keyspace, true).await);
-        assert!(!facts_after_a_takeover(&keyspace, false).await);
+fn claims_and_rows_share_a_read_of_the_lease() {
+    TestKeyspace::with(async |keyspace| {
+        let (store, alive) = (keyspace.store().await, LeaseRow::next_incarnation(None));
+        let lease = set_lease(&store, alive).await;
+        for group in (0..8).map(whole) {
+            let opening = store.open_group(group, Epoch(1), lease.clone());
+            opening.await.unwrap();
+        }
+        let key = |number: u16| RowKey::new(Table::Checkpoints, number.to_be_bytes(), []);
+        let rows = |number| vec![Entry::Rows(vec![RowWrite::put(key(number), vec![1])])];
+
+        // On a busy machine, a writer can miss the others. So take the best of several beats.
+        let mut fewest = u64::MAX;
+        for _ in 0..40 {
+            let before = requests(&store);
+            let claims = (0..16).map(|number| claim(&store, number % 8, rows(number % 8)));
+            assert_eq!(join_all(claims).await, vec![Ok(()); 16]);
+            fewest = fewest.min(requests(&store) - before);
+        }
+        assert_eq!(fewest, 3, "the log, the lease and the rows");
+
+        let rejoined = LeaseRow::next_incarnation(Some(&alive));
+        for (group, row) in [(0, alive.as_dead()), (2, rejoined)] {
+            set_lease(&store, row).await;
+            let claimed = claim(&store, group, Vec::new()).await;
+            let appended = append(&store, whole(group + 1).first(), rows(99)).await;
+
+            assert_eq!([claimed, appended], [const { Err(StoreError::Closed) }; 2]);
+            assert_eq!(store.row(&key(99)).await, Ok(None));
+        }
     });
 }

@@ -8,9 +8,6 @@ use zajil_storage::StoreError;
 use crate::conformance::store_guarantees::on_every_kind;
 use crate::conformance::world::{Ending, claim, instance, message};
 
-#[cfg(feature = "cql")]
-mod shared;
-
 fn shard() -> Shard {
     instance(1).shard()
 }

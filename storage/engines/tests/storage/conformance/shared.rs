@@ -9,6 +9,7 @@ use std::time::Duration;
 use zajil_model::id::{Epoch, MessageId, Shard, Tick};
 use zajil_model::lifecycle::{MessageEvent, Outcome, Status};
 use zajil_model::message::{Chunk, Queue};
+use zajil_model::shard_group::ShardGroup;
 use zajil_model::time::Timestamp;
 use zajil_storage::{
     Append, Condition, Cursor, Entry, ListFilter, ListRequest, MessageLog as _, RowKey,
@@ -159,27 +160,6 @@ fn late_appends_of_a_former_owner_are_ignored() {
 
 #[test]
 #[ignore = "needs a CQL server: ./test cluster"]
-fn late_append_of_a_former_owner_writes_no_rows() {
-    with_database(async || {
-        let two = Two::new();
-        let key = RowKey::new(Table::Checkpoints, "instance", "");
-        let rows = |value: &str| vec![Entry::Rows(vec![RowWrite::put(key.clone(), value.into())])];
-        let old = two.first.epoch(shard()).await;
-        append(&*two.first.store, old, rows("in time"))
-            .await
-            .unwrap();
-
-        two.second.open_shard(shard(), None).await.unwrap();
-        let late = append(&*two.first.store, old, rows("late")).await;
-
-        let stored = two.second.row(&key).await.unwrap().map(|row| row.value);
-        assert_eq!(stored, Some("in time".into()));
-        assert_eq!(late, Err(StoreError::Closed));
-    });
-}
-
-#[test]
-#[ignore = "needs a CQL server: ./test cluster"]
 fn shard_moves_during_flushes_lose_nothing() {
     with_database(async || {
         let mut world = World::new(Kind::Cql(SHARD_MEMORY_BUDGETS));
@@ -227,7 +207,7 @@ fn former_owner_is_fenced_when_it_raises_the_ceiling() {
         let again = two.first.store.open_shard(shard(), next).await.map(drop);
 
         let fenced = |ours| {
-            let shard = shard();
+            let shard = ShardGroup::of(shard()).first();
             Err(StoreError::Fenced {
                 shard,
                 ours,

@@ -1,26 +1,30 @@
-//! Tests of the shard head: stored formats, and timestamps of flushes.
+//! Tests of the head: stored formats, and timestamps of flushes.
 
 use std::time::Duration;
 
+use zajil_model::id::{MessageId, Shard, Tick};
+
+use super::format::{FORMAT_1, epoch_timestamp};
 use super::*;
 
+const SINGLE: ShardGroup = ShardGroup::single(Shard::of(1));
+
 #[test]
-fn shard_is_flushed_only_if_flushes_passed_the_log_ceiling() {
-    let shard = Shard::of(1);
-    let head = |flushed_to: Tick, log_ceiling| ShardHead {
-        flushed_to: flushed_to.id(shard),
+fn log_is_flushed_only_if_flushes_passed_the_log_ceiling() {
+    let head = |flushed_to: Tick, log_ceiling| GroupHead {
+        flushed_to: flushed_to.id(SINGLE.first()),
         log_ceiling: Tick(log_ceiling),
-        ..ShardHead::default()
+        ..GroupHead::default()
     };
 
-    assert!(head(Tick(8), 7).is_all_flushed(shard));
-    assert!(!head(Tick(7), 7).is_all_flushed(shard));
-    assert!(!head(Tick(8), 240_007).is_all_flushed(shard));
-    assert!(ShardHead::default().is_all_flushed(shard));
+    assert!(head(Tick(8), 7).is_all_flushed(SINGLE));
+    assert!(!head(Tick(7), 7).is_all_flushed(SINGLE));
+    assert!(!head(Tick(8), 240_007).is_all_flushed(SINGLE));
+    assert!(GroupHead::default().is_all_flushed(SINGLE));
 }
 
-fn flushed(seq: u64, epoch: u64) -> ShardHead {
-    ShardHead {
+fn flushed(seq: u64, epoch: u64) -> GroupHead {
+    GroupHead {
         last_flush: FlushRecord {
             seq,
             epoch: Epoch(epoch),
@@ -28,28 +32,41 @@ fn flushed(seq: u64, epoch: u64) -> ShardHead {
             is_applied: true,
             at: epoch_timestamp(Epoch(epoch), seq),
         },
-        ..ShardHead::default()
+        ..GroupHead::default()
     }
 }
 
 #[test]
 fn head_survives_a_round_trip() {
-    let mut head = ShardHead {
+    let mut head = GroupHead {
         ids: Tick(7),
         log_ceiling: Tick(8),
         flushed_to: 6 << 10,
         floor: 5,
         owner: u64::MAX,
+        shards: vec![ShardSummary {
+            applied: 6 << 10,
+            floor: 5,
+            has_work: true,
+            accounts: u64::MAX,
+        }],
         ..flushed(3, 2)
     };
     head.seals
-        .seal_below(Epoch(3), seal_id(90).map(|id| (Epoch(1), id)));
+        .seal_below(Epoch(3), MessageId::new(90).map(|id| (Epoch(1), id)));
     let mut newer = head.clone();
     newer.last_flush.at = 1_700_000_000_000_000;
     newer.next_flush_at = Some(1_700_000_000_000_001);
 
-    assert_eq!(ShardHead::decode(&head.encode().unwrap()), Ok(head));
-    assert_eq!(ShardHead::decode(&newer.encode().unwrap()), Ok(newer));
+    let (mut merged, mut whole) = (newer.clone(), newer.clone());
+    merged.is_merged = true;
+    whole.shards.resize(16, ShardSummary::default());
+
+    let groups = [SINGLE, SINGLE, SINGLE, ShardGroup::of(SINGLE.first())];
+    for (format, (head, group)) in (1..).zip([head, newer, merged, whole].into_iter().zip(groups)) {
+        let bytes = head.encode(group).unwrap();
+        assert_eq!((bytes[0], GroupHead::decode(&bytes)), (format, Ok(head)));
+    }
 }
 
 #[test]
@@ -85,7 +102,7 @@ fn flush_after_format_1_follows_timestamps_that_ran_ahead() {
         head: flushed(7, 2_000),
         ..StoredHead::default()
     };
-    assert_eq!(stored.head.encode().unwrap()[0], FORMAT_1);
+    assert_eq!(stored.head.encode(SINGLE).unwrap()[0], FORMAT_1);
 
     assert_eq!(stored.next_flush_at(now), epoch_timestamp(Epoch(2_000), 9));
 }

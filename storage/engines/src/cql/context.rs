@@ -1,0 +1,92 @@
+//! What the requests of a node, a group and a shard need.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+
+use tokio::runtime::Handle;
+use zajil_model::id::{SHARDS, Shard};
+use zajil_model::shard_group::ShardGroup;
+
+use super::db::CqlDatabase;
+use super::lifetime::GroupLifetime;
+use super::shared_requests::SharedRequests;
+use crate::projection::Budgets;
+
+/// Resources for opening a group.
+#[derive(Clone, Debug)]
+pub(super) struct OpenContext {
+    pub(super) db: Arc<CqlDatabase>,
+    pub(super) handle: Handle,
+    pub(super) budgets: Budgets,
+    /// Highest tick (the time part of a log position) of an item of the change feed that a reader
+    /// has asked for. New log records get later positions.
+    pub(super) seen_tick: Arc<AtomicU64>,
+    requests: SharedRequests,
+}
+
+#[derive(Clone, derive_more::Debug)]
+#[debug("GroupContext({group})")]
+pub(super) struct GroupContext {
+    pub(super) group: ShardGroup,
+    pub(super) db: Arc<CqlDatabase>,
+    pub(super) handle: Handle,
+    pub(super) lifetime: Arc<GroupLifetime>,
+    pub(super) requests: SharedRequests,
+}
+
+#[derive(Clone, derive_more::Debug)]
+#[debug("ShardContext({shard})")]
+pub(super) struct ShardContext {
+    pub(super) shard: Shard,
+    pub(super) db: Arc<CqlDatabase>,
+    pub(super) handle: Handle,
+    pub(super) lifetime: Arc<GroupLifetime>,
+}
+
+impl OpenContext {
+    pub(super) fn new(db: Arc<CqlDatabase>, handle: Handle, budgets: Budgets) -> Self {
+        Self {
+            requests: SharedRequests::start(Arc::clone(&db), &handle),
+            db,
+            handle,
+            budgets,
+            seen_tick: Arc::default(),
+        }
+    }
+
+    pub(super) fn of(&self, group: ShardGroup, lifetime: Arc<GroupLifetime>) -> GroupContext {
+        GroupContext {
+            group,
+            db: Arc::clone(&self.db),
+            handle: self.handle.clone(),
+            lifetime,
+            requests: self.requests.clone(),
+        }
+    }
+}
+
+impl GroupContext {
+    pub(super) fn of(&self, shard: Shard) -> ShardContext {
+        ShardContext {
+            shard,
+            db: Arc::clone(&self.db),
+            handle: self.handle.clone(),
+            lifetime: Arc::clone(&self.lifetime),
+        }
+    }
+}
+
+/// Returns what the column `shard` contains for the head, the log and the flushes of a group. Whole
+/// groups follow the shards, so they need no tables of their own.
+pub(super) const fn stored_number(group: ShardGroup) -> i16 {
+    if group.is_single() {
+        group.first().number() as i16
+    } else {
+        (SHARDS + group.number()) as i16
+    }
+}
+
+/// Returns the position of a shard in its group.
+pub(super) const fn index_in(group: ShardGroup, shard: Shard) -> usize {
+    (shard.number() - group.first().number()) as usize
+}

@@ -1,0 +1,184 @@
+//! Takeover of a group. These are the steps:
+//!
+//! 1. Write the new epoch to the head.
+//! 2. Write the last flush to the table, unless that is already done, and read the log after it.
+//! 3. Seal the log, so that later records of former owners are ignored.
+//! 4. Load the shards that have work, and apply the records that were read.
+//!
+//! After a graceful release there is nothing to read, and the first step also seals the log.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
+
+use futures_util::FutureExt as _;
+use zajil_model::id::{Epoch, MessageId, SHARD_BITS, Tick};
+use zajil_model::shard_group::ShardGroup;
+use zajil_storage::{ShardOpened, StoreError, metrics};
+use zajil_tasks::{SpawnBoxed as _, try_join_all};
+
+use super::{LazyShard, OpenGroup, earlier};
+use crate::cql::context::{GroupContext, OpenContext};
+use crate::cql::group_head::{self, AcquiredHead, GroupHead, HeadWriter, ShardSummary};
+use crate::cql::log_clock::{LogClock, hour, last_before};
+use crate::cql::log_table::LogRecord;
+use crate::cql::replay::Replay;
+use crate::cql::shard::OpenShard;
+use crate::cql::shared_requests::Urgency;
+use crate::cql::{group_log, redo_log, writer};
+
+/// Ids that a new owner may issue before it has to raise the ceiling: those of five seconds, so
+/// that the first messages do not wait. There are not more, because the next owner starts above the
+/// ceiling. An owner normally keeps a group for longer than five seconds. So the clock has passed
+/// the ceiling when the group moves, and the next owner does not have to issue ids of the future.
+const INITIAL_ID_CEILING: Tick = Tick(5 * 4_000);
+
+impl OpenGroup {
+    /// Takes over a group in `epoch`, or else in the next epoch.
+    pub(in crate::cql) async fn acquire(
+        node: &OpenContext,
+        context: GroupContext,
+        epoch: Option<Epoch>,
+    ) -> Result<(Self, ShardOpened), StoreError> {
+        let mut acquired = node.acquire_head(&context, epoch, &|_| {}).await?;
+        if acquired.stored.head.awaits_merge() {
+            acquired = Box::pin(earlier::merge(node, &context, acquired.stored)).await?;
+        }
+        Box::pin(Self::open(node, context, acquired)).await
+    }
+
+    /// Continues after the first step.
+    pub(super) async fn open(
+        node: &OpenContext,
+        context: GroupContext,
+        acquired: AcquiredHead,
+    ) -> Result<(Self, ShardOpened), StoreError> {
+        let AcquiredHead { previous, stored } = acquired;
+        let (group, epoch) = (context.group, stored.epoch);
+        let is_sealed = previous.is_all_flushed(group);
+        let tail = async {
+            if is_sealed {
+                return Ok(Vec::new());
+            }
+            group_log::tail(&context, &previous, None).await
+        };
+        let (tail, ()) = tokio::try_join!(tail, redo_log::apply_last(&context, &stored, None))?;
+        // The clock of the last owner may be ahead of the clock of this node. To replace rows of
+        // that owner, writes of this node need later timestamps.
+        let flushed_at = Tick(previous.flushed_to >> SHARD_BITS).time().as_micros();
+        let written_at = tail.iter().map(|record| record.at);
+        node.db.observe_stamp(written_at.fold(flushed_at, i64::max));
+        let head_writer = HeadWriter::new(stored);
+        head_writer.on_flush_applied(previous.last_flush.seq);
+        if !is_sealed {
+            let seal = |head: &mut GroupHead| node.begin(group, epoch, head, &tail);
+            head_writer.update(&context, None, &seal).await?;
+        }
+        let head = head_writer.current().await;
+        // New records must come after all records of former owners, even if the clock of this
+        // machine was set back.
+        let last = previous.log_ceiling.max(last_before(head.flushed_to));
+        let written_to = tail.iter().map(|record| record.lsn + 1).max();
+        let open = Self {
+            shards: node.load_shards(&context, &head, tail).await?,
+            context,
+            epoch,
+            head_writer,
+            log: node.log_clock(group, last),
+            lease: None,
+            previous_log_end: previous.log_ceiling,
+            written_to: written_to.unwrap_or_default().into(),
+            unflushed_log: AtomicUsize::default(),
+            flushing: tokio::sync::Mutex::default(),
+        };
+        open.log.raise(head.log_ceiling);
+        let opened = ShardOpened {
+            epoch,
+            last: previous.ids,
+            ceiling: head.ids,
+        };
+        Ok((open, opened))
+    }
+}
+
+impl OpenContext {
+    /// The first step. `change` is stored with the same write.
+    pub(super) async fn acquire_head(
+        &self,
+        context: &GroupContext,
+        epoch: Option<Epoch>,
+        change: &(dyn Fn(&mut GroupHead) + Sync),
+    ) -> Result<AcquiredHead, StoreError> {
+        context.lifetime.ensure_open()?;
+        let begin = |head: &mut GroupHead, epoch| {
+            change(head);
+            if head.is_all_flushed(context.group) && !head.awaits_merge() {
+                self.begin(context.group, epoch, head, &[]);
+            }
+        };
+        Box::pin(group_head::acquire(&self.db, context.group, epoch, &begin)).await
+    }
+
+    /// Seals the records of former owners, and sets the limits of the new owner above all of them.
+    pub(super) fn begin(
+        &self,
+        group: ShardGroup,
+        epoch: Epoch,
+        head: &mut GroupHead,
+        tail: &[LogRecord],
+    ) {
+        let seen = tail
+            .iter()
+            .filter_map(|record| Some((record.epoch, MessageId::new(record.lsn)?)));
+        head.seals.seal_below(epoch, seen);
+        let (log, now) = (self.log_clock(group, head.log_ceiling), self.db.clock.now());
+        let first = log.first_lsn(now);
+        if (head.flushed_to, head.log_ceiling) == (0, Tick(0)) {
+            head.floor = hour(first);
+            head.shards.fill(ShardSummary {
+                floor: hour(first),
+                ..ShardSummary::default()
+            });
+        }
+        if tail.is_empty() {
+            // All records are flushed, so later owners do not have to read the log before this
+            // position.
+            head.flushed_to = head.flushed_to.max(first);
+        }
+        head.log_ceiling = head.log_ceiling.max(log.next_ceiling(now));
+        head.ids = Tick(head.ids.0.max(Tick::at(now).0) + INITIAL_ID_CEILING.0);
+    }
+
+    /// Creates the log clock of a group without records above `last`.
+    fn log_clock(&self, group: ShardGroup, last: Tick) -> LogClock {
+        LogClock::new(group.first(), last, last, Arc::clone(&self.seen_tick))
+    }
+
+    /// The last step.
+    async fn load_shards(
+        &self,
+        context: &GroupContext,
+        head: &GroupHead,
+        tail: Vec<LogRecord>,
+    ) -> Result<Vec<LazyShard>, StoreError> {
+        // Not on the threads of the store, which also renew the lease.
+        let decoded = self.handle.spawn_blocking_boxed(move || Replay::of(&tail));
+        let mut replay = decoded.await.unwrap_or(Err(StoreError::Closed))?;
+        let (mut shards, mut with_work, mut replayed) = (Vec::new(), Vec::new(), 0);
+        for (shard, &summary) in context.group.shards().zip(&head.shards) {
+            let appends = replay.appends.remove(&shard).unwrap_or_default();
+            let has_work = summary.has_work || !appends.is_empty();
+            replayed += appends.len();
+            let loading = OpenShard::load(context.of(shard), self.budgets, summary, appends);
+            let loading = loading.boxed().shared();
+            with_work.extend(has_work.then(|| loading.clone()));
+            shards.push(LazyShard { loading, summary });
+        }
+        let rows = writer::put_rows(context, replay.rows_at, replay.rows, Urgency::Now);
+        tokio::try_join!(rows, try_join_all(with_work))?;
+        if replayed > 0 {
+            metrics::cql_replayed(replayed);
+            tracing::info!(group = %context.group, appends = replayed, "the log was replayed");
+        }
+        Ok(shards)
+    }
+}

@@ -9,8 +9,9 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
-use zajil_model::id::{Epoch, SHARDS, Shard};
+use zajil_model::id::{Epoch, SHARDS};
 use zajil_model::lease::{LeaseRow, NodeId};
+use zajil_model::shard_group::ShardGroup;
 use zajil_model::time::Clock;
 use zajil_tasks::Tasks;
 
@@ -47,7 +48,7 @@ pub struct Config {
     pub link: SocketAddr,
     /// Address of the API. `None` if it is not published to other nodes.
     pub api: Option<SocketAddr>,
-    /// Number of shards: [`SHARDS`], or fewer in a simulation.
+    /// Number of shards: [`SHARDS`], or those of fewer whole groups in a simulation.
     pub shards: u16,
     pub renewals: RenewalMode,
 }
@@ -155,18 +156,18 @@ impl Cluster {
         report
     }
 
-    /// Acquires a shard that another node released to this one.
+    /// Acquires a group that another node released to this one.
     ///
     /// # Errors
-    /// The shard was not acquired.
-    pub async fn accept_shard(
+    /// The group was not acquired.
+    pub async fn accept_group(
         &self,
-        shard: Shard,
+        group: ShardGroup,
         handover: Handover,
     ) -> Result<Epoch, AcquireError> {
         let (reply, answer) = oneshot::channel();
         let offer = ShardOffer {
-            shard,
+            group,
             handover,
             reply,
         };

@@ -41,7 +41,7 @@ pub struct DrainReport {
 /// Hands over shards until none is left, the lease has expired, or only [`RELEASE_TIME`] remains.
 pub(crate) async fn hand_over_all(shared: &ClusterState, deadline: Duration) -> DrainReport {
     let ownership = &shared.ports.ownership;
-    let before = ownership.held_shards().len();
+    let before = ownership.held_shards();
     shared.leaving.store(true, Ordering::Release);
     shared.ports.membership.publish(PeerUpdate::Draining(true));
     shared.renew.notify_one();
@@ -51,7 +51,7 @@ pub(crate) async fn hand_over_all(shared: &ClusterState, deadline: Duration) -> 
         () = wait_drained(shared) => {}
         () = wind_down(shared, deadline.saturating_sub(RELEASE_TIME)) => {}
     }
-    let dropped = ownership.held_shards().len();
+    let dropped = ownership.held_shards();
     DrainReport {
         handed_over: before.saturating_sub(dropped),
         dropped,
@@ -63,7 +63,7 @@ async fn wait_drained(shared: &ClusterState) {
     let ports = &shared.ports;
     let mut changed = ports.ownership.changed();
     let mut valid_at = ports.clock.mono();
-    while ports.ownership.held_shards().len() + shared.busy() > 0 {
+    while ports.ownership.held_shards() + shared.busy() > 0 {
         let now = ports.clock.mono();
         if ports.ownership.may_send(now) {
             valid_at = now;
@@ -81,12 +81,12 @@ async fn wind_down(shared: &ClusterState, time: Duration) {
     // With a short time limit, the shards still work for half of it.
     let (acks, accepts) = (ACK_TIME.min(time / 2), ACCEPT_TIME.min(time / 4));
     sleep(time - acks).await;
-    for (shard, epoch) in ownership.held_shards() {
-        ownership.leaving(shard, epoch);
+    for (group, epoch) in ownership.held_groups() {
+        ownership.leaving(group, epoch);
     }
     sleep(acks - accepts).await;
-    for (shard, epoch) in ownership.held_shards() {
-        ownership.closing(shard, epoch);
+    for (group, epoch) in ownership.held_groups() {
+        ownership.closing(group, epoch);
     }
     sleep(accepts).await;
 }

@@ -14,6 +14,7 @@ use tokio::sync::Notify;
 use zajil_model::id::{Epoch, SHARDS, Shard};
 use zajil_model::lease::send_check::check_send;
 use zajil_model::lease::{Lease, NodeId};
+use zajil_model::shard_group::ShardGroup;
 use zajil_model::time::Mono;
 
 mod changes;
@@ -63,6 +64,8 @@ struct SharedOwnership {
 struct ShardEntry {
     epoch: Epoch,
     state: LocalShardState,
+    /// Whether this node holds the shard as a single. Without meaning if it does not hold it.
+    is_single: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -78,6 +81,14 @@ enum LocalShardState {
 }
 
 impl ShardEntry {
+    const fn group(&self, shard: Shard) -> ShardGroup {
+        if self.is_single {
+            ShardGroup::single(shard)
+        } else {
+            ShardGroup::of(shard)
+        }
+    }
+
     const fn held_epoch(&self) -> Option<Epoch> {
         match self.state {
             LocalShardState::Opening
@@ -129,6 +140,7 @@ impl Ownership {
         let unowned = ShardEntry {
             epoch: Epoch(0),
             state: LocalShardState::Unowned,
+            is_single: false,
         };
         Self(Arc::new(OwnershipInner::Shared(SharedOwnership {
             node,
@@ -259,7 +271,7 @@ impl Ownership {
     /// Records the owner that another node named. This is only a hint. It is ignored if this node
     /// holds the shard, or if it already knows the owner under this epoch or a higher one.
     pub fn on_redirect(&self, shard: Shard, owner: Option<NodeId>, epoch: Epoch) {
-        self.on_owner_read(shard, owner, epoch);
+        self.on_owner_read(ShardGroup::single(shard), owner, epoch);
     }
 
     fn cluster(&self) -> Option<&SharedOwnership> {
@@ -285,45 +297,49 @@ impl Ownership {
         }
     }
 
-    /// Records the owner from a shard row or from another node. `None` means that the shard is
+    /// Records the owner from a shard row or from another node. `None` means that the group is
     /// between two owners.
-    pub(crate) fn on_owner_read(&self, shard: Shard, owner: Option<NodeId>, epoch: Epoch) {
+    pub(crate) fn on_owner_read(&self, group: ShardGroup, owner: Option<NodeId>, epoch: Epoch) {
         let node = self.node();
-        self.change(shard, |entry| {
+        self.change(group, |entry| {
             let state = owner
                 .filter(|owner| *owner != node)
                 .map_or(LocalShardState::Moving, LocalShardState::Remote);
             if entry.held_epoch().is_none() && epoch > entry.epoch {
-                *entry = ShardEntry { epoch, state };
+                (entry.epoch, entry.state) = (epoch, state);
             }
         });
     }
 
     /// Records that the owner under this epoch is dead and has no successor yet.
-    pub(crate) fn orphaned(&self, shard: Shard, epoch: Epoch) {
-        self.change(shard, |entry| {
+    pub(crate) fn orphaned(&self, group: ShardGroup, epoch: Epoch) {
+        self.change(group, |entry| {
             if entry.held_epoch().is_none() && epoch >= entry.epoch {
                 let state = LocalShardState::Moving;
-                *entry = ShardEntry { epoch, state };
+                (entry.epoch, entry.state) = (epoch, state);
             }
         });
     }
 
-    /// Records that this node acquired the shard and is opening it.
-    pub(crate) fn opening(&self, shard: Shard, epoch: Epoch) {
-        let state = LocalShardState::Opening;
-        self.change(shard, |entry| *entry = ShardEntry { epoch, state });
+    /// Records that this node acquired the group and is opening it.
+    pub(crate) fn opening(&self, group: ShardGroup, epoch: Epoch) {
+        let opening = ShardEntry {
+            epoch,
+            state: LocalShardState::Opening,
+            is_single: group.is_single(),
+        };
+        self.change(group, |entry| *entry = opening);
     }
 
-    /// Returns false if the shard was lost while it opened.
-    pub(crate) fn opened(&self, shard: Shard, epoch: Epoch) -> bool {
-        self.set_state(shard, epoch, LocalShardState::Local)
+    /// Returns false if the group was lost while it opened.
+    pub(crate) fn opened(&self, group: ShardGroup, epoch: Epoch) -> bool {
+        self.set_state(group, epoch, LocalShardState::Local)
     }
 
-    /// Marks the shard as leaving. It is still served, but no more of its messages are submitted.
-    /// A shard that is already closing stays so.
-    pub(crate) fn leaving(&self, shard: Shard, epoch: Epoch) -> bool {
-        self.set_state(shard, epoch, LocalShardState::Leaving)
+    /// Marks the group as leaving. It is still served, but no more of its messages are submitted.
+    /// A group that is already closing stays so.
+    pub(crate) fn leaving(&self, group: ShardGroup, epoch: Epoch) -> bool {
+        self.set_state(group, epoch, LocalShardState::Leaving)
     }
 
     /// Waits until a caller reports that a recorded owner does not respond.
@@ -334,25 +350,31 @@ impl Ownership {
         }
     }
 
-    /// Marks the shard as closing. It counts as held until [`Self::dropped`].
-    pub(crate) fn closing(&self, shard: Shard, epoch: Epoch) -> bool {
-        self.set_state(shard, epoch, LocalShardState::Closing)
+    /// Marks the group as closing. It counts as held until [`Self::dropped`].
+    pub(crate) fn closing(&self, group: ShardGroup, epoch: Epoch) -> bool {
+        self.set_state(group, epoch, LocalShardState::Closing)
     }
 
-    /// Returns false if this node did not hold the shard under this epoch.
-    pub(crate) fn dropped(&self, shard: Shard, epoch: Epoch) -> bool {
-        self.set_state(shard, epoch, LocalShardState::Moving)
+    /// Returns false if this node did not hold the group under this epoch.
+    pub(crate) fn dropped(&self, group: ShardGroup, epoch: Epoch) -> bool {
+        self.set_state(group, epoch, LocalShardState::Moving)
     }
 
-    /// Returns the shards that this node holds, with their epochs.
-    pub(crate) fn held_shards(&self) -> BTreeMap<Shard, Epoch> {
+    /// Returns the number of shards that this node holds.
+    pub(crate) fn held_shards(&self) -> usize {
+        count_shards(self.held_groups().keys())
+    }
+
+    /// Returns the groups that this node holds, with their epochs.
+    pub(crate) fn held_groups(&self) -> BTreeMap<ShardGroup, Epoch> {
         let Some(shared) = self.cluster() else {
             return BTreeMap::new();
         };
         let shards = shared.shards.read();
         Shard::all()
-            .zip(shards.iter())
-            .filter_map(|(shard, entry)| Some((shard, entry.held_epoch()?)))
+            .zip(shards.iter().take(usize::from(shared.count)))
+            .filter(|(shard, entry)| entry.group(*shard).first() == *shard)
+            .filter_map(|(shard, entry)| Some((entry.group(shard), entry.held_epoch()?)))
             .collect()
     }
 
@@ -369,9 +391,9 @@ impl Ownership {
             .collect()
     }
 
-    fn set_state(&self, shard: Shard, epoch: Epoch, state: LocalShardState) -> bool {
+    fn set_state(&self, group: ShardGroup, epoch: Epoch, state: LocalShardState) -> bool {
         let mut changed = false;
-        self.change(shard, |entry| {
+        self.change(group, |entry| {
             changed = entry.held_epoch() == Some(epoch);
             let reopens =
                 (entry.state, state) == (LocalShardState::Closing, LocalShardState::Leaving);
@@ -382,21 +404,29 @@ impl Ownership {
         changed
     }
 
-    fn change(&self, shard: Shard, change: impl FnOnce(&mut ShardEntry)) {
+    fn change(&self, group: ShardGroup, mut change: impl FnMut(&mut ShardEntry)) {
         let Some(shared) = self.cluster() else {
             return;
         };
-        let changed = {
-            let mut shards = shared.shards.write();
+        let (mut shards, mut changed) = (shared.shards.write(), false);
+        for shard in group.shards() {
             let entry = &mut shards[usize::from(shard.number())];
             let before = (entry.epoch, entry.state);
             change(entry);
-            before != (entry.epoch, entry.state)
-        };
+            changed |= before != (entry.epoch, entry.state);
+        }
+        drop(shards);
         if changed {
             shared.changes.another();
         }
     }
+}
+
+pub(crate) fn count_shards<'a>(groups: impl IntoIterator<Item = &'a ShardGroup>) -> usize {
+    groups
+        .into_iter()
+        .map(|group| usize::from(group.size()))
+        .sum()
 }
 
 impl SharedOwnership {

@@ -7,9 +7,9 @@ use std::fmt;
 use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
-use zajil_model::id::Shard;
 use zajil_model::lease::shard::ShardRow;
 use zajil_model::lease::{LeaseRow, NodeId};
+use zajil_model::shard_group::ShardGroup;
 use zajil_model::time::Timestamp;
 use zajil_tasks::boxed;
 
@@ -43,24 +43,38 @@ pub trait OwnershipStore: Send + Sync + fmt::Debug {
     /// The store did not confirm that the node was written.
     async fn add_member(&self, member: Member) -> Result<(), OwnershipStoreError>;
 
-    /// Reads the rows of all shards that have one.
+    /// Reads the rows of some whole groups. For a group that is not merged yet, returns the rows of
+    /// its singles. A row that is not stored has the default value. This read is not serial, so it
+    /// may miss a change in progress.
     ///
     /// # Errors
     /// The store did not respond.
-    async fn shard_rows(&self) -> Result<Vec<(Shard, ShardRow)>, OwnershipStoreError>;
-
-    /// Reads the row of one shard.
-    ///
-    /// # Errors
-    /// The store did not respond.
-    async fn read_shard(&self, shard: Shard) -> Result<Option<ShardRow>, OwnershipStoreError>;
-
-    /// Updates the row of a shard from `before` to `after`. `before` is `None` if there is no row
-    /// yet.
-    async fn cas_shard(
+    async fn owner_rows(
         &self,
-        shard: Shard,
+        groups: Vec<ShardGroup>,
+    ) -> Result<Vec<(ShardGroup, ShardRow)>, OwnershipStoreError>;
+
+    /// Reads the row of one group.
+    ///
+    /// # Errors
+    /// The store did not respond.
+    async fn read_group(&self, group: ShardGroup) -> Result<Option<ShardRow>, OwnershipStoreError>;
+
+    /// Updates the row of a group from `before` to `after`. `before` is `None` if there is no row
+    /// yet.
+    async fn cas_group(
+        &self,
+        group: ShardGroup,
         before: Option<ShardRow>,
+        after: ShardRow,
+    ) -> CasResult<ShardRow>;
+
+    /// Creates the row of a whole group if its singles still have these rows, in the order of their
+    /// shards. The same atomic write retires the singles, so that no node can acquire them again.
+    async fn merge(
+        &self,
+        group: ShardGroup,
+        singles: Vec<ShardRow>,
         after: ShardRow,
     ) -> CasResult<ShardRow>;
 

@@ -1,9 +1,9 @@
-//! Reconciles the shards of this node with the shard rows in the store: acquires, hands over or
-//! drops shards.
+//! Reconciles the groups of this node with their rows in the store: acquires, hands over, merges or
+//! drops groups.
 //!
-//! The reconciler receives no commands. It reads the rows after each relevant event and every five
-//! seconds, lets [`plan`](zajil_model::placement::plan) decide, and runs as many tasks at once as
-//! the database can process. If a task fails, the next plan contains its shard again.
+//! The reconciler receives no commands. It reads the rows after each relevant event, and lets
+//! [`plan`](zajil_model::placement::plan) decide. If a task fails, the next plan contains its group
+//! again.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,47 +13,58 @@ use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use tokio::sync::{mpsc, watch};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
-use zajil_model::id::Shard;
-use zajil_model::lease::shard::ShardOwner;
+use zajil_model::lease::shard::{ShardOwner, ShardRow};
 use zajil_model::lease::{LeaseRow, NodeId, NodeState};
-use zajil_model::placement::plan::{ClusterView, RECHECK_INTERVAL, ShardPlanner, ShardStep};
+use zajil_model::placement::merge::singles_of;
+use zajil_model::placement::plan::{
+    ClusterView, RECHECK_INTERVAL, ShardPlan, ShardPlanner, ShardStep,
+};
 use zajil_model::placement::unresponsive::UnresponsiveNodes;
-use zajil_model::time::Mono;
+use zajil_model::shard_group::ShardGroup;
 
 use crate::earlier;
 use crate::membership::{MembershipView, PeerUpdate};
+use crate::ownership::{ShardLocation, count_shards};
 use crate::state::ClusterState;
 
 mod acquire;
+mod clock_check;
 mod hand_over;
+mod merge;
 mod offer;
+mod progress;
 mod revoke;
 mod scan;
 mod tasks;
 
 pub use offer::AcquireError;
 pub(crate) use offer::{MAX_PENDING_OFFERS, ShardOffer};
+use progress::Progress;
 pub(crate) use revoke::drop_all;
-use tasks::{FailedAcquisitions, ShardTask, TaskKind, TaskQueue};
+use scan::{ScanTimer, ShardScan};
+use tasks::TaskQueue;
 
-/// Maximum time between two reads of the shard rows. If an event is missed, its effect is delayed
-/// by at most this time.
-const SCAN_INTERVAL: Duration = Duration::from_secs(5);
+/// Time between two reads of the rows while nothing moves. Every change causes an event, so these
+/// reads only limit the harm of a missed one.
+const SETTLED_SCAN_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Interval and time limit of the checks for which there is no event: the clock, groups that have
+/// stopped, and whether singles may be merged. It is shorter than the time limit of a request.
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Minimum time between two reads of the shard rows.
 const MIN_PAUSE: Duration = Duration::from_millis(100);
 
-/// Minimum time between two reads after gossip reported that shards moved. Many shards often move
-/// together, and one read should find them all. The delay does no harm: until the read, the old
-/// owner redirects callers to the new one.
-const GOSSIP_SCAN_DELAY: Duration = Duration::from_millis(500);
+/// Minimum time between two reads after groups have moved. Many groups often move together, and one
+/// read should find them all. Until the read, the old owner redirects callers to the new one.
+const MOVED_SCAN_DELAY: Duration = Duration::from_millis(500);
 
 /// Minimum time between two reads after callers reported an unreachable owner. Many callers report
 /// the same owner, and more reads would not help: the rows do not change before the owner's lease
 /// has expired.
-const UNREACHABLE_SCAN_DELAY: Duration = Duration::from_millis(500);
+const UNREACHABLE_SCAN_DELAY: Duration = Duration::from_secs(2);
 
 /// One incarnation (run) of this node. `ended` is cancelled when the incarnation ends.
 #[derive(Clone, Debug)]
@@ -64,10 +75,11 @@ pub(crate) struct ActiveIncarnation {
 
 #[derive(Debug)]
 enum TaskResult {
-    Scanned(Option<scan::ShardScan>),
-    Acquired(Shard, Mono, Result<(), AcquireError>),
-    Dropped(Shard),
-    HandedOver(Shard, Option<hand_over::ReleasedShard>),
+    Scanned(Option<ShardScan>),
+    Checked { may_merge: bool },
+    Acquired(ShardGroup, Result<(), AcquireError>),
+    Dropped(ShardGroup),
+    HandedOver(ShardGroup, Option<hand_over::ReleasedGroup>),
 }
 
 /// Runs until the incarnation has ended and its last task is finished.
@@ -84,6 +96,7 @@ pub(crate) async fn run(
         _ = peers_read => {}
     }
     let mut reconciler = Reconciler::new(shared, incarnation);
+    reconciler.check_later();
     let mut gossip = shared.ports.membership.changed();
     while !incarnation.ended.is_cancelled() {
         reconciler.start_tasks();
@@ -93,14 +106,15 @@ pub(crate) async fn run(
             () = incarnation.ended.cancelled() => {}
             Some(result) = reconciler.work.next() => reconciler.on_result(result),
             Some(offer) = offers.recv() => reconciler.on_offer(offer),
-            () = shared.scan_now.notified() => reconciler.scan_soon(),
-            () = shared.ports.ownership.wait_unreachable() => reconciler.scan_within(UNREACHABLE_SCAN_DELAY),
+            () = shared.scan_now.notified() => reconciler.scan_timer.within(MIN_PAUSE),
+            () = shared.ports.ownership.wait_unreachable() => reconciler.on_unreachable(),
             () = gossip_changed(&mut gossip) => reconciler.on_gossip(&shared.ports.membership.peers()),
             () = sleep(wait) => {}
         }
     }
     // Tasks that open or close shards watch the incarnation themselves, and end soon.
     while reconciler.work.next().await.is_some() {}
+    shared.metrics.takeover_pending(0);
 }
 
 /// Waits for a change of gossip. Never returns after gossip has ended.
@@ -114,20 +128,18 @@ struct Reconciler<'a> {
     shared: &'a Arc<ClusterState>,
     incarnation: &'a ActiveIncarnation,
     planner: ShardPlanner,
-    work: FuturesUnordered<BoxFuture<'static, TaskResult>>,
+    work: FuturesUnordered<BoxFuture<'a, TaskResult>>,
     tasks: TaskQueue,
+    /// The rows from which the waiting tasks were planned.
+    rows: BTreeMap<ShardGroup, ShardRow>,
+    /// Offers of groups that already have a running task. They get a reply when that task ends. The
+    /// task may be acquiring the offered group already, because this node found the released row
+    /// before the offer arrived.
+    waiting_offers: Vec<ShardOffer>,
+    may_merge: bool,
     scan_timer: ScanTimer,
     gossip: GossipSignals,
-}
-
-/// Schedule for reading the shard rows.
-#[derive(Debug, Default)]
-struct ScanTimer {
-    running: bool,
-    /// Delay of the next read, if an event arrived during the current one.
-    again: Option<Duration>,
-    last: Mono,
-    next: Mono,
+    progress: Progress,
 }
 
 /// What gossip reports about the shards of the peers, and the version that this node publishes for
@@ -151,153 +163,146 @@ impl<'a> Reconciler<'a> {
             planner: ShardPlanner::default(),
             work: FuturesUnordered::new(),
             tasks: TaskQueue::default(),
+            rows: BTreeMap::new(),
+            waiting_offers: Vec::new(),
+            may_merge: false,
             scan_timer: ScanTimer::default(),
             gossip: GossipSignals::default(),
+            progress: Progress::default(),
         }
     }
 
-    /// Starts tasks up to the limits.
     fn start_tasks(&mut self) {
-        let now = self.shared.mono();
-        if !self.scan_timer.running && now >= self.scan_timer.next {
-            (self.scan_timer.running, self.scan_timer.again) = (true, None);
-            let shared = Arc::clone(self.shared);
-            self.work.push(Box::pin(async move {
-                TaskResult::Scanned(scan::read(&shared).await)
-            }));
+        let shared = self.shared;
+        if self.scan_timer.begin(shared.mono(), SETTLED_SCAN_INTERVAL) {
+            let read = scan::read(shared, self.rows.is_empty());
+            self.work
+                .push(Box::pin(async { TaskResult::Scanned(read.await) }));
         }
-        while let Some(task) = self.tasks.next() {
-            self.tasks.busy.insert(task.shard);
-            self.work.push(self.run_task(task));
+        while let Some((group, step)) = self.tasks.next() {
+            self.work.push(self.run_step(group, step));
         }
-        self.shared.set_busy(self.tasks.busy.len());
-        if self.gossip.shards_changed && self.tasks.busy.is_empty() {
+        shared.set_busy(count_shards(self.tasks.running.keys()));
+        if self.gossip.shards_changed && self.tasks.running.is_empty() {
             self.gossip.shards_changed = false;
             self.gossip.version += 1;
             let version = PeerUpdate::ShardsVersion(self.gossip.version);
-            self.shared.ports.membership.publish(version);
+            shared.ports.membership.publish(version);
         }
     }
 
-    fn run_task(&self, task: ShardTask) -> BoxFuture<'static, TaskResult> {
-        let (shared, incarnation) = (Arc::clone(self.shared), self.incarnation.clone());
-        let ShardTask { shard, row, kind } = task;
-        let began = shared.mono();
-        match kind {
-            TaskKind::Step(ShardStep::Acquire) => Box::pin(async move {
-                let owner_row = acquire::owner_row(&shared, &incarnation, &row);
-                let acquired =
-                    acquire::acquire(&shared, &incarnation, shard, row, owner_row, None).await;
-                TaskResult::Acquired(shard, began, acquired.map(drop))
-            }),
-            TaskKind::Offered(offer) => Box::pin(async move {
-                TaskResult::Acquired(
-                    shard,
-                    began,
-                    offer::acquire_offered(&shared, &incarnation, offer).await,
-                )
-            }),
-            TaskKind::Step(ShardStep::HandOver(to)) => {
-                let slots = self.tasks.slots.clone();
-                Box::pin(async move {
-                    let release =
-                        hand_over::hand_over(&shared, &incarnation, shard, row, to, slots).await;
-                    TaskResult::HandedOver(shard, release)
-                })
+    fn run_step(&self, group: ShardGroup, step: ShardStep) -> BoxFuture<'a, TaskResult> {
+        let (shared, incarnation) = (self.shared, self.incarnation);
+        match step {
+            ShardStep::Acquire => {
+                let task = acquire::acquire(shared, incarnation, group, self.rows[&group], None);
+                Box::pin(async move { TaskResult::Acquired(group, task.await.map(drop)) })
             }
-            TaskKind::Step(ShardStep::Drop) => Box::pin(async move {
-                revoke::drop_shard(&shared, shard).await;
-                TaskResult::Dropped(shard)
+            ShardStep::Merge => {
+                let rows = singles_of(group).map(|single| self.rows[&single]).collect();
+                let task = merge::merge(shared, incarnation, group, rows);
+                Box::pin(async move { TaskResult::Acquired(group, task.await.map(drop)) })
+            }
+            ShardStep::HandOver(to) => {
+                let task = hand_over::hand_over(shared, incarnation, group, self.rows[&group], to);
+                Box::pin(async move { TaskResult::HandedOver(group, task.await) })
+            }
+            ShardStep::Drop => Box::pin(async move {
+                revoke::drop_group(shared, group).await;
+                TaskResult::Dropped(group)
             }),
         }
+    }
+
+    /// Schedules the next check. It runs beside the scans, so that it never delays a takeover.
+    fn check_later(&self) {
+        let (shared, incarnation) = (self.shared, self.incarnation);
+        let has_singles = self.rows.keys().any(|group| group.is_single());
+        let check = async move {
+            sleep(CHECK_INTERVAL).await;
+            // The renewal of the lease reports a store that does not respond.
+            drop(timeout(CHECK_INTERVAL, clock_check::check_clock(shared)).await);
+            has_singles
+                && timeout(CHECK_INTERVAL, shared.ports.shards.may_merge()).await == Ok(true)
+        };
+        self.work.push(Box::pin(async move {
+            let may_merge = incarnation.ended.run_until_cancelled(check).await == Some(true);
+            TaskResult::Checked { may_merge }
+        }));
     }
 
     fn on_result(&mut self, result: TaskResult) {
         match result {
-            TaskResult::Scanned(rows) => {
-                self.scan_timer.running = false;
-                self.scan_timer.last = self.shared.mono();
-                self.scan_timer.next = self.scan_timer.last + SCAN_INTERVAL;
-                self.report_failed_acquisitions();
-                if let Some(rows) = rows {
-                    self.decide(&rows);
-                }
-                if let Some(pause) = self.scan_timer.again {
-                    self.scan_within(pause);
-                }
+            TaskResult::Scanned(scan) => {
+                self.scan_timer.end(self.shared.mono());
+                self.progress.report_failures(self.shared);
+                let pause = scan.map_or(RECHECK_INTERVAL, |scan| self.decide(scan));
+                self.scan_timer.within(pause.max(MIN_PAUSE));
             }
-            TaskResult::Acquired(shard, began, result) => {
-                let now = self.shared.mono();
-                self.tasks.on_acquired(shard, began, now, result);
-                self.finished(shard);
+            TaskResult::Checked { may_merge } => {
+                self.may_merge |= may_merge;
+                if may_merge || revoke::stopped_groups(self.shared).next().is_some() {
+                    self.scan_timer.within(MIN_PAUSE);
+                }
+                self.check_later();
             }
-            TaskResult::Dropped(shard) => self.finished(shard),
-            TaskResult::HandedOver(shard, release) => {
+            TaskResult::Acquired(group, result) => {
+                self.progress.on_acquired(self.shared, group, result);
+                self.finished(group);
+            }
+            TaskResult::Dropped(group) => self.finished(group),
+            TaskResult::HandedOver(group, release) => {
+                let nodes = &mut self.gossip.unresponsive;
                 match release {
-                    Some(release) if release.confirmed => {
-                        self.gossip.unresponsive.record_confirmed(release.to)
-                    }
-                    Some(release) => self.gossip.unresponsive.record_unconfirmed(
-                        shard,
-                        release.to,
-                        release.released,
-                    ),
+                    Some(release) if release.confirmed => nodes.record_confirmed(release.to),
+                    Some(release) => nodes.record_unconfirmed(group, release.to, release.released),
                     None => {}
                 }
-                self.finished(shard);
+                self.finished(group);
             }
         }
     }
 
-    /// Logs one line for all failures. There may be hundreds while the database does not respond.
-    fn report_failed_acquisitions(&mut self) {
-        let FailedAcquisitions { count, first } = self.tasks.take_failed();
-        if let Some((shard, error)) = first {
-            let more = match count {
-                1 => String::new(),
-                count => format!(" (and {} others)", count - 1),
-            };
-            self.shared
-                .report_problem(format!("cannot acquire shard {shard}{more}: {error}"));
-        }
-    }
-
-    fn finished(&mut self, shard: Shard) {
-        self.tasks.busy.remove(&shard);
+    fn finished(&mut self, group: ShardGroup) {
+        self.tasks.running.remove(&group);
         self.gossip.shards_changed = true;
-        let of_shard = |offer: &mut ShardOffer| offer.shard == shard;
-        for offer in self.tasks.waiting.extract_if(.., of_shard) {
+        self.scan_timer.within(MOVED_SCAN_DELAY);
+        let is_due = |offer: &mut ShardOffer| !self.tasks.is_busy(offer.group);
+        for offer in self.waiting_offers.extract_if(.., is_due) {
             offer.reply_whether_held(self.shared);
         }
     }
 
-    /// Queues a shard that another node released to this one.
+    /// Acquires a group that another node released to this one.
     fn on_offer(&mut self, offer: ShardOffer) {
-        let shard = offer.shard;
+        let group = offer.group;
         if self.shared.is_leaving() || self.shared.is_preparing() {
             return offer.reply_whether_held(self.shared);
         }
-        if self.tasks.busy.contains(&shard) {
-            return self.tasks.waiting.push(offer);
+        if self.tasks.is_busy(group) {
+            return self.waiting_offers.push(offer);
         }
-        // At most one task for each shard, so the queue is bounded by the number of shards.
-        self.tasks.queue.retain(|task| task.shard != shard);
-        let row = offer.row(self.incarnation.me.node);
-        let kind = TaskKind::Offered(offer);
-        self.tasks.queue.push_front(ShardTask { shard, row, kind });
+        self.tasks.start_offered(group);
+        let task = offer::acquire_offered(self.shared, self.incarnation, offer);
+        self.work.push(Box::pin(
+            async move { TaskResult::Acquired(group, task.await) },
+        ));
     }
 
-    fn scan_soon(&mut self) {
-        self.scan_within(MIN_PAUSE);
-    }
-
-    fn scan_within(&mut self, pause: Duration) {
-        let soonest = self
-            .scan_timer
-            .again
-            .map_or(pause, |again| again.min(pause));
-        self.scan_timer.again = Some(soonest);
-        self.scan_timer.next = self.scan_timer.next.min(self.scan_timer.last + pause);
+    /// Reads the rows sooner if a group has no known owner, because they will soon name one.
+    fn on_unreachable(&mut self) {
+        let ownership = &self.shared.ports.ownership;
+        let is_moving = |group: &ShardGroup| {
+            matches!(
+                ownership.locate(group.first()),
+                ShardLocation::Moving | ShardLocation::Unowned
+            )
+        };
+        self.scan_timer.within(if self.rows.keys().any(is_moving) {
+            MOVED_SCAN_DELAY
+        } else {
+            UNREACHABLE_SCAN_DELAY
+        });
     }
 
     fn on_gossip(&mut self, view: &MembershipView) {
@@ -314,54 +319,53 @@ impl<'a> Reconciler<'a> {
             .iter()
             .map(without_version));
         self.gossip.peers = peers;
-        self.scan_within(if only_shards_changed {
-            GOSSIP_SCAN_DELAY
+        self.scan_timer.within(if only_shards_changed {
+            MOVED_SCAN_DELAY
         } else {
             MIN_PAUSE
         });
     }
 
     fn wait(&self) -> Duration {
-        let now = self.shared.mono();
-        if self.scan_timer.running {
-            return SCAN_INTERVAL;
-        }
-        self.scan_timer.next.since(now)
+        let due = self.scan_timer.due_at();
+        due.map_or(CHECK_INTERVAL, |due| due.since(self.shared.mono()))
     }
 
-    /// Plans tasks from the rows that were read, and schedules the next read.
-    fn decide(&mut self, rows: &scan::ShardScan) {
-        let nodes = self.nodes();
-        scan::publish(self.shared, rows, &nodes);
-        if !self.shared.is_active() || self.incarnation.ended.is_cancelled() {
-            return;
+    /// Plans tasks from the rows that were read. Returns the pause before the next read.
+    fn decide(&mut self, scan: ShardScan) -> Duration {
+        let (shared, nodes) = (self.shared, self.nodes());
+        scan::publish(shared, &scan, &nodes);
+        self.rows = scan.rows;
+        if !shared.is_active() || self.incarnation.ended.is_cancelled() {
+            self.tasks.replan(&ShardPlan::default());
+            return RECHECK_INTERVAL;
         }
-        let held_shards = self.shared.ports.ownership.held_shards();
-        let silent = self.unresponsive_nodes(rows, &nodes);
+        let silent = self.unresponsive_nodes(&nodes);
         let view = ClusterView {
             me: self.incarnation.me,
-            leaving: self.shared.is_leaving(),
-            rows: &rows.shards,
+            leaving: shared.is_leaving(),
+            may_merge: self.may_merge,
+            rows: &self.rows,
             nodes: &nodes,
-            held_shards: &held_shards,
+            held_groups: &shared.ports.ownership.held_groups(),
             silent: &silent,
         };
-        let now = self.shared.mono();
-        let mut plan = self.planner.plan(&view, now);
-        // Shards that stopped after a fault are dropped and acquired again. A node that may not
-        // acquire shards keeps them until it can hand them over.
-        if self.shared.state() == NodeState::Alive {
-            for shard in revoke::stopped_shards(self.shared, &held_shards) {
-                // The row still names this node, so the next plan acquires the shard again.
-                plan.steps.entry(shard).or_insert(ShardStep::Drop);
+        let mut plan = self.planner.plan(&view, shared.mono());
+        // A node that may not acquire groups keeps the stopped ones until it can hand them over.
+        if shared.state() == NodeState::Alive {
+            for (group, error) in revoke::stopped_groups(shared) {
+                shared.report_problem(format!("{group} stopped after a fault: {error}"));
+                // The row still names this node, so the next plan acquires the group again.
+                plan.steps.entry(group).or_insert(ShardStep::Drop);
             }
         }
-        self.tasks.replan(plan.steps, &plan.of_others, &rows.shards);
-        if let Some(wait) = plan.recheck_after {
-            self.scan_timer.next = now + wait.clamp(MIN_PAUSE, SCAN_INTERVAL);
-        } else if !self.tasks.queue.is_empty() {
-            self.scan_timer.next = now + RECHECK_INTERVAL;
+        self.tasks.replan(&plan);
+        self.progress.on_plan(shared, &view, &plan, &self.tasks);
+        if plan.is_settled {
+            return SETTLED_SCAN_INTERVAL;
         }
+        plan.recheck_after
+            .map_or(CHECK_INTERVAL, |wait| wait.min(CHECK_INTERVAL))
     }
 
     /// Returns the lease rows of all nodes. The row of this node contains the state that its next
@@ -383,13 +387,9 @@ impl<'a> Reconciler<'a> {
     }
 
     /// Returns the nodes that must not receive shards.
-    fn unresponsive_nodes(
-        &mut self,
-        rows: &scan::ShardScan,
-        nodes: &BTreeMap<NodeId, LeaseRow>,
-    ) -> BTreeSet<NodeId> {
+    fn unresponsive_nodes(&mut self, nodes: &BTreeMap<NodeId, LeaseRow>) -> BTreeSet<NodeId> {
         let now = self.shared.mono();
-        let mut silent = self.gossip.unresponsive.evaluate(&rows.shards, nodes, now);
+        let mut silent = self.gossip.unresponsive.evaluate(&self.rows, nodes, now);
         let view = self.shared.ports.membership.peers();
         let me = self.incarnation.me.node;
         let is_unfit = |node: &NodeId| {

@@ -7,9 +7,9 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
-use zajil_model::id::Shard;
 use zajil_model::lease::holder::LeaseHolder;
 use zajil_model::lease::{LeaseRow, NodeId, NodeState};
+use zajil_model::shard_group::{GROUP_SHARDS, ShardGroup};
 use zajil_model::time::Mono;
 
 use crate::cluster::{ClusterPorts, Config};
@@ -114,8 +114,9 @@ impl ClusterState {
         }
     }
 
-    pub(crate) fn shards(&self) -> impl Iterator<Item = Shard> + use<> {
-        Shard::all().take(usize::from(self.config.shards))
+    pub(crate) fn groups(&self) -> Vec<ShardGroup> {
+        let count = self.config.shards.div_ceil(GROUP_SHARDS);
+        ShardGroup::all().take(count.into()).collect()
     }
 
     pub(crate) fn set_held_back(&self, peers: usize) {

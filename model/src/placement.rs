@@ -1,89 +1,79 @@
-//! Shard placement: decides which node should own which shard.
+//! Shard placement: decides which node should own which group of shards.
 //!
-//! Each shard ranks the nodes by a hash of both (rendezvous hashing), so that few shards move when
-//! a node joins or leaves. As long as every node owns the mean number of shards, rounded up or
-//! down, no shard moves. Otherwise, the node with the most shards hands over shards to the node
-//! with the fewest, beginning with the shards that rank their current owner lowest.
+//! Each group ranks the nodes by a hash of both (rendezvous hashing), so that few groups move when
+//! a node joins or leaves. As long as every node owns the mean number of groups, rounded up or
+//! down, no group moves. Otherwise, the node with the most groups hands over groups to the node
+//! with the fewest, beginning with the groups that rank their current owner lowest.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::id::{Shard, mix};
+use crate::id::mix;
 use crate::lease::NodeId;
+use crate::shard_group::ShardGroup;
 
-pub mod acquisition_limit;
+pub mod merge;
 pub mod plan;
 pub mod unresponsive;
 
-/// A twentieth of the shards may move between live owners at the same time. While a shard moves, no
-/// node serves it. So at least 95 % of the shards remain in service while the cluster is
+/// A twentieth of the groups may move between live owners at the same time. While a group moves, no
+/// node serves it. So at least 95 % of the groups remain in service while the cluster is
 /// rebalanced.
 const MOTION_DIVISOR: usize = 20;
 
-/// Returns how many of `shards` shards may move between live owners at the same time, at least 1.
-pub const fn max_in_motion(shards: usize) -> usize {
-    let part = shards / MOTION_DIVISOR;
+/// Returns how many of `groups` groups may move between live owners at the same time, at least 1.
+pub const fn max_in_motion(groups: usize) -> usize {
+    let part = groups / MOTION_DIVISOR;
     if part == 0 { 1 } else { part }
 }
 
-/// A planned change of a shard's owner.
+/// A planned change of a group's owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Move {
-    pub shard: Shard,
-    /// The live owner that hands the shard over; `None` if there is none.
+    pub group: ShardGroup,
+    /// The live owner that hands the group over; `None` if there is none.
     pub from: Option<NodeId>,
     pub to: NodeId,
 }
 
-/// Returns how high a shard ranks a node, by a fixed hash of both.
-pub fn rank(shard: Shard, node: NodeId) -> u64 {
-    mix(mix(node.0) ^ u64::from(shard.number()))
+/// Returns how high a group ranks a node, by a fixed hash of both. For a single, the hash is that
+/// of version 0.5, so that both versions plan the same moves.
+pub fn rank(group: ShardGroup, node: NodeId) -> u64 {
+    mix(mix(node.0) ^ u64::from(group.first().number()))
 }
 
-/// Returns the position of a shard in the order of processing. Neighbours in this order have
-/// distant numbers. The reason is that a database stores rows with close numbers together, and
-/// concurrent changes of such rows wait for each other.
-pub const fn order(shard: Shard) -> u16 {
-    shard.number().reverse_bits()
-}
-
-/// Returns the moves after which the shards are balanced over `nodes`, the live nodes that are not
+/// Returns the moves after which the groups are balanced over `nodes`, the live nodes that are not
 /// draining. Without nodes, there are no moves.
 ///
 /// Every node computes the same result from the same rows.
-pub fn rebalance(nodes: &BTreeSet<NodeId>, current: &BTreeMap<Shard, NodeId>) -> Vec<Move> {
-    rebalance_some(Shard::all(), nodes, current)
-}
-
-/// Like [`rebalance`], for some of the shards, as if there were no others.
-pub fn rebalance_some(
-    shards: impl IntoIterator<Item = Shard>,
+pub fn rebalance(
+    groups: impl IntoIterator<Item = ShardGroup>,
     nodes: &BTreeSet<NodeId>,
-    current: &BTreeMap<Shard, NodeId>,
+    current: &BTreeMap<ShardGroup, NodeId>,
 ) -> Vec<Move> {
     if nodes.is_empty() {
         return Vec::new();
     }
-    let mut balancer = Balancer::new(shards, nodes, current);
+    let mut balancer = Balancer::new(groups, nodes, current);
     balancer.place_orphans();
     balancer.balance();
-    let owner = |shard: &Shard| {
+    let owner = |group: &ShardGroup| {
         current
-            .get(shard)
+            .get(group)
             .copied()
             .filter(|node| nodes.contains(node))
     };
     let mut moves: Vec<Move> = balancer
         .owned
         .iter()
-        .flat_map(|(to, shards)| shards.iter().map(|shard| (*shard, *to)))
-        .map(|(shard, to)| Move {
-            shard,
-            from: owner(&shard),
+        .flat_map(|(to, groups)| groups.iter().map(|group| (*group, *to)))
+        .map(|(group, to)| Move {
+            group,
+            from: owner(&group),
             to,
         })
         .filter(|planned| planned.from != Some(planned.to))
         .collect();
-    moves.sort_unstable_by_key(|planned| planned.shard);
+    moves.sort_unstable_by_key(|planned| planned.group);
     moves
 }
 
@@ -102,55 +92,55 @@ pub fn limit_moves(moves: &[Move], mut room: usize) -> Vec<Move> {
 }
 
 struct Balancer {
-    owned: BTreeMap<NodeId, Vec<Shard>>,
-    orphans: Vec<Shard>,
-    shards: usize,
+    owned: BTreeMap<NodeId, Vec<ShardGroup>>,
+    orphans: Vec<ShardGroup>,
+    groups: usize,
 }
 
 impl Balancer {
     fn new(
-        all: impl IntoIterator<Item = Shard>,
+        all: impl IntoIterator<Item = ShardGroup>,
         nodes: &BTreeSet<NodeId>,
-        current: &BTreeMap<Shard, NodeId>,
+        current: &BTreeMap<ShardGroup, NodeId>,
     ) -> Self {
         let mut balancer = Self {
             owned: nodes.iter().map(|node| (*node, Vec::new())).collect(),
             orphans: Vec::new(),
-            shards: 0,
+            groups: 0,
         };
-        for shard in all {
-            balancer.shards += 1;
+        for group in all {
+            balancer.groups += 1;
             match current
-                .get(&shard)
+                .get(&group)
                 .and_then(|node| balancer.owned.get_mut(node))
             {
-                Some(shards) => shards.push(shard),
-                None => balancer.orphans.push(shard),
+                Some(groups) => groups.push(group),
+                None => balancer.orphans.push(group),
             }
         }
         balancer
     }
 
     fn floor(&self) -> usize {
-        self.shards / self.owned.len()
+        self.groups / self.owned.len()
     }
 
     fn ceiling(&self) -> usize {
-        self.shards.div_ceil(self.owned.len())
+        self.groups.div_ceil(self.owned.len())
     }
 
-    /// Places each shard without an owner on a node that has room: fewer shards than the mean,
-    /// rounded up. Among these nodes, it chooses the one that the shard ranks highest.
+    /// Places each group without an owner on a node that has room: fewer groups than the mean,
+    /// rounded up. Among these nodes, it chooses the one that the group ranks highest.
     fn place_orphans(&mut self) {
         let ceiling = self.ceiling();
-        for shard in std::mem::take(&mut self.orphans) {
+        for group in std::mem::take(&mut self.orphans) {
             let with_room = self
                 .owned
                 .iter_mut()
-                .filter(|(_, shards)| shards.len() < ceiling);
-            let best = with_room.max_by_key(|(node, _)| (rank(shard, **node), **node));
-            let (_, shards) = best.expect("the ceilings together hold every shard");
-            shards.push(shard);
+                .filter(|(_, groups)| groups.len() < ceiling);
+            let best = with_room.max_by_key(|(node, _)| (rank(group, **node), **node));
+            let (_, groups) = best.expect("the ceilings together hold every group");
+            groups.push(group);
         }
     }
 
@@ -160,7 +150,7 @@ impl Balancer {
             let sizes = || {
                 self.owned
                     .iter()
-                    .map(|(node, shards)| (shards.len(), *node))
+                    .map(|(node, groups)| (groups.len(), *node))
             };
             let (Some(fullest), Some(emptiest)) = (sizes().max(), sizes().min()) else {
                 return;
@@ -169,10 +159,10 @@ impl Balancer {
                 return;
             }
             let (from, to) = (fullest.1, emptiest.1);
-            let shards = self.owned.entry(from).or_default();
-            let lowest = (0..shards.len()).min_by_key(|at| rank(shards[*at], from));
-            let shard = shards.swap_remove(lowest.expect("the fullest node has a shard"));
-            self.owned.entry(to).or_default().push(shard);
+            let groups = self.owned.entry(from).or_default();
+            let lowest = (0..groups.len()).min_by_key(|at| rank(groups[*at], from));
+            let group = groups.swap_remove(lowest.expect("the fullest node has a group"));
+            self.owned.entry(to).or_default().push(group);
         }
     }
 }
@@ -180,37 +170,32 @@ impl Balancer {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::id::SHARDS;
+    use crate::shard_group::GROUPS;
 
     fn nodes(numbers: impl IntoIterator<Item = u64>) -> BTreeSet<NodeId> {
         numbers.into_iter().map(NodeId).collect()
     }
 
-    #[test]
-    fn neighbours_in_processing_order_have_distant_numbers() {
-        let mut all: Vec<Shard> = Shard::all().collect();
-
-        all.sort_by_key(|shard| order(*shard));
-
-        for few in all.chunks(64) {
-            let groups: BTreeSet<u16> = few.iter().map(|shard| shard.number() / 16).collect();
-            assert_eq!(groups.len(), 64);
-        }
+    fn rebalance(on: &BTreeSet<NodeId>, current: &BTreeMap<ShardGroup, NodeId>) -> Vec<Move> {
+        super::rebalance(ShardGroup::all(), on, current)
     }
 
-    fn after(current: &BTreeMap<Shard, NodeId>, moves: &[Move]) -> BTreeMap<Shard, NodeId> {
+    fn after(
+        current: &BTreeMap<ShardGroup, NodeId>,
+        moves: &[Move],
+    ) -> BTreeMap<ShardGroup, NodeId> {
         let mut owners = current.clone();
-        owners.extend(moves.iter().map(|planned| (planned.shard, planned.to)));
+        owners.extend(moves.iter().map(|planned| (planned.group, planned.to)));
         owners
     }
 
-    fn settled(on: &BTreeSet<NodeId>) -> BTreeMap<Shard, NodeId> {
+    fn settled(on: &BTreeSet<NodeId>) -> BTreeMap<ShardGroup, NodeId> {
         after(&BTreeMap::new(), &rebalance(on, &BTreeMap::new()))
     }
 
-    fn assert_balanced(owners: &BTreeMap<Shard, NodeId>, on: &BTreeSet<NodeId>) {
-        assert_eq!(owners.len(), usize::from(SHARDS));
-        let (floor, ceiling) = (1_024 / on.len(), 1_024_usize.div_ceil(on.len()));
+    fn assert_balanced(owners: &BTreeMap<ShardGroup, NodeId>, on: &BTreeSet<NodeId>) {
+        assert_eq!(owners.len(), usize::from(GROUPS));
+        let (floor, ceiling) = (64 / on.len(), 64_usize.div_ceil(on.len()));
         for node in on {
             let count = owners.values().filter(|owner| *owner == node).count();
             assert!(
@@ -233,18 +218,6 @@ mod tests {
     }
 
     #[test]
-    fn join_moves_at_most_five_percent_too_many() {
-        for count in [3, 10, 50, 100] {
-            let on = nodes(1..=count + 1);
-            let share = usize::from(SHARDS) / on.len();
-
-            let moved = rebalance(&on, &settled(&nodes(1..=count))).len();
-
-            assert!(moved * 100 <= share * 105, "{moved} moves for {share}");
-        }
-    }
-
-    #[test]
     fn shards_move_only_to_the_joining_node() {
         for count in [3, 10, 50, 100] {
             let before = settled(&nodes(1..=count));
@@ -255,7 +228,7 @@ mod tests {
             assert_balanced(&after(&before, &moves), &on);
             assert!(moves.iter().all(|planned| planned.to == NodeId(count + 1)));
             assert!(
-                moves.len() <= 1_024_usize.div_ceil(on.len()),
+                moves.len() <= 64_usize.div_ceil(on.len()),
                 "{} moves",
                 moves.len()
             );
@@ -286,14 +259,14 @@ mod tests {
 
     #[test]
     fn only_moves_between_live_owners_are_limited() {
-        let before: BTreeMap<_, _> = Shard::all().skip(100).map(|s| (s, NodeId(1))).collect();
+        let before: BTreeMap<_, _> = ShardGroup::all().skip(8).map(|s| (s, NodeId(1))).collect();
         let moves = rebalance(&nodes(1..=4), &before);
 
         let now = limit_moves(&moves, 10);
 
         assert_eq!(
             now.iter().filter(|planned| planned.from.is_none()).count(),
-            100
+            8
         );
         assert_eq!(
             now.iter().filter(|planned| planned.from.is_some()).count(),

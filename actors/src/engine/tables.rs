@@ -228,6 +228,7 @@ const BOOKKEEPING: &[Declaration] = &[
     restore::rows::BASE.declaration,
     runtime::shard_router::ownership_store::AUTHORITY.declaration,
     runtime::shard_router::ownership_store::CLUSTER.declaration,
+    runtime::shard_router::ownership_store::GROUP_OWNERS.declaration,
     runtime::shard_router::ownership_store::LEASES.declaration,
     runtime::shard_router::ownership_store::MEMBERS.declaration,
     runtime::shard_router::ownership_store::OWNERS.declaration,

@@ -83,7 +83,9 @@ impl MonitoredPeer {
 
     pub(super) fn next_read(&self, now: Mono) -> Mono {
         let is_alive = self.row.map(|row| row.state != NodeState::Dead);
-        let renewed_since_read = self.is_primary && self.heard_at > self.read;
+        let reported = self.last_renewal.map(|(_, sequence)| sequence);
+        let is_known = reported == self.row.map(|row| row.sequence);
+        let renewed_since_read = self.is_primary && self.heard_at > self.read && !is_known;
         // A draining node soon marks its row as dead. Read that row often, so that the status of
         // this node soon shows the draining node as dead.
         let is_draining = self.row.is_some_and(|row| row.state == NodeState::Draining);
@@ -91,7 +93,9 @@ impl MonitoredPeer {
         // incarnation.
         let every = match (is_alive, self.renews(now)) {
             (Some(true), true) if renewed_since_read || is_draining => READ_SUSPECT_INTERVAL,
-            (Some(true), true) if self.is_steady && !self.is_primary => {
+            // A node may die before gossip has reported its last renewal.
+            (Some(true), true) if self.is_primary => RENEW_INTERVAL,
+            (Some(true), true) if self.is_steady => {
                 READ_INTERVAL.max(READ_STEADY_INTERVAL * self.nodes as u32)
             }
             (Some(true), true) => READ_INTERVAL,
@@ -138,6 +142,18 @@ mod tests {
     #[test]
     fn row_of_a_draining_peer_is_read_every_second() {
         assert_eq!(read_in(NodeState::Draining).next_read(at(100)), at(101));
+    }
+
+    #[test]
+    fn primary_monitor_reads_each_renewal_once_even_without_gossip() {
+        let mut peer = read_in(NodeState::Alive);
+        peer.is_primary = true;
+        assert_eq!(peer.next_read(at(100)), at(102));
+
+        peer.on_gossip(Some(&renewal(0)), at(101));
+        assert_eq!(peer.next_read(at(101)), at(102), "already read");
+        peer.on_gossip(Some(&renewal(1)), at(101));
+        assert_eq!(peer.next_read(at(101)), at(101));
     }
 
     #[test]

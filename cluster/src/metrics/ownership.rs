@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram};
+use zajil_model::shard_group::ShardGroup;
 
 zajil_model::metric_names! {
     counter RENEWALS = "zajil_lease_renewals_total",
@@ -47,6 +48,15 @@ zajil_model::metric_names! {
     histogram TAKEOVER_SECONDS = "zajil_takeover_duration_seconds",
         "Time from when this node acquires a shard (a group of WhatsApp numbers) until it serves \
          the shard.";
+    gauge TAKEOVER_PENDING = "zajil_takeover_pending_shards",
+        "Shards (groups of WhatsApp numbers) of a dead node that this node is taking over and does \
+         not serve yet. It is above 0 from the beginning of a takeover to its end.";
+    histogram NODE_TAKEOVER_SECONDS = "zajil_node_takeover_duration_seconds",
+        "Time from when this node begins to take over from a dead node until it serves its whole \
+         part of that node's shards (groups of WhatsApp numbers).";
+    gauge UNGROUPED = "zajil_shards_ungrouped",
+        "Shards of the cluster that are still owned one by one, as in version 0.5. It falls to 0 \
+         after all nodes have been upgraded.";
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,6 +83,9 @@ pub(crate) struct OwnershipMetrics {
     scan_seconds: Histogram,
     handover_seconds: Histogram,
     takeover_seconds: Histogram,
+    takeover_pending: Gauge,
+    node_takeover_seconds: Histogram,
+    ungrouped: Gauge,
 }
 
 impl OwnershipMetrics {
@@ -100,6 +113,9 @@ impl OwnershipMetrics {
             scan_seconds: histogram!(SCAN_SECONDS),
             handover_seconds: histogram!(HANDOVER_SECONDS),
             takeover_seconds: histogram!(TAKEOVER_SECONDS),
+            takeover_pending: gauge!(TAKEOVER_PENDING),
+            node_takeover_seconds: histogram!(NODE_TAKEOVER_SECONDS),
+            ungrouped: gauge!(UNGROUPED),
         }
     }
 
@@ -131,23 +147,35 @@ impl OwnershipMetrics {
         self.held_back.set(peers as f64);
     }
 
-    pub(crate) fn acquired(&self, open: bool, took: Duration) {
-        self.takes[usize::from(!open)].increment(1);
+    pub(crate) fn acquired(&self, group: ShardGroup, open: bool, took: Duration) {
+        self.takes[usize::from(!open)].increment(group.size().into());
         if open {
-            self.takeover_seconds.record(took);
+            self.takeover_seconds.record_many(took, group.size().into());
         }
     }
 
     /// Counts a handover. `confirmed` is whether the next owner confirmed it.
-    pub(crate) fn handed_over(&self, confirmed: bool, took: Duration) {
-        self.releases[usize::from(!confirmed)].increment(1);
+    pub(crate) fn handed_over(&self, group: ShardGroup, confirmed: bool, took: Duration) {
+        self.releases[usize::from(!confirmed)].increment(group.size().into());
         if confirmed {
-            self.handover_seconds.record(took);
+            self.handover_seconds.record_many(took, group.size().into());
         }
     }
 
-    pub(crate) fn lost_shard(&self) {
-        self.shards_lost.increment(1);
+    pub(crate) fn lost_group(&self, group: ShardGroup) {
+        self.shards_lost.increment(group.size().into());
+    }
+
+    pub(crate) fn takeover_pending(&self, shards: usize) {
+        self.takeover_pending.set(shards as f64);
+    }
+
+    pub(crate) fn took_over(&self, took: Duration) {
+        self.node_takeover_seconds.record(took);
+    }
+
+    pub(crate) fn ungrouped(&self, shards: usize) {
+        self.ungrouped.set(shards as f64);
     }
 
     pub(crate) fn busy(&self, shards: usize) {

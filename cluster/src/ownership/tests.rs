@@ -9,6 +9,10 @@ fn shard() -> Shard {
     Shard::of(1)
 }
 
+fn group() -> ShardGroup {
+    ShardGroup::of(shard())
+}
+
 #[test]
 fn single_node_may_always_send() {
     let ownership = Ownership::alone();
@@ -32,14 +36,14 @@ fn node_owns_and_sends_nothing_before_it_joins() {
 fn shard_is_served_between_opening_and_closing() {
     let ownership = Ownership::shared(ME);
 
-    ownership.opening(shard(), Epoch(4));
+    ownership.opening(group(), Epoch(4));
     assert_eq!(ownership.locate(shard()), ShardLocation::Moving);
-    assert!(ownership.opened(shard(), Epoch(4)));
+    assert!(ownership.opened(group(), Epoch(4)));
     assert_eq!(ownership.locate(shard()), ShardLocation::Local(Epoch(4)));
-    assert!(ownership.closing(shard(), Epoch(4)));
+    assert!(ownership.closing(group(), Epoch(4)));
     assert_eq!(ownership.locate(shard()), ShardLocation::Moving);
     assert_eq!(ownership.epoch(shard()), Some(Epoch(4)));
-    assert!(ownership.dropped(shard(), Epoch(4)));
+    assert!(ownership.dropped(group(), Epoch(4)));
     assert_eq!(ownership.epoch(shard()), None);
 }
 
@@ -48,25 +52,25 @@ fn leaving_shard_is_served_but_submits_no_messages() {
     let ownership = Ownership::shared(ME);
     let now = Mono::from_nanos(1);
     ownership.lease(&Lease::granted(Mono::from_nanos(0)));
-    ownership.opening(shard(), Epoch(4));
-    ownership.opened(shard(), Epoch(4));
+    ownership.opening(group(), Epoch(4));
+    ownership.opened(group(), Epoch(4));
 
-    assert!(ownership.leaving(shard(), Epoch(4)) && ownership.is_leaving(shard()));
+    assert!(ownership.leaving(group(), Epoch(4)) && ownership.is_leaving(shard()));
 
-    assert!(ownership.owns(shard()) && ownership.owned() == 1);
+    assert!(ownership.owns(shard()) && ownership.owned() == 16);
     assert!(ownership.may_answer_for(shard(), Epoch(4), now));
     assert!(!ownership.may_send_for(shard(), Epoch(4), now));
-    assert!(ownership.closing(shard(), Epoch(4)) && !ownership.owns(shard()));
+    assert!(ownership.closing(group(), Epoch(4)) && !ownership.owns(shard()));
 }
 
 #[test]
 fn closing_shard_is_not_served_again_when_its_handover_begins() {
     let ownership = Ownership::shared(ME);
-    ownership.opening(shard(), Epoch(4));
-    ownership.opened(shard(), Epoch(4));
-    ownership.closing(shard(), Epoch(4));
+    ownership.opening(group(), Epoch(4));
+    ownership.opened(group(), Epoch(4));
+    ownership.closing(group(), Epoch(4));
 
-    assert!(ownership.leaving(shard(), Epoch(4)));
+    assert!(ownership.leaving(group(), Epoch(4)));
 
     assert!(!ownership.owns(shard()));
 }
@@ -74,11 +78,11 @@ fn closing_shard_is_not_served_again_when_its_handover_begins() {
 #[test]
 fn shard_lost_while_opening_is_not_served() {
     let ownership = Ownership::shared(ME);
-    ownership.opening(shard(), Epoch(4));
+    ownership.opening(group(), Epoch(4));
 
-    ownership.dropped(shard(), Epoch(4));
+    ownership.dropped(group(), Epoch(4));
 
-    assert!(!ownership.opened(shard(), Epoch(4)));
+    assert!(!ownership.opened(group(), Epoch(4)));
     assert!(!ownership.owns(shard()));
 }
 
@@ -86,7 +90,7 @@ fn shard_lost_while_opening_is_not_served() {
 fn lease_of_a_later_incarnation_does_not_cover_old_epochs() {
     let ownership = Ownership::shared(ME);
     ownership.lease(&Lease::granted(Mono::from_nanos(0)));
-    ownership.opening(shard(), Epoch(6));
+    ownership.opening(group(), Epoch(6));
 
     assert!(ownership.may_send_for(shard(), Epoch(6), Mono::from_nanos(1)));
     assert!(!ownership.may_send_for(shard(), Epoch(4), Mono::from_nanos(1)));
@@ -111,11 +115,11 @@ fn outdated_hint_changes_nothing() {
 #[test]
 fn hint_does_not_release_a_held_shard() {
     let ownership = Ownership::shared(ME);
-    ownership.opening(shard(), Epoch(4));
+    ownership.opening(group(), Epoch(4));
 
     ownership.on_redirect(shard(), Some(OTHER), Epoch(9));
 
-    assert!(ownership.opened(shard(), Epoch(4)));
+    assert!(ownership.opened(group(), Epoch(4)));
 }
 
 #[test]
@@ -124,10 +128,10 @@ fn listener_is_notified_of_a_new_owner() {
     let mut changed = ownership.changed();
     changed.mark_unchanged();
 
-    ownership.on_owner_read(shard(), Some(OTHER), Epoch(2));
+    ownership.on_owner_read(group(), Some(OTHER), Epoch(2));
     assert!(changed.has_changed());
     changed.mark_unchanged();
-    ownership.on_owner_read(shard(), Some(OTHER), Epoch(2));
+    ownership.on_owner_read(group(), Some(OTHER), Epoch(2));
 
     assert!(
         !changed.has_changed(),

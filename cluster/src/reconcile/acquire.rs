@@ -1,11 +1,13 @@
-//! Acquires a shard: updates its row, then opens it.
+//! Acquires a group: updates its row, then opens it.
 
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use tokio::time::timeout;
-use zajil_model::id::{Epoch, Shard};
+use zajil_model::id::Epoch;
 use zajil_model::lease::LeaseRow;
 use zajil_model::lease::shard::ShardRow;
+use zajil_model::shard_group::ShardGroup;
 
 use super::ActiveIncarnation;
 use super::offer::AcquireError;
@@ -17,11 +19,11 @@ use crate::state::ClusterState;
 /// Time limit for one read or update of a row.
 pub(super) const CHANGE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Time limit for opening a shard: far more than reading a long log takes.
+/// Time limit for opening a group: far more than reading a long log takes.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns the last known lease row of the owner that a shard row names.
-pub(super) fn owner_row(
+fn owner_row(
     shared: &ClusterState,
     incarnation: &ActiveIncarnation,
     row: &ShardRow,
@@ -33,87 +35,85 @@ pub(super) fn owner_row(
     shared.peers.borrow().as_ref()?.get(&owner).copied()
 }
 
-/// Acquires and opens the shard. `row` is its current row.
+/// Acquires and opens the group. `row` is its current row.
 pub(super) async fn acquire(
     shared: &ClusterState,
     incarnation: &ActiveIncarnation,
-    shard: Shard,
+    group: ShardGroup,
     row: ShardRow,
-    owner_row: Option<LeaseRow>,
     from: Option<Handover>,
 ) -> Result<Epoch, AcquireError> {
     let acquired = row
-        .acquired(incarnation.me, owner_row.as_ref())
+        .acquired(
+            incarnation.me,
+            owner_row(shared, incarnation, &row).as_ref(),
+        )
         .map_err(|_| AcquireError::Owned)?;
+    // A group that never had an owner has no row.
+    let stored = (row.epoch > Epoch(0)).then_some(row);
+    let write = shared
+        .ports
+        .ownership_store
+        .cas_group(group, stored, acquired);
+    write_and_open(
+        shared,
+        incarnation,
+        group,
+        acquired,
+        write,
+        Vec::from_iter(from),
+    )
+    .await
+}
+
+/// Runs the `write` that changes the row of the group to `acquired`, and opens the group. If the
+/// outcome of the write is unknown, reads the row to find out.
+pub(super) async fn write_and_open(
+    shared: &ClusterState,
+    incarnation: &ActiveIncarnation,
+    group: ShardGroup,
+    acquired: ShardRow,
+    write: BoxFuture<'_, CasResult<ShardRow>>,
+    from: Vec<Handover>,
+) -> Result<Epoch, AcquireError> {
     if incarnation.ended.is_cancelled() || !shared.is_active() {
         return Err(AcquireError::NoLease);
     }
-    let began = shared.mono();
-    update_row(shared, shard, &row, &acquired).await?;
-    let opened = open(shared, incarnation, shard, acquired.epoch, from).await;
-    shared
-        .metrics
-        .acquired(opened.is_ok(), shared.mono().since(began));
-    opened.map(|()| acquired.epoch)
-}
-
-/// Updates a shard row by compare-and-set. If the outcome is unknown, reads the row to find out.
-async fn update_row(
-    shared: &ClusterState,
-    shard: Shard,
-    row: &ShardRow,
-    acquired: &ShardRow,
-) -> Result<(), AcquireError> {
-    let store = &shared.ports.ownership_store;
-    let request = store.cas_shard(shard, stored_row(row), *acquired);
-    let current = match timeout(CHANGE_TIMEOUT, request).await {
-        Ok(CasResult::Applied) => return Ok(()),
-        Ok(CasResult::Conflict(current)) => current,
+    let (store, began) = (&shared.ports.ownership_store, shared.mono());
+    match timeout(CHANGE_TIMEOUT, write).await {
+        Ok(CasResult::Applied) => {}
+        Ok(CasResult::Conflict(_)) => return Err(AcquireError::Owned),
         Ok(CasResult::Unknown(_)) | Err(_) => {
-            let read = timeout(CHANGE_TIMEOUT, store.read_shard(shard)).await;
-            match read {
-                Ok(Ok(current)) => current,
+            match timeout(CHANGE_TIMEOUT, store.read_group(group)).await {
+                // Only this incarnation writes itself as the owner under that epoch.
+                Ok(Ok(current)) if current == Some(acquired) => {}
+                Ok(Ok(_)) => return Err(AcquireError::Owned),
                 Ok(Err(_)) | Err(_) => return Err(AcquireError::Unknown),
             }
         }
-    };
-    match current {
-        // The update was applied: only this incarnation writes itself as the owner under that
-        // epoch.
-        Some(current) if current == *acquired => Ok(()),
-        Some(current) => {
-            let owner = current.owner.map(|owner| owner.node);
-            shared
-                .ports
-                .ownership
-                .on_redirect(shard, owner, current.epoch);
-            Err(AcquireError::Owned)
-        }
-        None => Err(AcquireError::Owned),
     }
-}
-
-/// Returns the row to expect in the store. A shard that never had an owner has no row.
-pub(super) fn stored_row(row: &ShardRow) -> Option<ShardRow> {
-    (row.epoch > Epoch(0)).then_some(*row)
+    let opened = open(shared, incarnation, group, acquired.epoch, from).await;
+    let took = shared.mono().since(began);
+    shared.metrics.acquired(group, opened.is_ok(), took);
+    opened.map(|()| acquired.epoch)
 }
 
 async fn open(
     shared: &ClusterState,
     incarnation: &ActiveIncarnation,
-    shard: Shard,
+    group: ShardGroup,
     epoch: Epoch,
-    from: Option<Handover>,
+    from: Vec<Handover>,
 ) -> Result<(), AcquireError> {
     let ownership = &shared.ports.ownership;
     if incarnation.ended.is_cancelled() {
         return Err(AcquireError::NoLease);
     }
-    ownership.opening(shard, epoch);
-    let work = shared.ports.shards.open(shard, epoch, from);
+    ownership.opening(group, epoch);
+    let work = shared.ports.shards.open(group, incarnation.me, epoch, from);
     let failed = match timeout(OPEN_TIMEOUT, work).await {
-        Ok(Ok(())) if ownership.opened(shard, epoch) => return Ok(()),
-        // The shard was lost while it opened.
+        Ok(Ok(())) if ownership.opened(group, epoch) => return Ok(()),
+        // The group was lost while it opened.
         Ok(Ok(())) => AcquireError::NoLease,
         Ok(Err(error)) => AcquireError::NotOpened(error.to_string()),
         Err(_) => {
@@ -121,6 +121,6 @@ async fn open(
             AcquireError::NotOpened(late)
         }
     };
-    drop_epoch(shared, shard, epoch).await;
+    drop_epoch(shared, group, epoch).await;
     Err(failed)
 }

@@ -1,51 +1,47 @@
-//! Drops shards that this node no longer owns or serves.
+//! Drops groups that this node no longer owns or serves.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use futures_util::{StreamExt as _, stream};
-use zajil_model::id::{Epoch, Shard};
-use zajil_model::placement::acquisition_limit::MAX_ACQUISITIONS;
+use zajil_model::id::Epoch;
+use zajil_model::shard_group::ShardGroup;
+use zajil_tasks::join_all;
 
 use crate::ownership::ShardLocation;
+use crate::shard_host::ShardError;
 use crate::state::ClusterState;
 
-/// Returns the shards that this node owns but no longer serves, because of a fault. This node must
+/// Returns the groups that this node owns but no longer serves, because of a fault. This node must
 /// drop and acquire them again, because no other node acquires them while this node renews its
 /// lease.
-pub(super) fn stopped_shards(
+pub(super) fn stopped_groups(
     shared: &ClusterState,
-    held_shards: &BTreeMap<Shard, Epoch>,
-) -> BTreeSet<Shard> {
-    let has_stopped = |(shard, epoch): (&Shard, &Epoch)| {
-        if shared.ports.ownership.locate(*shard) != ShardLocation::Local(*epoch) {
+) -> impl Iterator<Item = (ShardGroup, ShardError)> {
+    let ownership = &shared.ports.ownership;
+    let has_stopped = move |(group, epoch): (ShardGroup, Epoch)| {
+        if ownership.locate(group.first()) != ShardLocation::Local(epoch) {
             return None;
         }
-        let error = shared.ports.shards.check(*shard, *epoch).err()?;
-        shared.report_problem(format!("shard {shard} stopped after a fault: {error}"));
-        Some(*shard)
+        Some((group, shared.ports.shards.check(group, epoch).err()?))
     };
-    held_shards.iter().filter_map(has_stopped).collect()
+    ownership.held_groups().into_iter().filter_map(has_stopped)
 }
 
-pub(super) async fn drop_shard(shared: &ClusterState, shard: Shard) {
-    if let Some(epoch) = shared.ports.ownership.epoch(shard) {
-        drop_epoch(shared, shard, epoch).await;
+pub(super) async fn drop_group(shared: &ClusterState, group: ShardGroup) {
+    if let Some(epoch) = shared.ports.ownership.held_groups().remove(&group) {
+        drop_epoch(shared, group, epoch).await;
     }
 }
 
-/// Drops a shard under an epoch. If a shard is lost while it opens, this is called twice: at once,
-/// and when the shard host has finished opening the shard.
-pub(super) async fn drop_epoch(shared: &ClusterState, shard: Shard, epoch: Epoch) {
-    if shared.ports.ownership.dropped(shard, epoch) {
-        shared.metrics.lost_shard();
+/// Drops a group under an epoch. If a group is lost while it opens, this is called twice: at once,
+/// and when the shard host has finished opening the group.
+pub(super) async fn drop_epoch(shared: &ClusterState, group: ShardGroup, epoch: Epoch) {
+    if shared.ports.ownership.dropped(group, epoch) {
+        shared.metrics.lost_group(group);
     }
-    shared.ports.shards.drop_shard(shard, epoch).await;
+    shared.ports.shards.drop_shard(group, epoch).await;
 }
 
-/// Drops all shards. When this returns, nothing is sent or written for any of them.
+/// Drops all groups. When this returns, nothing is sent or written for any of them.
 pub(crate) async fn drop_all(shared: &ClusterState) {
-    let held_shards = shared.ports.ownership.held_shards();
-    stream::iter(held_shards.into_keys())
-        .for_each_concurrent(MAX_ACQUISITIONS, |shard| drop_shard(shared, shard))
-        .await;
+    let held = shared.ports.ownership.held_groups().into_iter();
+    let drops = Vec::from_iter(held.map(|(group, epoch)| drop_epoch(shared, group, epoch)));
+    join_all(drops).await;
 }

@@ -1,177 +1,88 @@
-//! Task queue of the reconciler: shards to acquire, hand over or drop.
+//! Task queue of the reconciler: groups to acquire, hand over, merge or drop.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 
-use zajil_model::id::Shard;
-use zajil_model::lease::shard::ShardRow;
-use zajil_model::placement::acquisition_limit::{AcquisitionLimit, MAX_ACQUISITIONS};
-use zajil_model::placement::order;
-use zajil_model::placement::plan::ShardStep;
-use zajil_model::time::Mono;
+use zajil_model::placement::plan::{ShardPlan, ShardStep};
+use zajil_model::shard_group::ShardGroup;
 
-use super::hand_over::HandoverSlots;
-use super::offer::{AcquireError, ShardOffer};
+/// Maximum number of running tasks. From two nodes on, all whole groups of a node move at once.
+const MAX_TASKS: usize = 32;
 
-#[derive(Debug)]
-pub(super) struct ShardTask {
-    pub(super) shard: Shard,
-    pub(super) row: ShardRow,
-    pub(super) kind: TaskKind,
-}
-
-#[derive(Debug)]
-pub(super) enum TaskKind {
-    Step(ShardStep),
-    Offered(ShardOffer),
-}
-
-#[derive(Debug)]
-pub(super) struct TaskQueue {
-    pub(super) queue: VecDeque<ShardTask>,
-    pub(super) busy: BTreeSet<Shard>,
-    /// Offers of shards that already have a running task. They get a reply when that task ends. The
-    /// task may be acquiring the offered shard already, because this node found the released row
-    /// before the offer arrived.
-    pub(super) waiting: Vec<ShardOffer>,
-    /// Slots for handovers.
-    pub(super) slots: HandoverSlots,
-    /// Number of shards in `busy` that are being acquired.
-    acquiring: usize,
-    limit: AcquisitionLimit,
-    /// When the last acquisition of a shard failed, if none has succeeded since.
-    failed_at: BTreeMap<Shard, Mono>,
-    failed: FailedAcquisitions,
-}
-
-/// Acquisitions that failed since the last read of the shard rows.
 #[derive(Debug, Default)]
-pub(super) struct FailedAcquisitions {
-    pub(super) count: usize,
-    pub(super) first: Option<(Shard, AcquireError)>,
-}
-
-impl Default for TaskQueue {
-    fn default() -> Self {
-        Self {
-            queue: VecDeque::new(),
-            busy: BTreeSet::new(),
-            waiting: Vec::new(),
-            slots: HandoverSlots::new(),
-            acquiring: 0,
-            limit: AcquisitionLimit::default(),
-            failed_at: BTreeMap::new(),
-            failed: FailedAcquisitions::default(),
-        }
-    }
+pub(super) struct TaskQueue {
+    queue: Vec<(ShardGroup, ShardStep)>,
+    pub(super) running: BTreeMap<ShardGroup, ShardStep>,
 }
 
 impl TaskQueue {
-    /// Returns the next task if there is capacity. The limit on acquisitions does not apply to
-    /// handovers, because a draining node has little time.
-    pub(super) fn next(&mut self) -> Option<ShardTask> {
-        let is_acquisition = match self.queue.front()?.kind {
-            TaskKind::Step(ShardStep::Acquire) | TaskKind::Offered(_) => true,
-            TaskKind::Step(ShardStep::HandOver(_) | ShardStep::Drop) => false,
-        };
-        let has_room = !is_acquisition || self.acquiring < self.limit.get();
-        if self.busy.len() >= MAX_ACQUISITIONS || !has_room {
+    /// Returns a task that may start now, and counts it as running.
+    ///
+    /// The singles of a group take turns, because their rows share a partition, in which concurrent
+    /// writes obstruct each other. Merges take turns so that few numbers pause at a time.
+    pub(super) fn next(&mut self) -> Option<(ShardGroup, ShardStep)> {
+        if self.running.len() >= MAX_TASKS {
             return None;
         }
-        self.acquiring += usize::from(is_acquisition);
-        self.queue.pop_front()
-    }
-
-    /// Replaces the waiting tasks by those of a new plan. Only tasks for offered shards stay.
-    ///
-    /// Shards that could not be opened come last. Each of them may take half a minute to fail
-    /// again, and the others must not wait for that.
-    ///
-    /// Before them come the shards `of_others`. Otherwise, in a takeover of more than a second, all
-    /// nodes would compete for each row in the same order.
-    pub(super) fn replan(
-        &mut self,
-        steps: BTreeMap<Shard, ShardStep>,
-        of_others: &BTreeSet<Shard>,
-        rows: &BTreeMap<Shard, ShardRow>,
-    ) {
-        let offered = |task: &ShardTask| matches!(task.kind, TaskKind::Offered(_));
-        self.queue.retain(offered);
-        let queued: BTreeSet<Shard> = self.queue.iter().map(|task| task.shard).collect();
-        let is_idle = |shard: &Shard| !self.busy.contains(shard) && !queued.contains(shard);
-        let steps = steps.into_iter().filter(|(shard, _)| is_idle(shard));
-        let to_task = |(shard, step): (Shard, ShardStep)| ShardTask {
-            shard,
-            row: rows[&shard],
-            kind: TaskKind::Step(step),
+        let busy = BTreeSet::from_iter(self.running.keys().map(|group| group.number()));
+        let is_merging = self.running.values().any(|step| *step == ShardStep::Merge);
+        let may_start = |(group, step): &(ShardGroup, ShardStep)| {
+            !(busy.contains(&group.number()) || (is_merging && *step == ShardStep::Merge))
         };
-        let mut tasks: Vec<ShardTask> = steps.map(to_task).collect();
-        tasks.sort_by_key(|task| {
-            let failed_at = self.failed_at.get(&task.shard).copied();
-            (
-                failed_at,
-                of_others.contains(&task.shard),
-                order(task.shard),
-            )
-        });
-        self.queue.extend(tasks);
+        let position = self.queue.iter().position(may_start)?;
+        let (group, step) = self.queue.remove(position);
+        self.running.insert(group, step);
+        Some((group, step))
     }
 
-    /// Records the result of an acquisition.
-    pub(super) fn on_acquired(
-        &mut self,
-        shard: Shard,
-        began: Mono,
-        now: Mono,
-        result: Result<(), AcquireError>,
-    ) {
-        self.acquiring -= 1;
-        match result {
-            Ok(()) => {
-                self.limit.succeeded();
-                self.failed_at.remove(&shard);
-            }
-            // Another node was faster, or this incarnation has ended. Neither is a problem.
-            Err(AcquireError::Owned | AcquireError::NoLease | AcquireError::Busy) => {}
-            Err(error @ (AcquireError::Unknown | AcquireError::NotOpened(_))) => {
-                self.limit.timed_out(began, now);
-                self.failed_at.insert(shard, now);
-                self.failed.count += 1;
-                self.failed.first.get_or_insert((shard, error));
-            }
-        }
+    /// Whether a task is running for the group, or is merging it.
+    pub(super) fn is_busy(&self, group: ShardGroup) -> bool {
+        self.running.contains_key(&group)
+            || self.running.contains_key(&ShardGroup::of(group.first()))
     }
 
-    /// Returns the acquisitions that failed since the last call.
-    pub(super) fn take_failed(&mut self) -> FailedAcquisitions {
-        std::mem::take(&mut self.failed)
+    /// Counts the acquisition of an offered group as running. It never waits, because nobody serves
+    /// the group, and the previous owner limits its handovers.
+    pub(super) fn start_offered(&mut self, group: ShardGroup) {
+        self.queue.retain(|(queued, _)| *queued != group);
+        self.running.insert(group, ShardStep::Acquire);
+    }
+
+    /// Replaces the waiting tasks. Groups for which another node is preferred come last. Otherwise,
+    /// in a takeover of more than a second, all nodes would compete for each row.
+    pub(super) fn replan(&mut self, plan: &ShardPlan) {
+        let steps = plan.steps.iter().map(|(group, step)| (*group, *step));
+        self.queue = steps.filter(|(group, _)| !self.is_busy(*group)).collect();
+        self.queue
+            .sort_by_key(|(group, _)| plan.of_others.contains(group));
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use zajil_model::placement::merge::singles_of;
+
     use super::*;
 
-    #[test]
-    fn failed_shards_and_those_of_other_nodes_come_last() {
-        let at = |seconds: u64| Mono::from_nanos(seconds * 1_000_000_000);
-        let queued = |tasks: &TaskQueue| -> Vec<Shard> {
-            tasks.queue.iter().map(|task| task.shard).collect()
-        };
-        let shards = || Shard::all().take(3);
-        let rows: BTreeMap<_, _> = shards().map(|shard| (shard, ShardRow::default())).collect();
-        let steps: BTreeMap<_, _> = shards().map(|shard| (shard, ShardStep::Acquire)).collect();
+    /// Returns the first shards of the tasks that start at once. Another node is preferred for the
+    /// first whole group.
+    fn started(groups: impl Iterator<Item = ShardGroup>, step: ShardStep) -> Vec<u16> {
         let mut tasks = TaskQueue::default();
+        tasks.replan(&ShardPlan {
+            steps: groups.map(|group| (group, step)).collect(),
+            of_others: ShardGroup::all().take(1).collect(),
+            ..ShardPlan::default()
+        });
+        std::iter::from_fn(|| Some(tasks.next()?.0.first().number())).collect()
+    }
 
-        tasks.replan(steps.clone(), &BTreeSet::new(), &rows);
-        let first = queued(&tasks);
-        tasks.replan(steps.clone(), &BTreeSet::from([first[0]]), &rows);
-        assert_eq!(queued(&tasks), [first[1], first[2], first[0]]);
-        while tasks.next().is_some() {}
-        tasks.on_acquired(first[0], at(0), at(31), Err(AcquireError::Unknown));
-        tasks.on_acquired(first[1], at(0), at(30), Err(AcquireError::Unknown));
-        tasks.on_acquired(first[2], at(0), at(1), Ok(()));
-        tasks.replan(steps, &BTreeSet::new(), &rows);
+    #[test]
+    fn groups_move_together_but_singles_and_merges_take_turns() {
+        let three = || ShardGroup::all().take(3);
+        let singles = three().flat_map(singles_of);
 
-        assert_eq!(queued(&tasks), [first[2], first[1], first[0]]);
+        assert_eq!(started(three(), ShardStep::Acquire), [16, 32, 0]);
+        assert_eq!(started(singles, ShardStep::Acquire), [0, 16, 32]);
+        assert_eq!(started(three(), ShardStep::Merge), [16]);
+        assert_eq!(started(ShardGroup::all(), ShardStep::Drop).len(), MAX_TASKS);
     }
 }

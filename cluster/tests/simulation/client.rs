@@ -7,6 +7,8 @@ use zajil_cluster::{CasResult, Member, OwnershipStore, OwnershipStoreError};
 use zajil_model::id::{Epoch, MessageId, Shard};
 use zajil_model::lease::shard::ShardRow;
 use zajil_model::lease::{LeaseRow, NodeId, NodeState};
+use zajil_model::placement::merge::{retired_row, singles_of};
+use zajil_model::shard_group::ShardGroup;
 use zajil_model::time::Timestamp;
 use zajil_tasks::boxed;
 
@@ -177,32 +179,71 @@ impl OwnershipStore for Client {
         self.ask("add a member", add).await
     }
 
-    async fn shard_rows(&self) -> Result<Vec<(Shard, ShardRow)>, OwnershipStoreError> {
-        let all = |state: &mut State| state.shards.iter().map(|(s, row)| (*s, *row)).collect();
-        self.ask("read the shards", all).await
+    async fn owner_rows(
+        &self,
+        groups: Vec<ShardGroup>,
+    ) -> Result<Vec<(ShardGroup, ShardRow)>, OwnershipStoreError> {
+        let all = move |state: &mut State| {
+            state.scans += 1;
+            let parts = |group| {
+                if state.has_singles && !state.shards.contains_key(&group) {
+                    singles_of(group).collect()
+                } else {
+                    vec![group]
+                }
+            };
+            let with_row = |part| (part, state.shards.get(&part).copied().unwrap_or_default());
+            groups.into_iter().flat_map(parts).map(with_row).collect()
+        };
+        self.ask("read the owners", all).await
     }
 
-    async fn read_shard(&self, shard: Shard) -> Result<Option<ShardRow>, OwnershipStoreError> {
-        self.ask("read a shard", move |state| {
-            state.shards.get(&shard).copied()
+    async fn read_group(&self, group: ShardGroup) -> Result<Option<ShardRow>, OwnershipStoreError> {
+        self.ask("read an owner", move |state| {
+            state.shards.get(&group).copied()
         })
         .await
     }
 
-    async fn cas_shard(
+    async fn merge(
         &self,
-        shard: Shard,
+        group: ShardGroup,
+        singles: Vec<ShardRow>,
+        after: ShardRow,
+    ) -> CasResult<ShardRow> {
+        let oracle = Arc::clone(&self.store.oracle);
+        let change = move |state: &mut State| {
+            let singles = || singles_of(group).zip(&singles);
+            if singles().any(|(single, row)| state.shards[&single] != *row) {
+                return (CasResult::Conflict(None), None);
+            }
+            for (single, row) in singles() {
+                oracle.row_changed(single.first(), Some(*row), after);
+                state.shards.insert(single, retired_row(row));
+            }
+            state.shards.insert(group, after);
+            (CasResult::Applied, Some(Rare::LostAnswerToMerge))
+        };
+        self.change("merge singles", change)
+            .await
+            .unwrap_or_else(CasResult::Unknown)
+    }
+
+    async fn cas_group(
+        &self,
+        group: ShardGroup,
         before: Option<ShardRow>,
         after: ShardRow,
     ) -> CasResult<ShardRow> {
         let oracle = Arc::clone(&self.store.oracle);
         let change = move |state: &mut State| {
-            let current = state.shards.get(&shard).copied();
+            state.owner_writes += 1;
+            let current = state.shards.get(&group).copied();
             if current != before {
                 return (Err(current), None);
             }
-            state.shards.insert(shard, after);
-            oracle.row_changed(shard, before, after);
+            state.shards.insert(group, after);
+            oracle.row_changed(group.first(), before, after);
             (Ok(()), Some(Rare::LostAnswerToShard))
         };
         match self.change("change a shard", change).await {

@@ -25,6 +25,7 @@ use crate::world::Variant;
 
 mod client;
 mod clock;
+mod full_size;
 mod nemesis;
 mod oracle;
 mod pause;

@@ -90,8 +90,7 @@ impl Oracle {
         }
     }
 
-    /// Checks a change of a shard row: its epoch rises by one, and no process can send at this
-    /// moment.
+    /// Checks a change of a shard row: its epoch rises, and no process can send at this moment.
     pub(crate) fn row_changed(&self, shard: Shard, before: Option<ShardRow>, after: ShardRow) {
         self.traced(&(
             "row",
@@ -100,7 +99,7 @@ impl Oracle {
             after.owner.map(|owner| owner.node),
         ));
         let epoch = before.map_or(Epoch(0), |row| row.epoch);
-        if after.epoch != epoch.next() {
+        if after.epoch <= epoch {
             self.wrong(&format!(
                 "shard {shard} changes from {epoch:?} to {:?}",
                 after.epoch

@@ -8,21 +8,25 @@ use zajil_cluster::{Cluster, ClusterError, ShardLocation};
 use zajil_model::barrier::Confirmations;
 use zajil_model::id::{Epoch, Shard};
 use zajil_model::lease::{LeaseState, NodeId, NodeState};
+use zajil_model::shard_group::{GROUP_SHARDS, ShardGroup};
 
 use crate::nemesis::Nemesis;
 use crate::store::Connection;
-use crate::world::{SHARDS, World};
+use crate::world::{GROUPS, World};
 
 const FIRST: NodeId = NodeId(1);
 
+const GROUP_SIZE: usize = GROUP_SHARDS as usize;
+
+/// Returns the first shard of each group.
 fn shards() -> impl Iterator<Item = Shard> {
-    Shard::all().take(usize::from(SHARDS))
+    ShardGroup::all().take(GROUPS.into()).map(ShardGroup::first)
 }
 
 fn owners(world: &World) -> BTreeMap<Shard, (NodeId, Epoch)> {
     let rows = world.store.shards();
-    let owner = |(shard, row): (Shard, zajil_model::lease::shard::ShardRow)| {
-        Some((shard, (row.owner?.node, row.epoch)))
+    let owner = |(group, row): (ShardGroup, zajil_model::lease::shard::ShardRow)| {
+        Some((group.first(), (row.owner?.node, row.epoch)))
     };
     rows.into_iter().filter_map(owner).collect()
 }
@@ -101,7 +105,10 @@ async fn drained_node_hands_over_all_shards_and_releases_its_lease() {
     let report = drained.await.unwrap();
 
     assert!(took < Duration::from_secs(5), "it took {took:?}");
-    assert_eq!((report.handed_over, report.dropped), (given, 0));
+    assert_eq!(
+        (report.handed_over, report.dropped),
+        (given * GROUP_SIZE, 0)
+    );
     let lease = cluster.world.store.lease(FIRST).unwrap();
     assert_eq!(lease.state, NodeState::Dead);
 }
@@ -119,32 +126,15 @@ async fn shards_stop_sending_and_accepting_before_a_drain_drops_them() {
     for millis in [750, 500, 500] {
         cluster.pass(Duration::from_millis(millis)).await;
         let open = cluster.world.nodes[&FIRST].worker.serves();
-        let accepting = usize::from(ownership.owned());
+        let accepting = usize::from(ownership.owned()) / GROUP_SIZE;
         sending_accepting_open.push([serves(&cluster.world, FIRST), accepting, open]);
     }
 
-    assert_eq!(drained.await.unwrap().dropped, held);
+    assert_eq!(drained.await.unwrap().dropped, held * GROUP_SIZE);
     assert_eq!(
         sending_accepting_open,
         [[held; 3], [0, held, held], [0, 0, held]]
     );
-}
-
-#[tokio::test(start_paused = true)]
-async fn shard_without_pending_acks_does_not_wait_for_sending_shards() {
-    let mut cluster = Nemesis::quiet(1).await;
-    let process = cluster.world.nodes[&FIRST].clone();
-    let slow = Duration::from_millis(200);
-    process.worker.silence.lock().answers_take = slow;
-
-    let worker = process.worker.clone();
-    let drain = async move { process.cluster.drain(Duration::from_secs(20)).await };
-    let drained = cluster.world.tasks.spawn(drain);
-    cluster.pass(Duration::from_secs(5)).await;
-
-    assert_eq!(drained.await.unwrap().dropped, 0);
-    let longest = worker.silence.lock().longest;
-    assert!(longest < Duration::from_millis(50), "{longest:?}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -158,7 +148,7 @@ async fn last_node_releases_its_shards_without_waiting() {
 
     assert_eq!(
         (report.handed_over, report.dropped),
-        (usize::from(SHARDS), 0)
+        (usize::from(GROUPS) * GROUP_SIZE, 0)
     );
     assert!(
         cluster

@@ -14,6 +14,7 @@ use zajil_cluster::Member;
 use zajil_model::id::{Epoch, MessageId, Shard};
 use zajil_model::lease::shard::{LogSeals, ShardRow};
 use zajil_model::lease::{LeaseRow, NodeId};
+use zajil_model::shard_group::ShardGroup;
 use zajil_model::time::{Clock as _, Timestamp};
 use zajil_tasks::Tasks;
 
@@ -35,11 +36,13 @@ pub(crate) enum Connection {
     Deaf,
     /// Requests and responses arrive seconds late.
     Slow,
+    /// Responses arrive 200 ms late.
+    Delayed,
 }
 
 #[derive(Debug)]
 pub(crate) struct Store {
-    state: Mutex<State>,
+    pub(crate) state: Mutex<State>,
     random: Mutex<SmallRng>,
     clock: SimClock,
     clock_reads: AtomicU64,
@@ -55,7 +58,11 @@ pub(crate) struct State {
     pub(crate) members: BTreeMap<NodeId, Member>,
     pub(crate) leases: BTreeMap<NodeId, LeaseRow>,
     pub(crate) lease_reads: usize,
-    pub(crate) shards: BTreeMap<Shard, ShardRow>,
+    pub(crate) scans: usize,
+    pub(crate) owner_writes: usize,
+    /// Whether version 0.5 has founded the cluster.
+    pub(crate) has_singles: bool,
+    pub(crate) shards: BTreeMap<ShardGroup, ShardRow>,
     pub(crate) logs: BTreeMap<Shard, Log>,
     connections: BTreeMap<NodeId, Connection>,
     calm: bool,
@@ -111,7 +118,7 @@ impl Store {
         now
     }
 
-    pub(crate) fn shards(&self) -> BTreeMap<Shard, ShardRow> {
+    pub(crate) fn shards(&self) -> BTreeMap<ShardGroup, ShardRow> {
         self.state.lock().shards.clone()
     }
 
@@ -198,6 +205,10 @@ impl Store {
             Connection::Slow => Route {
                 there: Some(slow),
                 back: Some(slow / 2),
+            },
+            Connection::Delayed => Route {
+                there: Some(there),
+                back: Some(Duration::from_millis(200)),
             },
             Connection::Open if lost => Route {
                 there: None,

@@ -1,4 +1,5 @@
-//! Simulated engine of a node: sends for each open shard, and appends to its log.
+//! Simulated engine of a node: sends for each open group, and appends to its log. The first shard
+//! of a group stands for all of them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,11 +13,14 @@ use futures_util::stream::FuturesUnordered;
 use parking_lot::Mutex;
 use rand::Rng;
 use rand::rngs::SmallRng;
+use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 use zajil_cluster::{ClosedShard, Cluster, Handover, Ownership, ShardError, ShardHost};
 use zajil_model::id::{Epoch, MessageId, Shard, Tick};
 use zajil_model::lease::NodeId;
-use zajil_model::time::{Clock, Mono};
+use zajil_model::lease::shard::ShardOwner;
+use zajil_model::shard_group::ShardGroup;
+use zajil_model::time::Clock;
 use zajil_tasks::boxed;
 
 use crate::client::Client;
@@ -37,6 +41,8 @@ const MAX_CLOSE_CHECKS: u32 = 100;
 pub(crate) struct Network {
     pub(crate) nodes: Mutex<BTreeMap<NodeId, Cluster>>,
     pub(crate) cut: AtomicBool,
+    /// Whether all nodes can read whole groups.
+    pub(crate) is_upgraded: AtomicBool,
     /// Source of increasing ids for all nodes.
     ticks: AtomicU64,
 }
@@ -56,23 +62,15 @@ pub(crate) struct Worker {
     pub(crate) trouble: AtomicBool,
     pub(crate) shards: Mutex<BTreeMap<Shard, Open>>,
     pub(crate) opening: Mutex<BTreeMap<Shard, Epoch>>,
-    pub(crate) silence: Mutex<Silence>,
-}
-
-/// Measures how long shards wait for their handover after their last ack. They may have to wait,
-/// because only a few handovers run at the same time.
-#[derive(Debug, Default)]
-pub(crate) struct Silence {
     /// Simulated time until all acks have arrived.
-    pub(crate) answers_take: Duration,
-    /// When the last ack of each shard arrived.
-    answered_at: BTreeMap<Shard, Mono>,
-    /// Longest time between the last ack of a shard and its handover.
-    pub(crate) longest: Duration,
+    pub(crate) acks_take: Mutex<Duration>,
+    /// Notified when a single is closed for a merge.
+    pub(crate) merging: Notify,
 }
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Open {
+    is_single: bool,
     epoch: Epoch,
     closing: bool,
     appending: bool,
@@ -97,7 +95,13 @@ impl Worker {
 
     /// Returns the epoch in which this process could send for a shard now.
     pub(crate) fn can_send(&self, shard: Shard) -> Option<Epoch> {
-        let open = *self.shards.lock().get(&shard)?;
+        let shards = self.shards.lock();
+        let whole = || {
+            shards
+                .get(&ShardGroup::of(shard).first())
+                .filter(|open| !open.is_single)
+        };
+        let open = *shards.get(&shard).or_else(whole)?;
         let may = self
             .ownership
             .may_send_for(shard, open.epoch, self.clock.mono());
@@ -115,6 +119,17 @@ impl Worker {
                         appends.push(Box::pin(self.append(shard)));
                     }
                 }
+            }
+        }
+    }
+
+    /// Returns at a random point of some merges: before, during or after the write of the rows.
+    pub(crate) async fn crash_while_merging(&self) {
+        loop {
+            self.merging.notified().await;
+            sleep(Duration::from_millis(self.dice(0..40))).await;
+            if self.trouble.load(Ordering::Relaxed) && self.dice(0..3) == 0 {
+                return self.oracle.reached(Rare::CrashedWhileMerging);
             }
         }
     }
@@ -172,13 +187,23 @@ impl Worker {
 impl ShardHost for Worker {
     fn on_joined(&self) {}
 
+    async fn may_merge(&self) -> bool {
+        self.network.is_upgraded.load(Ordering::Relaxed)
+    }
+
     async fn open(
         &self,
-        shard: Shard,
+        group: ShardGroup,
+        _owner: ShardOwner,
         epoch: Epoch,
-        from: Option<Handover>,
+        from: Vec<Handover>,
     ) -> Result<(), ShardError> {
-        if from.is_some_and(|from| from.released.next() == epoch) {
+        let shard = group.first();
+        if from.iter().any(|from| from.released.next() != epoch) {
+            self.oracle.wrong("a handover has another epoch");
+        } else if from.len() > 1 {
+            self.oracle.reached(Rare::Merged);
+        } else if !from.is_empty() {
             self.oracle.reached(Rare::HandedOver);
         }
         self.opening.lock().insert(shard, epoch);
@@ -199,6 +224,7 @@ impl ShardHost for Worker {
         // The shard opens even if this node has lost it in the meantime. The caller must then drop
         // the shard.
         let open = Open {
+            is_single: group.is_single(),
             epoch,
             closing: false,
             appending: false,
@@ -207,28 +233,20 @@ impl ShardHost for Worker {
         Ok(())
     }
 
-    async fn stop_sending(&self, shard: Shard, _epoch: Epoch) {
-        let now = self.clock.mono();
-        let answered_at = {
-            let mut silence = self.silence.lock();
-            let then = now + silence.answers_take;
-            *silence.answered_at.entry(shard).or_insert(then)
-        };
-        sleep(answered_at.since(now)).await;
+    async fn stop_sending(&self, _group: ShardGroup, _epoch: Epoch) {
+        let acks_take = *self.acks_take.lock();
+        sleep(acks_take).await;
     }
 
     async fn close(
         &self,
-        shard: Shard,
+        group: ShardGroup,
         epoch: Epoch,
-        _next: Option<NodeId>,
+        next: Option<NodeId>,
     ) -> Result<ClosedShard, ShardError> {
-        {
-            let mut silence = self.silence.lock();
-            if let Some(answered_at) = silence.answered_at.remove(&shard) {
-                let waited = self.clock.mono().since(answered_at);
-                silence.longest = silence.longest.max(waited);
-            }
+        let shard = group.first();
+        if next == Some(self.node()) {
+            self.merging.notify_waiters();
         }
         let appending = || {
             let mut shards = self.shards.lock();
@@ -250,16 +268,16 @@ impl ShardHost for Worker {
         Err(ShardError("an append has no response".to_owned()))
     }
 
-    fn check(&self, shard: Shard, epoch: Epoch) -> Result<(), ShardError> {
-        if self.open_shards().get(&shard) == Some(&epoch) {
+    fn check(&self, group: ShardGroup, epoch: Epoch) -> Result<(), ShardError> {
+        if self.open_shards().get(&group.first()) == Some(&epoch) {
             Ok(())
         } else {
             Err(ShardError("the shard is not open".to_owned()))
         }
     }
 
-    async fn drop_shard(&self, shard: Shard, epoch: Epoch) {
-        let mut shards = self.shards.lock();
+    async fn drop_shard(&self, group: ShardGroup, epoch: Epoch) {
+        let (shard, mut shards) = (group.first(), self.shards.lock());
         if shards.get(&shard).is_some_and(|open| open.epoch == epoch) {
             shards.remove(&shard);
         }
@@ -267,13 +285,13 @@ impl ShardHost for Worker {
         self.opening.lock().remove(&shard);
     }
 
-    async fn offer(&self, next: NodeId, shard: Shard, handover: Handover) -> Option<Epoch> {
+    async fn offer(&self, next: NodeId, group: ShardGroup, handover: Handover) -> Option<Epoch> {
         sleep(Duration::from_millis(self.dice(1..6))).await;
         let unlucky = self.dice(0..100) < 3 && self.trouble.load(Ordering::Relaxed);
         if unlucky || self.network.cut.load(Ordering::Relaxed) {
             return None;
         }
         let next = self.network.nodes.lock().get(&next).cloned()?;
-        next.accept_shard(shard, handover).await.ok()
+        next.accept_group(group, handover).await.ok()
     }
 }

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use parking_lot::Mutex;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
+use tokio::sync::Notify;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use zajil_cluster::membership::Membership;
@@ -17,6 +18,8 @@ use zajil_cluster::{
 };
 use zajil_model::id::Shard;
 use zajil_model::lease::{Incarnation, LeaseState, NodeId, NodeState};
+use zajil_model::placement::merge::singles_of;
+use zajil_model::shard_group::{GROUP_SHARDS, ShardGroup};
 use zajil_tasks::Tasks;
 
 use crate::client::Client;
@@ -27,9 +30,9 @@ use crate::rare::Rare;
 use crate::store::Store;
 use crate::worker::{Network, Worker};
 
-/// Number of shards. It is low, so that thousands of runs are fast. It is not divisible by 2, 3 or
-/// 4, the possible numbers of nodes, so some nodes own one shard more than the others.
-pub(crate) const SHARDS: u16 = 11;
+/// Number of groups. It is low, so that thousands of runs are fast. It is not divisible by 2, 3 or
+/// 4, the possible numbers of nodes, so some nodes own one group more than the others.
+pub(crate) const GROUPS: u16 = 11;
 
 /// Safeguard that is missing in a run. This tests the checks: they must find an error in such runs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -70,6 +73,7 @@ impl Process {
 
 pub(crate) struct World {
     pub(crate) variant: Variant,
+    pub(crate) groups: u16,
     pub(crate) random: SmallRng,
     pub(crate) zero: Instant,
     pub(crate) oracle: Arc<Oracle>,
@@ -92,6 +96,7 @@ impl World {
         let store = Store::new(random.random(), clock, oracle.clone(), seals);
         Self {
             variant,
+            groups: GROUPS,
             random,
             zero,
             oracle,
@@ -143,7 +148,7 @@ impl World {
             _ => self.random.random_range(996..=1_004),
         };
         let clock = Arc::new(SimClock::new(self.zero, speed));
-        let ownership = Ownership::shared(node);
+        let ownership = Ownership::of_shards(node, self.groups * GROUP_SHARDS);
         let believes = (self.variant == Variant::GossipDecides).then(|| membership.clone());
         let client = |believes| Client {
             store: self.store.clone(),
@@ -162,7 +167,8 @@ impl World {
             trouble: AtomicBool::new(true),
             shards: Mutex::default(),
             opening: Mutex::default(),
-            silence: Mutex::default(),
+            acks_take: Mutex::default(),
+            merging: Notify::new(),
         });
         let ports = ClusterPorts {
             ownership_store: Arc::new(client(believes)),
@@ -173,7 +179,7 @@ impl World {
             ownership,
         };
         let config = Config {
-            shards: SHARDS,
+            shards: self.groups * GROUP_SHARDS,
             renewals: RenewalMode::CallerRuntime,
             ..Config::new(node, ([127, 0, 0, 1], 7_000).into(), None)
         };
@@ -212,6 +218,7 @@ impl World {
             tokio::select! {
                 biased;
                 () = process.kill.cancelled() => {}
+                () = process.worker.crash_while_merging() => {}
                 () = runs => note_end(&process, &oracle).await,
             }
             process.over.store(true, Ordering::Relaxed);
@@ -242,11 +249,26 @@ impl World {
         }
     }
 
+    /// Returns the whole groups, or the singles if they may not be merged yet.
+    fn expected_groups(&self) -> Vec<ShardGroup> {
+        let whole = ShardGroup::all().take(self.groups.into());
+        if self.store.state.lock().has_singles && !self.network.is_upgraded.load(Ordering::Relaxed)
+        {
+            return whole.flat_map(singles_of).collect();
+        }
+        whole.collect()
+    }
+
     /// Returns why the cluster has not settled, or `None` if each shard has one owner and all nodes
     /// own equally many.
     pub(crate) fn unsettled(&self) -> Option<String> {
         let mut owned = BTreeMap::<NodeId, usize>::new();
-        for shard in Shard::all().take(usize::from(SHARDS)) {
+        let (groups, rows) = (self.expected_groups(), self.store.shards());
+        for group in &groups {
+            if !rows.contains_key(group) {
+                return Some(format!("there is no row for {group}"));
+            }
+            let shard = group.first();
             let here = |process: &&Process| {
                 matches!(
                     process.cluster.ownership().locate(shard),
@@ -264,7 +286,7 @@ impl World {
             };
             *owned.entry(*owner).or_default() += 1;
         }
-        let (shards, nodes) = (usize::from(SHARDS), self.nodes.len());
+        let (shards, nodes) = (groups.len(), self.nodes.len());
         let even = shards / nodes..=shards.div_ceil(nodes);
         let balanced = self
             .nodes
@@ -277,7 +299,10 @@ impl World {
     pub(crate) fn leftovers(&self) -> Option<String> {
         self.nodes.values().find_map(|process| {
             let open: BTreeSet<Shard> = process.worker.open_shards().into_keys().collect();
-            let held: BTreeSet<Shard> = Shard::all()
+            let held: BTreeSet<Shard> = self
+                .expected_groups()
+                .into_iter()
+                .map(ShardGroup::first)
                 .filter(|shard| process.cluster.ownership().epoch(*shard).is_some())
                 .collect();
             (open != held).then(|| format!("{:?} has open {open:?}, but owns {held:?}", process.id))

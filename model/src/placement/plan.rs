@@ -1,4 +1,4 @@
-//! Shard planner: decides which shards a node acquires, hands over or drops, from the rows that the
+//! Shard planner: decides which groups a node acquires, hands over or drops, from the rows that the
 //! node has read.
 //!
 //! Every node decides independently, by the same rules and from almost the same rows. Each change
@@ -8,65 +8,82 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::{Move, limit_moves, max_in_motion, rank, rebalance_some};
-use crate::id::{Epoch, Shard};
+use super::merge::{gather, singles_of};
+use super::{Move, limit_moves, max_in_motion, rank, rebalance};
+use crate::id::Epoch;
 use crate::lease::shard::{ShardOwner, ShardRow};
 use crate::lease::{LeaseRow, NodeId, NodeState};
+use crate::shard_group::ShardGroup;
 use crate::time::Mono;
 
-/// Delay before a node acquires a free shard, multiplied by the number of nodes that are preferred
+/// Delay before a node acquires a free group, multiplied by the number of nodes that are preferred
 /// as the owner. The delay is several times the duration of a compare-and-set.
 pub const TAKEOVER_STAGGER: Duration = Duration::from_secs(1);
 
-/// How long the next owner of a released shard waits for the handover request of the previous
+/// How long the next owner of a released group waits for the handover request of the previous
 /// owner. That request contains state that the shard row does not have. The wait is slightly longer
 /// than a request takes.
 pub const OFFER_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// How long the set of nodes must be unchanged before shards move between live nodes. Otherwise, a
+/// How long the set of nodes must be unchanged before groups move between live nodes. Otherwise, a
 /// restarting node or a starting cluster would cause moves that are reversed a moment later.
 pub const STABLE_FOR: Duration = Duration::from_secs(10);
 
-/// Delay of the next check while shards are moving.
+/// Delay of the next check while groups are moving.
 pub const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Input of the planner: lease rows, shard rows and the shards held here.
+/// Input of the planner: lease rows, shard rows and the groups held here.
 #[derive(Clone, Copy, Debug)]
 pub struct ClusterView<'a> {
     /// This node, and its current incarnation (run).
     pub me: ShardOwner,
-    /// Whether the node is shutting down. If so, it releases its shards even if no other node can
+    /// Whether the node is shutting down. If so, it releases its groups even if no other node can
     /// acquire them.
     pub leaving: bool,
-    /// The rows of all existing shards.
-    pub rows: &'a BTreeMap<Shard, ShardRow>,
+    /// Whether all nodes can read whole groups.
+    pub may_merge: bool,
+    /// The rows of all whole groups and singles. Each shard is in exactly one of them.
+    pub rows: &'a BTreeMap<ShardGroup, ShardRow>,
     pub nodes: &'a BTreeMap<NodeId, LeaseRow>,
-    /// Shards that this node holds, including those that are opening or closing.
-    pub held_shards: &'a BTreeMap<Shard, Epoch>,
-    /// Nodes that are missing in the gossip, or that did not acquire or confirm shards. They get no
-    /// shards, even if their lease is valid.
+    /// Groups that this node holds, including those that are opening or closing.
+    pub held_groups: &'a BTreeMap<ShardGroup, Epoch>,
+    /// Nodes that are missing in the gossip, or that did not acquire or confirm groups. They get no
+    /// groups, even if their lease is valid.
     pub silent: &'a BTreeSet<NodeId>,
 }
 
-/// Action for one shard.
+impl ClusterView<'_> {
+    /// Whether singles are left that have to be merged. A whole group beside them shows that
+    /// another node has begun to do so.
+    pub fn is_merging(&self) -> bool {
+        let singles = self.rows.keys().filter(|group| group.is_single()).count();
+        singles > 0 && (self.may_merge || singles < self.rows.len())
+    }
+}
+
+/// Action for one group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ShardStep {
-    /// Acquire the shard: try to change its row, as it was read, to [`ShardRow::acquired`].
+    /// Acquire the group: try to change its row, as it was read, to [`ShardRow::acquired`].
     Acquire,
-    /// Close the shard and release it, to this node if given.
+    /// Close the group and release it, to this node if given.
     HandOver(Option<NodeId>),
-    /// Drop the shard: another node has acquired it in the meantime, or it stopped after an error.
+    /// Drop the group: another node has acquired it in the meantime, or it stopped after an error.
     Drop,
+    /// Close the singles of this whole group, which this node all holds, and open the group.
+    Merge,
 }
 
 /// Actions, and the time of the next check if no event causes an earlier one.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ShardPlan {
-    pub steps: BTreeMap<Shard, ShardStep>,
-    /// The shards to acquire for which another node is preferred.
-    pub of_others: BTreeSet<Shard>,
+    pub steps: BTreeMap<ShardGroup, ShardStep>,
+    /// The groups to acquire for which another node is preferred.
+    pub of_others: BTreeSet<ShardGroup>,
     /// `None` if the next regular check is early enough.
     pub recheck_after: Option<Duration>,
+    /// Whether every group has a live owner and stays there, so that no row is expected to change.
+    pub is_settled: bool,
 }
 
 impl ShardPlan {
@@ -75,11 +92,11 @@ impl ShardPlan {
     }
 }
 
-/// Planner. Remembers since when shards have been free, and since when the set of nodes has not
+/// Planner. Remembers since when groups have been free, and since when the set of nodes has not
 /// changed.
 #[derive(Clone, Debug, Default)]
 pub struct ShardPlanner {
-    free: BTreeMap<Shard, (ShardRow, Mono)>,
+    free: BTreeMap<ShardGroup, (ShardRow, Mono)>,
     candidates: BTreeSet<NodeId>,
     since: Option<Mono>,
 }
@@ -92,49 +109,66 @@ impl ShardPlanner {
         }
         let view = PlannerView::new(cluster, self.candidates.clone());
         self.free
-            .retain(|shard, (row, _)| view.is_free(*shard, row));
+            .retain(|group, (row, _)| view.is_free(*group, row));
         let mut plan = ShardPlan::default();
-        for (shard, row) in cluster.rows {
-            match cluster.held_shards.get(shard) {
+        for (group, row) in cluster.rows {
+            match cluster.held_groups.get(group) {
                 Some(epoch) if row.epoch > *epoch => {
-                    plan.steps.insert(*shard, ShardStep::Drop);
+                    plan.steps.insert(*group, ShardStep::Drop);
                 }
                 // The row is older than the held epoch: it was read before this node acquired the
-                // shard.
+                // group.
                 Some(_) => {}
-                None if row.owner == Some(cluster.me) => self.reacquire(&view, *shard, &mut plan),
-                None if view.is_free(*shard, row) => {
-                    self.acquire_in_turn(&view, *shard, now, &mut plan)
+                // The row of this single was read before this node merged it.
+                None if cluster
+                    .held_groups
+                    .contains_key(&ShardGroup::of(group.first())) => {}
+                None if row.owner == Some(cluster.me) => self.reacquire(&view, *group, &mut plan),
+                None if view.is_free(*group, row) => {
+                    self.acquire_in_turn(&view, *group, now, &mut plan)
                 }
                 None => {}
             }
         }
         self.hand_over(&view, now, &mut plan);
+        if cluster.is_merging() {
+            self.merge(&view, &mut plan);
+        }
+        plan.is_settled = plan.steps.is_empty() && view.is_settled();
         plan
     }
 
-    /// Reacquires a shard that this node owns according to the row, but does not hold. Either a
-    /// response was lost, or opening the shard failed.
-    fn reacquire(&self, view: &PlannerView<'_>, shard: Shard, plan: &mut ShardPlan) {
+    fn merge(&self, view: &PlannerView<'_>, plan: &mut ShardPlan) {
         if self.candidates.contains(&view.cluster.me.node) {
-            plan.steps.insert(shard, ShardStep::Acquire);
+            let is_gathered = |group: &ShardGroup| singles_of(*group).all(|one| view.holds(one));
+            let gathered = ShardGroup::all().filter(is_gathered);
+            plan.steps
+                .extend(gathered.map(|group| (group, ShardStep::Merge)));
         }
     }
 
-    /// Acquires a free shard if this node is the preferred one, or if the preferred nodes did not
+    /// Reacquires a group that this node owns according to the row, but does not hold. Either a
+    /// response was lost, or opening the group failed.
+    fn reacquire(&self, view: &PlannerView<'_>, group: ShardGroup, plan: &mut ShardPlan) {
+        if self.candidates.contains(&view.cluster.me.node) {
+            plan.steps.insert(group, ShardStep::Acquire);
+        }
+    }
+
+    /// Acquires a free group if this node is the preferred one, or if the preferred nodes did not
     /// acquire it in time.
     fn acquire_in_turn(
         &mut self,
         view: &PlannerView<'_>,
-        shard: Shard,
+        group: ShardGroup,
         now: Mono,
         plan: &mut ShardPlan,
     ) {
-        let Some(preferred) = view.count_preferred(shard) else {
+        let Some(preferred) = view.count_preferred(group) else {
             return;
         };
-        let row = view.cluster.rows[&shard];
-        let (_, since) = *self.free.entry(shard).or_insert((row, now));
+        let row = view.cluster.rows[&group];
+        let (_, since) = *self.free.entry(group).or_insert((row, now));
         let wait = match preferred {
             0 if row.next == Some(view.cluster.me.node) => OFFER_TIMEOUT,
             preferred => TAKEOVER_STAGGER.saturating_mul(preferred),
@@ -144,22 +178,22 @@ impl ShardPlanner {
             .filter(|left| !left.is_zero())
         {
             None => {
-                plan.steps.insert(shard, ShardStep::Acquire);
-                plan.of_others.extend((preferred > 0).then_some(shard));
+                plan.steps.insert(group, ShardStep::Acquire);
+                plan.of_others.extend((preferred > 0).then_some(group));
             }
             Some(left) => plan.recheck_in(left),
         }
     }
 
-    /// Plans handovers. A draining node hands over all its shards. Other nodes hand over only the
-    /// shards that balance the cluster, a few at a time.
+    /// Plans handovers. A draining node hands over all its groups. Other nodes hand over only the
+    /// groups that balance the cluster or are gathered for a merge, a few at a time.
     fn hand_over(&self, view: &PlannerView<'_>, now: Mono, plan: &mut ShardPlan) {
         let me = view.cluster.me.node;
         if !self.candidates.contains(&me) {
-            for shard in view.mine() {
-                let to = view.best(shard);
+            for group in view.mine() {
+                let to = view.best(group);
                 if to.is_some() || view.cluster.leaving {
-                    plan.steps.insert(shard, ShardStep::HandOver(to));
+                    plan.steps.insert(group, ShardStep::HandOver(to));
                 }
             }
             return;
@@ -174,19 +208,27 @@ impl ShardPlanner {
             plan.recheck_in(STABLE_FOR - stable_for);
             return;
         }
-        let mine = |planned: &&Move| planned.from == Some(me) && view.holds(planned.shard);
+        let mine = |planned: &&Move| planned.from == Some(me) && view.holds(planned.group);
         if moves.iter().any(|planned| mine(&planned)) {
             plan.recheck_in(RECHECK_INTERVAL);
         }
-        let room = max_in_motion(view.cluster.rows.len()).saturating_sub(view.in_motion());
+        // While any singles are left, only singles move between nodes that stay.
+        let has_singles = view.cluster.rows.keys().any(|group| group.is_single());
+        let shards: u16 = view.cluster.rows.keys().map(|group| group.size()).sum();
+        let limit = max_in_motion(if has_singles {
+            shards.into()
+        } else {
+            view.cluster.rows.len()
+        });
+        let room = limit.saturating_sub(view.in_motion());
         for planned in limit_moves(&moves, room).iter().filter(mine) {
             let hand_over = ShardStep::HandOver(Some(planned.to));
-            plan.steps.entry(planned.shard).or_insert(hand_over);
+            plan.steps.entry(planned.group).or_insert(hand_over);
         }
     }
 }
 
-/// Returns the nodes that can acquire shards.
+/// Returns the nodes that can acquire groups.
 fn candidates(cluster: &ClusterView<'_>) -> BTreeSet<NodeId> {
     let takes = |row: &LeaseRow| row.state == NodeState::Alive;
     let nodes = cluster.nodes.iter().filter(|(_, row)| takes(row));
@@ -197,23 +239,27 @@ fn candidates(cluster: &ClusterView<'_>) -> BTreeSet<NodeId> {
 struct PlannerView<'a> {
     cluster: &'a ClusterView<'a>,
     candidates: BTreeSet<NodeId>,
-    current: BTreeMap<Shard, NodeId>,
+    current: BTreeMap<ShardGroup, NodeId>,
     moves: Vec<Move>,
 }
 
 impl<'a> PlannerView<'a> {
     fn new(cluster: &'a ClusterView<'a>, candidates: BTreeSet<NodeId>) -> Self {
-        // Assign each shard to the node of its last owner, even if that incarnation has ended, or
-        // to the node to which it was released. So a restarted node gets its own shards back, and
+        // Assign each group to the node of its last owner, even if that incarnation has ended, or
+        // to the node to which it was released. So a restarted node gets its own groups back, and
         // nothing else moves.
         let of = |row: &ShardRow| row.owner.map(|owner| owner.node).or(row.next);
         let candidate = |node: &NodeId| candidates.contains(node);
-        let current: BTreeMap<Shard, NodeId> = cluster
+        let current: BTreeMap<ShardGroup, NodeId> = cluster
             .rows
             .iter()
-            .filter_map(|(shard, row)| Some((*shard, of(row).filter(candidate)?)))
+            .filter_map(|(group, row)| Some((*group, of(row).filter(candidate)?)))
             .collect();
-        let moves = rebalance_some(cluster.rows.keys().copied(), &candidates, &current);
+        let moves = if cluster.is_merging() {
+            gather(cluster.rows, &candidates, &current)
+        } else {
+            rebalance(cluster.rows.keys().copied(), &candidates, &current)
+        };
         Self {
             cluster,
             candidates,
@@ -222,74 +268,82 @@ impl<'a> PlannerView<'a> {
         }
     }
 
-    fn is_free(&self, shard: Shard, row: &ShardRow) -> bool {
+    fn is_settled(&self) -> bool {
+        let mut rows = self.cluster.rows.iter();
+        self.moves.is_empty()
+            && !self.cluster.is_merging()
+            && rows
+                .all(|(group, row)| self.current.contains_key(group) && !self.is_free(*group, row))
+    }
+
+    fn is_free(&self, group: ShardGroup, row: &ShardRow) -> bool {
         let gone = |owner: &ShardOwner| {
             self.cluster
                 .nodes
                 .get(&owner.node)
                 .is_some_and(|n| owner.is_gone(n))
         };
-        let now = self.cluster.rows.get(&shard);
+        let now = self.cluster.rows.get(&group);
         now == Some(row) && row.owner.as_ref().is_none_or(gone)
     }
 
-    fn desired_owner(&self, shard: Shard) -> Option<NodeId> {
+    fn desired_owner(&self, group: ShardGroup) -> Option<NodeId> {
         let at = self
             .moves
-            .binary_search_by_key(&shard, |planned| planned.shard);
+            .binary_search_by_key(&group, |planned| planned.group);
         match at {
             Ok(at) => Some(self.moves[at].to),
-            Err(_) => self.current.get(&shard).copied(),
+            Err(_) => self.current.get(&group).copied(),
         }
     }
 
-    /// Returns how many nodes are preferred to this one for a free shard. `None` if this node
-    /// acquires no shards.
-    fn count_preferred(&self, shard: Shard) -> Option<u32> {
+    /// Returns how many nodes are preferred to this one for a free group. `None` if this node
+    /// acquires no groups.
+    fn count_preferred(&self, group: ShardGroup) -> Option<u32> {
         let me = self.cluster.me.node;
         self.candidates.get(&me)?;
-        let desired = self.desired_owner(shard);
+        let desired = self.desired_owner(group);
         if desired == Some(me) {
             return Some(0);
         }
         let before =
-            |node: &&NodeId| Some(**node) == desired || rank(shard, **node) > rank(shard, me);
+            |node: &&NodeId| Some(**node) == desired || rank(group, **node) > rank(group, me);
         u32::try_from(self.candidates.iter().filter(before).count()).ok()
     }
 
     /// Returns the preferred owner among the nodes that respond.
-    fn best(&self, shard: Shard) -> Option<NodeId> {
+    fn best(&self, group: ShardGroup) -> Option<NodeId> {
         let responsive = |node: &NodeId| self.is_responsive(*node);
         let others = || self.candidates.iter().copied().filter(responsive);
-        let desired = self.desired_owner(shard).filter(responsive);
-        desired.or_else(|| others().max_by_key(|node| rank(shard, *node)))
+        let desired = self.desired_owner(group).filter(responsive);
+        desired.or_else(|| others().max_by_key(|node| rank(group, *node)))
     }
 
     fn is_responsive(&self, node: NodeId) -> bool {
         !self.cluster.silent.contains(&node)
     }
 
-    /// Returns the shards that this node holds in their current epoch.
-    fn mine(&self) -> impl Iterator<Item = Shard> + '_ {
+    /// Returns the groups that this node holds in their current epoch.
+    fn mine(&self) -> impl Iterator<Item = ShardGroup> + '_ {
         let rows = self.cluster.rows.keys().copied();
-        rows.filter(|shard| self.holds(*shard))
+        rows.filter(|group| self.holds(*group))
     }
 
-    fn holds(&self, shard: Shard) -> bool {
-        let row = self.cluster.rows.get(&shard);
+    fn holds(&self, group: ShardGroup) -> bool {
+        let row = self.cluster.rows.get(&group);
         row.is_some_and(|row| {
             row.owner == Some(self.cluster.me)
-                && self.cluster.held_shards.get(&shard) == Some(&row.epoch)
+                && self.cluster.held_groups.get(&group) == Some(&row.epoch)
         })
     }
 
-    /// Returns whether the current owner of the shard is live.
+    /// Returns whether the current owner of the group is live.
     fn has_live_owner(&self, planned: &Move) -> bool {
-        let row = &self.cluster.rows[&planned.shard];
-        row.owner.is_some() && !self.is_free(planned.shard, row)
+        let row = &self.cluster.rows[&planned.group];
+        row.owner.is_some() && !self.is_free(planned.group, row)
     }
 
-    /// Returns the number of shards that were released to a node and not acquired yet.
+    /// Returns the number of groups that were released to a node and not acquired yet.
     fn in_motion(&self) -> usize {
         let moving = |row: &&ShardRow| row.owner.is_none() && row.next.is_some();
         self.cluster.rows.values().filter(moving).count()

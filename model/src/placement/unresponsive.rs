@@ -1,46 +1,47 @@
-//! Unresponsive nodes: those that did not acquire or confirm the shards that were handed over to
+//! Unresponsive nodes: those that did not acquire or confirm the groups that were handed over to
 //! them.
 //!
-//! If the next owner of a shard does not respond, the previous owner cannot know whether the shard
+//! If the next owner of a group does not respond, the previous owner cannot know whether the group
 //! was acquired. The response may be late, or the next owner may have read the shard row before the
 //! request arrived. Later, the shard rows show the result: if another node had to acquire the
-//! shard, the intended owner gets no shards for a while.
+//! group, the intended owner gets no groups for a while.
 //!
-//! A node that acquires shards but never responds to requests gets no shards for a while, either.
-//! Such a node notices a new shard only when it reads the shard rows again, and no node serves the
-//! shard until then.
+//! A node that acquires groups but never responds to requests gets no groups for a while, either.
+//! Such a node notices a new group only when it reads the shard rows again, and no node serves the
+//! group until then.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::id::{Epoch, Shard};
+use crate::id::Epoch;
 use crate::lease::shard::ShardRow;
 use crate::lease::{Incarnation, LeaseRow, NodeId};
+use crate::shard_group::ShardGroup;
 use crate::time::Mono;
 
-/// How long an unresponsive node gets no shards. With each failed handover, a shard is not served
+/// How long an unresponsive node gets no groups. With each failed handover, a group is not served
 /// until another node acquires it.
 pub const OFFER_BACKOFF: Duration = Duration::from_secs(30);
 
-/// Number of consecutive unconfirmed handovers after which a node gets no more shards.
+/// Number of consecutive unconfirmed handovers after which a node gets no more groups.
 pub const MAX_UNCONFIRMED: u8 = 4;
 
-/// Failed handovers from this node to others, and the nodes that get no shards because of them.
+/// Failed handovers from this node to others, and the nodes that get no groups because of them.
 #[derive(Clone, Debug, Default)]
 pub struct UnresponsiveNodes {
-    /// Unconfirmed handovers: the intended owner and the epoch in which the shard was released.
-    unconfirmed: BTreeMap<Shard, (NodeId, Epoch)>,
+    /// Unconfirmed handovers: the intended owner and the epoch in which the group was released.
+    unconfirmed: BTreeMap<ShardGroup, (NodeId, Epoch)>,
     /// Number of consecutive unconfirmed handovers to each node.
     unconfirmed_counts: BTreeMap<NodeId, u8>,
-    /// Nodes that get no shards, with their incarnation (run), and the end of the exclusion.
+    /// Nodes that get no groups, with their incarnation (run), and the end of the exclusion.
     excluded: BTreeMap<NodeId, (Incarnation, Mono)>,
 }
 
 impl UnresponsiveNodes {
-    /// Records that a shard was released to a node in this epoch, and that the node did not confirm
+    /// Records that a group was released to a node in this epoch, and that the node did not confirm
     /// it.
-    pub fn record_unconfirmed(&mut self, shard: Shard, to: NodeId, released: Epoch) {
-        self.unconfirmed.insert(shard, (to, released));
+    pub fn record_unconfirmed(&mut self, group: ShardGroup, to: NodeId, released: Epoch) {
+        self.unconfirmed.insert(group, (to, released));
         let count = self.unconfirmed_counts.entry(to).or_default();
         *count = count.saturating_add(1);
     }
@@ -50,17 +51,17 @@ impl UnresponsiveNodes {
         self.unconfirmed_counts.remove(&by);
     }
 
-    /// Returns the nodes that get no shards, according to the current rows. The failures of an
+    /// Returns the nodes that get no groups, according to the current rows. The failures of an
     /// earlier incarnation do not count.
     pub fn evaluate(
         &mut self,
-        rows: &BTreeMap<Shard, ShardRow>,
+        rows: &BTreeMap<ShardGroup, ShardRow>,
         nodes: &BTreeMap<NodeId, LeaseRow>,
         now: Mono,
     ) -> BTreeSet<NodeId> {
         let excluded = &mut self.excluded;
-        self.unconfirmed.retain(|shard, (to, released)| {
-            let Some(row) = rows.get(shard).filter(|row| row.epoch > *released) else {
+        self.unconfirmed.retain(|group, (to, released)| {
+            let Some(row) = rows.get(group).filter(|row| row.epoch > *released) else {
                 return true;
             };
             let other = |node: NodeId| row.epoch == released.next() && node != *to;
@@ -91,16 +92,17 @@ impl UnresponsiveNodes {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::id::Shard;
     use crate::lease::shard::ShardOwner;
 
-    const SHARD: Shard = Shard::of(7);
+    const GROUP: ShardGroup = ShardGroup::of(Shard::of(7));
     const NEXT: NodeId = NodeId(2);
 
     fn at(seconds: u64) -> Mono {
         Mono::from_nanos(seconds * 1_000_000_000)
     }
 
-    fn owned(node: u64, epoch: u64) -> BTreeMap<Shard, ShardRow> {
+    fn owned(node: u64, epoch: u64) -> BTreeMap<ShardGroup, ShardRow> {
         let owner = ShardOwner {
             node: NodeId(node),
             incarnation: Incarnation(1),
@@ -110,16 +112,16 @@ mod tests {
             epoch: Epoch(epoch),
             next: None,
         };
-        BTreeMap::from([(SHARD, row)])
+        BTreeMap::from([(GROUP, row)])
     }
 
-    fn released() -> BTreeMap<Shard, ShardRow> {
+    fn released() -> BTreeMap<ShardGroup, ShardRow> {
         let row = ShardRow {
             owner: None,
             epoch: Epoch(4),
             next: Some(NEXT),
         };
-        BTreeMap::from([(SHARD, row)])
+        BTreeMap::from([(GROUP, row)])
     }
 
     fn nodes() -> BTreeMap<NodeId, LeaseRow> {
@@ -131,7 +133,7 @@ mod tests {
 
     fn unconfirmed() -> UnresponsiveNodes {
         let mut unresponsive = UnresponsiveNodes::default();
-        unresponsive.record_unconfirmed(SHARD, NEXT, Epoch(4));
+        unresponsive.record_unconfirmed(GROUP, NEXT, Epoch(4));
         unresponsive
     }
 
@@ -149,8 +151,8 @@ mod tests {
     fn several_unconfirmed_handovers_exclude_a_node_for_a_while() {
         let mut unresponsive = UnresponsiveNodes::default();
         let several = |unresponsive: &mut UnresponsiveNodes| {
-            let shards = Shard::all().take(usize::from(MAX_UNCONFIRMED));
-            shards.for_each(|shard| unresponsive.record_unconfirmed(shard, NEXT, Epoch(4)));
+            let groups = ShardGroup::all().take(usize::from(MAX_UNCONFIRMED));
+            groups.for_each(|group| unresponsive.record_unconfirmed(group, NEXT, Epoch(4)));
         };
 
         several(&mut unresponsive);

@@ -4,13 +4,15 @@ use std::sync::Arc;
 
 use zajil_cluster::{CasResult, Member, OwnershipStore, OwnershipStoreError};
 use zajil_model::id::{Epoch, Shard};
-use zajil_model::lease::shard::ShardRow;
+use zajil_model::lease::shard::{ShardOwner, ShardRow};
 use zajil_model::lease::{EXPIRY_TIMEOUT, LeaseRow, NodeId, NodeState, RENEW_INTERVAL};
+use zajil_model::placement::merge::{retired_row, singles_of};
+use zajil_model::shard_group::{GROUP_SHARDS, ShardGroup};
 use zajil_model::time::{Clock, Timestamp};
-use zajil_storage::{RowWrite, Store, StoreError, Table, WriteResult};
-use zajil_tasks::boxed;
+use zajil_storage::{OwnLease, RowWrite, Store, StoreError, Table, WriteResult};
+use zajil_tasks::{boxed, try_join_all};
 
-use crate::rows::{Kept, Personal, TypedRow, TypedTable};
+use crate::rows::{Kept, Personal, ScannedRow, TypedRow, TypedTable};
 
 pub const MEMBERS: TypedTable<(), NodeId, Member> = TypedTable::new(
     Table::Members,
@@ -39,7 +41,7 @@ pub const LEASES: TypedTable<NodeId, (), LeaseRow> = TypedTable::new(
     Personal::No,
 );
 
-/// Owners of shards, in partitions of [`SHARDS_TOGETHER`].
+/// Owners of singles, by the number of their whole group.
 pub const OWNERS: TypedTable<u16, Shard, ShardRow> = TypedTable::new(
     Table::ShardOwners,
     "owner of a shard",
@@ -47,9 +49,20 @@ pub const OWNERS: TypedTable<u16, Shard, ShardRow> = TypedTable::new(
     Personal::No,
 );
 
-/// Number of shard rows per partition. With 16, few writes compete for the same partition, and a
-/// scan of all shards takes only 64 reads.
-const SHARDS_TOGETHER: u16 = 16;
+/// Owners of whole groups. Each has its own partition, so the writes of a takeover do not obstruct
+/// each other. The row follows those of the group's singles, so that one write can merge them.
+pub const GROUP_OWNERS: TypedTable<u16, (), ShardRow> = TypedTable::new(
+    Table::ShardOwners,
+    "owner of a group of shards",
+    Kept::Forever("a cluster has few rows, which are replaced"),
+    Personal::No,
+)
+.named("group");
+
+/// End of the stored name of a cluster that has had whole groups from its start. Version 0.5 takes
+/// it for another cluster and does not join. So the one write of the name decides between whole
+/// groups and singles, even if nodes of both versions start together.
+const GROUPS_ONLY: &str = " (version 0.6 or later)";
 
 /// Maximum number of members that are read: more than a cluster has.
 const MAX_MEMBERS: usize = 1_000;
@@ -72,8 +85,11 @@ impl StoredOwnership {
     #[boxed]
     pub async fn cluster(&self, first: &str) -> Result<String, OwnershipStoreError> {
         let row = CLUSTER.row((), ());
-        self.read_or_set("read the name of the cluster", &row, first)
-            .await
+        let first = format!("{first}{GROUPS_ONLY}");
+        let name = self
+            .read_or_set("read the name of the cluster", &row, &first)
+            .await?;
+        Ok(name.strip_suffix(GROUPS_ONLY).unwrap_or(&name).to_owned())
     }
 
     /// Returns the fingerprint of the authority that signed the certificates of the cluster. The
@@ -171,17 +187,87 @@ impl StoredOwnership {
         before: Option<T>,
         after: T,
     ) -> CasResult<T> {
-        let version = before.and_then(|before| row.put(&before).value);
-        let written = self.store.write(vec![row.replace(version, &after)]).await;
+        self.write(action, row, vec![replace(row, before, &after)])
+            .await
+    }
+
+    /// Writes rows that have the format of `row`, if all their conditions hold.
+    async fn write<T>(
+        &self,
+        action: &'static str,
+        row: &TypedRow<T>,
+        writes: Vec<RowWrite>,
+    ) -> CasResult<T> {
+        let written = self.store.write(writes).await;
         let result = written.and_then(|written| match written {
             WriteResult::Applied => Ok(CasResult::Applied),
             WriteResult::Conflict { current, .. } => row.decode(&current).map(CasResult::Conflict),
         });
         result.unwrap_or_else(|error| CasResult::Unknown(failed(action, &error)))
     }
+
+    /// Takes two requests once all groups are whole, and one more for each other group.
+    async fn read_owners(
+        &self,
+        groups: Vec<ShardGroup>,
+    ) -> Result<Vec<(ShardGroup, ShardRow)>, StoreError> {
+        let just_before = |group: &ShardGroup| {
+            let mut key = owner_row(*group).key;
+            key.sort.pop();
+            key
+        };
+        let starts = groups.iter().map(just_before).collect();
+        let found = self.store.rows_behind(starts, 1).await?;
+        let (mut owners, mut missing) = (Vec::new(), Vec::new());
+        for (group, rows) in groups.into_iter().zip(found) {
+            match rows.first() {
+                Some(row) => owners.push((group, GROUP_OWNERS.decode(&row.value)?)),
+                None => missing.push(group),
+            }
+        }
+        if !missing.is_empty() {
+            let name = CLUSTER.row((), ()).get(&*self.store).await?;
+            let is_new = name.is_none_or(|name| name.ends_with(GROUPS_ONLY));
+            let read = |group| self.read_partition(group, is_new);
+            let reads = Vec::from_iter(missing.into_iter().map(read));
+            owners.extend(try_join_all(reads).await?.into_iter().flatten());
+        }
+        Ok(owners)
+    }
+
+    /// Reads the singles of a group, or the row of the group if it has got one in the meantime.
+    async fn read_partition(
+        &self,
+        group: ShardGroup,
+        is_new: bool,
+    ) -> Result<Vec<(ShardGroup, ShardRow)>, StoreError> {
+        let (mut scan, limit) = (OWNERS.scan(group.number()), usize::from(GROUP_SHARDS) + 1);
+        let rows = scan.next(&*self.store, limit).await?.unwrap_or_default();
+        let find = |group| {
+            let key = owner_row(group).key;
+            rows.iter().find(|row| row.raw.key == key)
+        };
+        let decode = |group| {
+            let row = find(group).map(ScannedRow::value).transpose();
+            row.map(|row| (group, row.unwrap_or_default()))
+        };
+        if find(group).is_some() || (is_new && rows.is_empty()) {
+            return Ok(vec![decode(group)?]);
+        }
+        singles_of(group).map(decode).collect()
+    }
 }
 
-/// Returns the shard rows of an import: without owners, and with the first epoch, so that every
+/// Returns the lease with which the store confirms the appends of an owner.
+pub fn own_lease(owner: ShardOwner) -> OwnLease {
+    OwnLease {
+        key: LEASES.row(owner.node, ()).key,
+        owner,
+        decode: |bytes| LEASES.decode(bytes),
+    }
+}
+
+/// Returns the group rows of an import: without owners, and with the first epoch, so that every
 /// later owner has a higher one.
 pub fn free_shards() -> Vec<RowWrite> {
     let row = ShardRow {
@@ -189,8 +275,8 @@ pub fn free_shards() -> Vec<RowWrite> {
         epoch: Epoch(1),
         next: None,
     };
-    Shard::all()
-        .map(|shard| shard_row(shard).put(&row))
+    ShardGroup::all()
+        .map(|group| owner_row(group).put(&row))
         .collect()
 }
 
@@ -203,8 +289,16 @@ fn failed(action: &'static str, error: &StoreError) -> OwnershipStoreError {
     OwnershipStoreError { action, reason }
 }
 
-fn shard_row(shard: Shard) -> TypedRow<ShardRow> {
-    OWNERS.row(shard.number() / SHARDS_TOGETHER, shard)
+fn owner_row(group: ShardGroup) -> TypedRow<ShardRow> {
+    if group.is_single() {
+        OWNERS.row(group.number(), group.first())
+    } else {
+        GROUP_OWNERS.row(group.number(), ())
+    }
+}
+
+fn replace<T>(row: &TypedRow<T>, before: Option<T>, after: &T) -> RowWrite {
+    row.replace(before.and_then(|before| row.put(&before).value), after)
 }
 
 #[boxed]
@@ -240,45 +334,43 @@ impl OwnershipStore for StoredOwnership {
         written.map_err(|error| failed("add a member to the cluster", &error))
     }
 
-    async fn shard_rows(&self) -> Result<Vec<(Shard, ShardRow)>, OwnershipStoreError> {
-        const ACTION: &str = "read the owners of the shards";
-        let partitions = 0..zajil_model::id::SHARDS / SHARDS_TOGETHER;
-        let reads = partitions.map(|partition| async move {
-            let limit = usize::from(SHARDS_TOGETHER);
-            OWNERS.scan(partition).next(&*self.store, limit).await
-        });
-        let mut shards = Vec::new();
-        for rows in zajil_tasks::join_all(reads).await {
-            let rows = rows.map_err(|error| failed(ACTION, &error))?;
-            for row in rows.into_iter().flatten() {
-                let shard = row.sort().ok_or_else(|| OwnershipStoreError {
-                    action: ACTION,
-                    reason: "a row has an invalid shard number".to_owned(),
-                })?;
-                shards.push((shard, row.value().map_err(|error| failed(ACTION, &error))?));
-            }
-        }
-        Ok(shards)
+    async fn owner_rows(
+        &self,
+        groups: Vec<ShardGroup>,
+    ) -> Result<Vec<(ShardGroup, ShardRow)>, OwnershipStoreError> {
+        let owners = self.read_owners(groups).await;
+        owners.map_err(|error| failed("read the owners of the shards", &error))
     }
 
-    async fn read_shard(&self, shard: Shard) -> Result<Option<ShardRow>, OwnershipStoreError> {
-        self.read("read the owner of a shard", &shard_row(shard))
+    async fn read_group(&self, group: ShardGroup) -> Result<Option<ShardRow>, OwnershipStoreError> {
+        self.read("read the owner of a shard", &owner_row(group))
             .await
     }
 
-    async fn cas_shard(
+    async fn cas_group(
         &self,
-        shard: Shard,
+        group: ShardGroup,
         before: Option<ShardRow>,
         after: ShardRow,
     ) -> CasResult<ShardRow> {
-        self.cas(
-            "change the owner of a shard",
-            &shard_row(shard),
-            before,
-            after,
-        )
-        .await
+        let row = owner_row(group);
+        self.cas("change the owner of a shard", &row, before, after)
+            .await
+    }
+
+    async fn merge(
+        &self,
+        group: ShardGroup,
+        singles: Vec<ShardRow>,
+        after: ShardRow,
+    ) -> CasResult<ShardRow> {
+        let whole = owner_row(group);
+        let mut writes = vec![whole.insert(&after)];
+        for (single, row) in singles_of(group).zip(singles) {
+            writes.push(replace(&owner_row(single), Some(row), &retired_row(&row)));
+        }
+        self.write("merge shards into a group", &whole, writes)
+            .await
     }
 
     async fn clock(&self) -> Result<Timestamp, OwnershipStoreError> {
@@ -300,7 +392,10 @@ mod tests {
         let authority = AUTHORITY.row((), ()).key;
         assert_key(&authority, Table::Members, &[b"authority"], &[]);
         assert_key(&LEASES.row(NodeId(1), ()).key, Table::Leases, &[ONE], &[]);
-        let owner = shard_row(Shard::new(258).unwrap()).key;
+        let shard = Shard::new(258).unwrap();
+        let group = owner_row(ShardGroup::of(shard)).key;
+        assert_key(&group, Table::ShardOwners, &[&[0, 16]], &[b"group"]);
+        let owner = owner_row(ShardGroup::single(shard)).key;
         assert_key(&owner, Table::ShardOwners, &[&[0, 16]], &[&[1, 2]]);
     }
 }

@@ -1,10 +1,14 @@
-//! Tests of the stored cluster data: the name and the certificate authority of the cluster.
+//! Tests of the stored cluster data: its name, its certificate authority and the owners of groups.
 
 use std::net::SocketAddr;
 
 use zajil_actors::runtime::shard_router::StoredOwnership;
-use zajil_cluster::{Member, OwnershipStore};
-use zajil_model::lease::{LeaseRow, NodeId};
+use zajil_actors::runtime::shard_router::ownership_store::CLUSTER;
+use zajil_cluster::{CasResult, Member, OwnershipStore};
+use zajil_model::lease::shard::{ShardOwner, ShardRow};
+use zajil_model::lease::{Incarnation, LeaseRow, NodeId};
+use zajil_model::placement::merge::{merged_row, singles_of};
+use zajil_model::shard_group::ShardGroup;
 
 use crate::records::support::Node;
 
@@ -48,4 +52,55 @@ async fn authority_changes_only_while_no_other_node_has_a_lease() {
         (while_it_lives.as_str(), when_it_left.as_str()),
         ("first", "second")
     );
+}
+
+#[tokio::test]
+async fn new_cluster_has_whole_groups_and_excludes_version_0_5() {
+    let node = Node::new();
+    let rows = StoredOwnership::new(node.store.clone(), node.clock);
+
+    rows.cluster("shop").await.unwrap();
+
+    let name = CLUSTER.row((), ()).get(&*node.store).await.unwrap();
+    assert_eq!(name.unwrap(), "shop (version 0.6 or later)");
+    let owners = rows.owner_rows(ShardGroup::all().collect()).await.unwrap();
+    let free = ShardGroup::all().map(|group| (group, ShardRow::default()));
+    assert_eq!(owners, Vec::from_iter(free));
+}
+
+#[tokio::test]
+async fn merge_retires_all_singles_or_none() {
+    let node = Node::new();
+    CLUSTER
+        .row((), ())
+        .set(&*node.store, &"shop".to_owned())
+        .await
+        .unwrap();
+    let rows = StoredOwnership::new(node.store, node.clock);
+    let group = ShardGroup::all().last().unwrap();
+    let me = ShardOwner {
+        node: NodeId(1),
+        incarnation: Incarnation(1),
+    };
+    let owned = ShardRow::default().acquired(me, None).unwrap();
+    let merged = merged_row(me, &[owned]);
+
+    for single in singles_of(group) {
+        let early = rows.merge(group, vec![owned; 16], merged).await;
+        assert_eq!(early, CasResult::Conflict(None));
+        assert_eq!(rows.owner_rows(vec![group]).await.unwrap().len(), 16);
+        rows.cas_group(single, None, owned).await;
+    }
+    let result = rows.merge(group, vec![owned; 16], merged).await;
+
+    assert_eq!(result, CasResult::Applied);
+    assert_eq!(
+        rows.owner_rows(vec![group]).await.unwrap(),
+        [(group, merged)]
+    );
+    let dead = LeaseRow::next_incarnation(None).as_dead();
+    for single in singles_of(group) {
+        let retired = rows.read_group(single).await.unwrap().unwrap();
+        assert!(retired.acquired(me, Some(&dead)).is_err());
+    }
 }

@@ -1,6 +1,7 @@
 //! Tests of the shard planner.
 
 use super::*;
+use crate::id::Shard;
 use crate::lease::Incarnation;
 
 mod settling;
@@ -16,37 +17,40 @@ fn owner(node: u64) -> ShardOwner {
     }
 }
 
-fn shard(number: u16) -> Shard {
-    Shard::new(number).unwrap()
+fn single(number: u16) -> ShardGroup {
+    ShardGroup::single(Shard::new(number).unwrap())
 }
 
-/// Some shards and nodes. Each node is alive, in its first incarnation.
+/// Some singles and nodes. Each node is alive, in its first incarnation.
 struct TestCluster {
-    rows: BTreeMap<Shard, ShardRow>,
+    rows: BTreeMap<ShardGroup, ShardRow>,
     nodes: BTreeMap<NodeId, LeaseRow>,
-    held_shards: BTreeMap<Shard, Epoch>,
+    held_groups: BTreeMap<ShardGroup, Epoch>,
     silent: BTreeSet<NodeId>,
     leaving: bool,
+    may_merge: bool,
 }
 
 impl TestCluster {
-    fn new(shards: u16, nodes: u64) -> Self {
+    fn new(singles: u16, nodes: u64) -> Self {
         let nodes = 1..=nodes;
         Self {
             rows: Shard::all()
-                .take(usize::from(shards))
+                .map(ShardGroup::single)
+                .take(usize::from(singles))
                 .map(|s| (s, ShardRow::default()))
                 .collect(),
             nodes: nodes
                 .map(|node| (NodeId(node), LeaseRow::next_incarnation(None)))
                 .collect(),
-            held_shards: BTreeMap::new(),
+            held_groups: BTreeMap::new(),
             silent: BTreeSet::new(),
             leaving: false,
+            may_merge: false,
         }
     }
 
-    /// Makes one node the owner of all shards.
+    /// Makes one node the owner of all groups.
     fn owned_by(mut self, node: u64) -> Self {
         for row in self.rows.values_mut() {
             (row.owner, row.epoch) = (Some(owner(node)), Epoch(1));
@@ -66,7 +70,7 @@ impl TestCluster {
             .rows
             .iter()
             .filter(|(_, row)| row.owner == Some(owner(node)));
-        self.held_shards = mine.map(|(shard, row)| (*shard, row.epoch)).collect();
+        self.held_groups = mine.map(|(group, row)| (*group, row.epoch)).collect();
         self
     }
 
@@ -74,9 +78,10 @@ impl TestCluster {
         ClusterView {
             me: owner(node),
             leaving: self.leaving,
+            may_merge: self.may_merge,
             rows: &self.rows,
             nodes: &self.nodes,
-            held_shards: &self.held_shards,
+            held_groups: &self.held_groups,
             silent: &self.silent,
         }
     }
@@ -93,10 +98,10 @@ fn count_acquired(plan: &ShardPlan) -> usize {
         .count()
 }
 
-fn handovers(plan: &ShardPlan) -> Vec<(Shard, Option<NodeId>)> {
-    let hand_over = |(shard, step): (&Shard, &ShardStep)| match step {
-        ShardStep::HandOver(to) => Some((*shard, *to)),
-        ShardStep::Acquire | ShardStep::Drop => None,
+fn handovers(plan: &ShardPlan) -> Vec<(ShardGroup, Option<NodeId>)> {
+    let hand_over = |(group, step): (&ShardGroup, &ShardStep)| match step {
+        ShardStep::HandOver(to) => Some((*group, *to)),
+        ShardStep::Acquire | ShardStep::Drop | ShardStep::Merge => None,
     };
     plan.steps.iter().filter_map(hand_over).collect()
 }
@@ -121,7 +126,7 @@ fn each_free_shard_has_one_preferred_node() {
         .map(|node| cluster.plan(node, &mut ShardPlanner::default(), at(0)))
         .collect();
 
-    let all: BTreeSet<Shard> = taken
+    let all: BTreeSet<ShardGroup> = taken
         .iter()
         .flat_map(|plan| plan.steps.keys().copied())
         .collect();
@@ -181,7 +186,7 @@ fn changed_row_restarts_the_wait() {
     cluster.plan(second_choice, &mut planner, at(0));
 
     cluster.rows.insert(
-        shard(0),
+        single(0),
         ShardRow {
             epoch: Epoch(4),
             ..ShardRow::default()
@@ -243,7 +248,7 @@ fn restarted_node_gets_its_own_shards_back() {
     );
     let other = cluster.plan(2, &mut ShardPlanner::default(), at(0));
 
-    // Node 1 owned all 10 shards and gets half of them back. Node 2 owned none and gets the other
+    // Node 1 owned all 10 groups and gets half of them back. Node 2 owned none and gets the other
     // half for balance.
     assert_eq!((count_acquired(&back), count_acquired(&other)), (5, 5));
 }
@@ -258,17 +263,17 @@ fn owner_reacquires_shards_that_it_does_not_hold() {
 }
 
 #[test]
-fn only_newer_rows_drop_a_held_shard() {
+fn only_newer_rows_drop_a_held_group() {
     let mut cluster = TestCluster::new(2, 2).owned_by(2);
     cluster
         .rows
         .values_mut()
         .for_each(|row| row.epoch = Epoch(5));
-    cluster.held_shards = BTreeMap::from([(shard(0), Epoch(4)), (shard(1), Epoch(6))]);
+    cluster.held_groups = BTreeMap::from([(single(0), Epoch(4)), (single(1), Epoch(6))]);
 
     let plan = cluster.plan(1, &mut ShardPlanner::default(), at(0));
 
-    assert_eq!(plan.steps, BTreeMap::from([(shard(0), ShardStep::Drop)]));
+    assert_eq!(plan.steps, BTreeMap::from([(single(0), ShardStep::Drop)]));
 }
 
 #[test]
@@ -319,7 +324,7 @@ fn moving_shards_count_towards_the_limit() {
             epoch: Epoch(2),
             next: Some(NodeId(2)),
         };
-        cluster.rows.insert(shard(number), row);
+        cluster.rows.insert(single(number), row);
     }
     let (cluster, mut planner) = (cluster.holding(1), ShardPlanner::default());
     cluster.plan(1, &mut planner, at(0));
@@ -387,7 +392,7 @@ fn single_node_keeps_its_shards_until_it_shuts_down() {
     assert_eq!(handovers(&kept), []);
     assert_eq!(
         handovers(&left),
-        [0, 1, 2].map(|number| (shard(number), None))
+        [0, 1, 2].map(|number| (single(number), None))
     );
 }
 

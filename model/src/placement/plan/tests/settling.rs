@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::id::SHARDS;
+use crate::placement::merge::merged_row;
 
 /// Lets every node plan over the same rows, and applies all steps immediately. Returns the number
 /// of seconds until no node had anything to do.
@@ -13,16 +14,21 @@ fn settle(cluster: &mut TestCluster, planner: &mut BTreeMap<u64, ShardPlanner>, 
             let known = std::mem::replace(cluster, TestCluster::new(0, 0)).holding(*node);
             *cluster = known;
             let plan = cluster.plan(*node, planner.entry(*node).or_default(), at(second));
-            idle &= plan.steps.is_empty() && plan.recheck_after.is_none();
-            for (shard, step) in plan.steps {
-                let row = cluster.rows[&shard];
+            idle &= plan.is_settled;
+            for (group, step) in plan.steps {
+                let row = cluster.rows.get(&group).copied().unwrap_or_default();
                 let lease = row.owner.and_then(|owner| cluster.nodes.get(&owner.node));
                 let after = match step {
                     ShardStep::Acquire => row.acquired(owner(*node), lease).unwrap(),
                     ShardStep::HandOver(to) => hand_over(*node, to, &row),
                     ShardStep::Drop => row,
+                    ShardStep::Merge => {
+                        let singles =
+                            singles_of(group).map(|one| cluster.rows.remove(&one).unwrap());
+                        merged_row(owner(*node), &Vec::from_iter(singles))
+                    }
                 };
-                cluster.rows.insert(shard, after);
+                cluster.rows.insert(group, after);
             }
         }
         if idle {
@@ -32,7 +38,7 @@ fn settle(cluster: &mut TestCluster, planner: &mut BTreeMap<u64, ShardPlanner>, 
     panic!("the cluster never settles");
 }
 
-/// Releases a shard. The next owner acquires it immediately.
+/// Releases a group. The next owner acquires it immediately.
 fn hand_over(by: u64, to: Option<NodeId>, row: &ShardRow) -> ShardRow {
     let released = row.released_to(owner(by), row.epoch, to).unwrap();
     to.map_or(released, |to| released.acquired(owner(to.0), None).unwrap())
@@ -72,5 +78,21 @@ fn cluster_becomes_balanced_after_joins_and_deaths() {
         let died = settle(&mut cluster, &mut planner, 2_000);
         assert_balanced(&cluster);
         assert!(died <= 15, "{died} s for a death among {nodes}");
+    }
+}
+
+#[test]
+fn singles_become_balanced_groups_once_they_may_be_merged() {
+    for nodes in [1, 3] {
+        let (mut cluster, mut planner) = (TestCluster::new(SHARDS, nodes), BTreeMap::new());
+        settle(&mut cluster, &mut planner, 0);
+        assert_eq!(cluster.rows.len(), usize::from(SHARDS));
+
+        cluster.may_merge = true;
+        let took = settle(&mut cluster, &mut planner, 1_000);
+
+        assert!(cluster.rows.keys().copied().eq(ShardGroup::all()));
+        assert_balanced(&cluster);
+        assert!(took <= 25, "{took} s for {nodes} nodes");
     }
 }

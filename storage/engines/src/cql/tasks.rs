@@ -132,8 +132,10 @@ mod tests {
             append(&store, shard, accept).await.unwrap();
 
             let open = store.shared.loaded(shard).unwrap();
+            let group = store.shared.serving(shard).unwrap().open;
+            let flush = move || group.context.handle.block_on(group.flush()).unwrap();
             let wake = move || start(&store.handle, &store.shared);
-            let found = move || open.projection.await_backfill(&chunk, &wake);
+            let found = move || open.projection.await_backfill(&chunk, flush, &wake);
 
             assert_eq!(keyspace.run_blocking(found).await, 256);
         });

@@ -278,8 +278,10 @@ mod tests {
         applied.blocking_recv().unwrap().unwrap();
 
         let wake = || store.shared.flusher.wake();
+        let projection = &store.shared.projection;
+        let flush = || assert!(projection.flush().is_ok());
 
-        assert_eq!(store.shared.projection.await_backfill(&chunk, wake), 256);
+        assert_eq!(projection.await_backfill(&chunk, flush, wake), 256);
     }
 
     #[test]

@@ -214,9 +214,9 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     /// Flushes without entries, as a version before 0.3 does, and waits until a store has added
     /// them in the background. Returns the number of messages that the index finds for the
     /// recipient of `chunk`.
-    pub(crate) fn await_backfill(&self, chunk: &Chunk, wake: impl Fn()) -> usize {
+    pub(crate) fn await_backfill(&self, chunk: &Chunk, flush: impl Fn(), wake: impl Fn()) -> usize {
         self.state.write().search = PendingEntries::default();
-        self.flush().unwrap();
+        flush();
         let start = Backfill::below(u32::MAX, &self.state.read());
         self.state.write().backfill = start;
         wake();
@@ -224,7 +224,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             std::thread::sleep(Duration::from_millis(10));
         }
         assert!(!self.can_backfill(), "the backfill does not end");
-        self.flush().unwrap();
+        flush();
         let hash = Term::Recipient(&chunk.messages[0].recipient).hash(chunk.account);
         let period = key::period_of(chunk.first);
         let found = tree::find(&self.kv, period, hash, key::highest(), &[]);

@@ -1,9 +1,11 @@
 //! Starts the actors of batches that have work, and sends them a regular tick.
 
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use ractor::{ActorCell, ActorProcessingErr};
 use zajil_actors_runtime::owned_actors::{
     ActorKind, AfterEnd, OwnedActors, ShardSupervisor, Started, spawn,
@@ -26,7 +28,7 @@ const REVIEW_INTERVAL: Duration = Duration::from_secs(1);
 /// actors, so a failed actor restarts after at most this many ticks.
 const REVIEWS_PER_SEARCH: u32 = 30;
 
-/// Delay before a search. If a node acquires a hundred shards in this time, it searches only once.
+/// Delay before a search. If a node acquires many groups in this time, it searches only once.
 const SEARCH_DEBOUNCE: Duration = Duration::from_millis(200);
 
 /// A search ends when the store has failed to read this many batches in succession. The store
@@ -76,8 +78,8 @@ pub(super) struct BatchKind {
     ports: BatchPorts,
     batches: Weak<BatchesInner>,
     reviews: AtomicU32,
-    /// Whether a search is about to start. If so, a request for a search needs no other one.
-    search_due: AtomicBool,
+    /// Shards of the search that is about to start. Empty if there is none.
+    due_shards: Mutex<BTreeSet<Shard>>,
 }
 
 impl BatchKind {
@@ -86,7 +88,7 @@ impl BatchKind {
             ports,
             batches,
             reviews: AtomicU32::new(0),
-            search_due: AtomicBool::new(false),
+            due_shards: Mutex::default(),
         }
     }
 }
@@ -155,7 +157,7 @@ impl ActorKind for BatchKind {
         }
         let reviews = batches.kind().reviews.fetch_add(1, Ordering::Relaxed) + 1;
         if reviews.is_multiple_of(REVIEWS_PER_SEARCH) {
-            Self::search_soon(batches);
+            Self::search_soon(batches, &Vec::from_iter(Shard::all()));
         }
     }
 }
@@ -179,9 +181,9 @@ impl BatchKind {
         Ok(open)
     }
 
-    /// Opens every unfinished batch that needs an actor even without a request. If a batch cannot
-    /// be read, skips it until the next search.
-    pub(super) async fn open_due_batches(actors: &OwnedActors<Self>) {
+    /// Opens every unfinished batch of these shards that needs an actor even without a request. If a
+    /// batch cannot be read, skips it until the next search.
+    pub(super) async fn open_due_batches(actors: &OwnedActors<Self>, shards: BTreeSet<Shard>) {
         let ports = &actors.kind().ports;
         let active = store::active(&*ports.rows, None).await;
         let active = active
@@ -191,7 +193,7 @@ impl BatchKind {
             let Ok(epoch) = ports.owned_epoch(id.shard()) else {
                 continue;
             };
-            if actors.read(id, |_| ()).is_some() {
+            if !shards.contains(&id.shard()) || actors.read(id, |_| ()).is_some() {
                 continue;
             }
             let Err(error) = Self::open_if_due(actors, epoch, account, id).await else {
@@ -227,15 +229,18 @@ impl BatchKind {
     }
 
     /// Searches in the background for batches with work.
-    pub(super) fn search_soon(actors: &OwnedActors<Self>) {
-        if actors.kind().search_due.swap(true, Ordering::AcqRel) {
+    pub(super) fn search_soon(actors: &OwnedActors<Self>, shards: &[Shard]) {
+        let mut due = actors.kind().due_shards.lock();
+        let is_planned = !due.is_empty();
+        due.extend(shards);
+        if is_planned {
             return;
         }
         let batches = actors.clone();
         actors.kind().ports.tracker.spawn(async move {
             tokio::time::sleep(SEARCH_DEBOUNCE).await;
-            batches.kind().search_due.store(false, Ordering::Release);
-            Self::open_due_batches(&batches).await;
+            let shards = std::mem::take(&mut *batches.kind().due_shards.lock());
+            Self::open_due_batches(&batches, shards).await;
         });
     }
 }

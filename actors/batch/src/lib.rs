@@ -215,13 +215,13 @@ impl Batches {
             has_converted_attempts: AtomicBool::new(false),
             retried_totals: attempts::retried::TotalsCache::default(),
         });
-        BatchKind::open_due_batches(&inner.open).await;
+        BatchKind::open_due_batches(&inner.open, Shard::all().collect()).await;
         Self(inner)
     }
 
-    /// Opens batches with work after this node has acquired a shard.
-    pub fn resume_batches(&self) {
-        BatchKind::search_soon(&self.0.open);
+    /// Opens batches with work after this node has acquired their shards.
+    pub fn resume_batches(&self, shards: &[Shard]) {
+        BatchKind::search_soon(&self.0.open, shards);
     }
 
     /// Stops the batch actors of a shard that leaves this node.

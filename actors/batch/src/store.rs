@@ -11,7 +11,8 @@ use serde::{Deserialize, Serialize};
 use zajil_actors_records::batch_parts::{PartPhase, PartState};
 use zajil_actors_records::directory::{Page, PageRequest};
 use zajil_actors_runtime::rows::{
-    Age, Export, Kept, OnErasure, Personal, Sweeper, ToBytes, TypedRow, TypedTable, bucket_of,
+    Age, Export, FromBytes as _, Kept, OnErasure, Personal, Sweeper, ToBytes, TypedRow, TypedTable,
+    bucket_of,
 };
 use zajil_model::batch::BatchState;
 use zajil_model::batch::rate::PartRate;
@@ -242,18 +243,27 @@ pub(super) async fn active(
     store: &dyn RowStore,
     account: Option<AccountId>,
 ) -> Result<Vec<(BatchId, AccountId)>, StoreError> {
-    let mut found = Vec::new();
-    for list in 0..=ACTIVE_LISTS {
-        if list > 0 && account.is_some_and(|account| active_list(account) != list) {
+    let lists = match account {
+        Some(account) => vec![0, active_list(account)],
+        None => Vec::from_iter(0..=ACTIVE_LISTS),
+    };
+    let keys = Vec::from_iter(lists.iter().map(|list| ACTIVE.partition(Further(*list))));
+    // One request reads all short lists. Only a scan gets past very many deleted rows.
+    let pages = store.rows_with_prefixes(keys, BATCH_PAGE_SIZE).await;
+    let (mut pages, mut rows) = (pages.unwrap_or_default().into_iter(), Vec::new());
+    for list in lists {
+        if let Some(whole) = pages.next().filter(|page| page.len() < BATCH_PAGE_SIZE) {
+            rows.extend(whole);
             continue;
         }
         let mut scan = ACTIVE.scan(Further(list));
-        while let Some(rows) = scan.next(store, BATCH_PAGE_SIZE).await? {
-            found.extend(
-                rows.iter()
-                    .filter_map(|row| row.sort().zip(row.value().ok())),
-            );
+        while let Some(page) = scan.next(store, BATCH_PAGE_SIZE).await? {
+            rows.extend(page.into_iter().map(|row| row.raw));
         }
+    }
+    let mut found = Vec::new();
+    for row in rows {
+        found.extend(BatchId::from_bytes(&row.key.sort).zip(ACTIVE.decode(&row.value).ok()));
     }
     found.retain(|(_, owner)| account.is_none_or(|account| account == *owner));
     found.sort_unstable();

@@ -46,7 +46,6 @@ use crate::actor::expiry_scan::ExpiryScan;
 pub use crate::actor::expiry_scan::ScannedPage;
 use crate::actor::faults::Faults;
 use crate::actor::handle::InstanceHandle;
-use crate::actor::handover::ReceivedHandover;
 use crate::actor::hold_review::HoldReview;
 use crate::actor::holds::ActiveHolds;
 use crate::actor::housekeeping::Housekeeping;
@@ -219,7 +218,7 @@ impl Actor for InstanceActor {
         let mut inbox = Inbox::new(&parts);
         inbox.awaits_release = context.node.is_sending_held();
         inbox.count_unseen(store, instance.id).await?;
-        let arrived = context.handovers.take(instance.id, Some(epoch));
+        let arrived = context.handovers.take(instance.id, epoch);
         let me = ActorContext {
             now: context.node.clock.now(),
             mono: context.node.clock.mono(),
@@ -264,8 +263,8 @@ impl Actor for InstanceActor {
             housekeeping: Housekeeping::new(mono, saved),
             me,
         };
-        if let Some(ReceivedHandover { handed, at, .. }) = arrived {
-            state.outbox.resume(&handed.pace, at);
+        if let Some(arrived) = arrived {
+            state.outbox.resume(arrived, mono);
         }
         let _main = self.context.node.runtimes.main.enter();
         state.start(parts);

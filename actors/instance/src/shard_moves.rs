@@ -7,6 +7,7 @@ use tokio::sync::oneshot;
 use zajil_actors_runtime::retry::wait_until;
 use zajil_cluster::Handover;
 use zajil_model::id::{Epoch, Shard};
+use zajil_model::shard_group::ShardGroup;
 use zajil_tasks::{boxed, join_all};
 
 use super::Instances;
@@ -120,31 +121,27 @@ impl Instances {
         }
     }
 
-    /// Stores the handover state of the former owner for the actors of this epoch. Reads their
-    /// instances in the background, while the store opens the shard.
-    pub fn receive_handover(&self, epoch: Epoch, handover: &Handover) {
-        if handover.released.next() != epoch || handover.state.is_empty() {
-            return;
-        }
-        let context = &self.context;
-        match zajil_msgpack::from_slice::<Vec<InstanceHandover>>(&handover.state) {
-            Ok(all) => {
-                let ids: Vec<_> = all.iter().map(|handed| handed.instance).collect();
-                context.handovers.insert(all, epoch, self.node.clock.mono());
-                let instances = self.clone();
-                self.node.tasks.spawn(async move {
-                    for id in ids {
-                        // This only fills the cache. The actor reads the instance again and reports
-                        // errors.
-                        drop(instances.instance(id).await);
-                    }
-                });
+    /// Notes that this node has acquired a group, and keeps the state of the former owner for the
+    /// actors of this epoch. Reads their instances in the background, while the store opens the group.
+    pub fn receive_group(&self, group: ShardGroup, epoch: Epoch, from: &[Handover]) {
+        let is_valid = |from: &&Handover| from.released.next() == epoch && !from.state.is_empty();
+        let all = Vec::from_iter(from.iter().filter(is_valid).flat_map(decode));
+        let (instances, now) = (self.clone(), self.node.clock.mono());
+        self.context.handovers.insert(group, &all, epoch, now);
+        self.node.tasks.spawn(async move {
+            for handed in all {
+                // This only fills the cache. The actor reads the instance again and reports errors.
+                drop(instances.instance(handed.instance).await);
             }
-            // Without this state, the pacing restarts and is slower at first. That delays messages,
-            // but does no harm.
-            Err(error) => {
-                tracing::warn!(node = handover.from.0, %error, "cannot read a handover state")
-            }
-        }
+        });
     }
+}
+
+/// Without the state, the pacing restarts and is slower at first. That delays messages, but does no
+/// harm.
+fn decode(handover: &Handover) -> Vec<InstanceHandover> {
+    zajil_msgpack::from_slice(&handover.state).unwrap_or_else(|error| {
+        tracing::warn!(node = handover.from.0, %error, "cannot read a handover state");
+        Vec::new()
+    })
 }

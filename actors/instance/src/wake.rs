@@ -2,15 +2,22 @@
 
 use std::time::Duration;
 
+use futures_util::stream::{self, StreamExt as _};
 use rustc_hash::FxHashMap;
 use zajil_actors_runtime::EngineError;
 use zajil_model::id::{BatchId, InstanceId, Shard};
+use zajil_model::shard_group::{GROUP_SHARDS, ShardGroup};
 use zajil_tasks::boxed;
 
 use super::Instances;
+use super::devices::record::RECORDS;
 
 /// Delay before another attempt to start the actors of instances that have work.
 const WAKE_AGAIN: Duration = Duration::from_secs(1);
+
+/// Number of instances that are read at a time. The actors of one shard start one after the other,
+/// so more would not start a group sooner.
+const WAKES_AT_ONCE: usize = GROUP_SHARDS as usize;
 
 impl Instances {
     /// Starts the actors of all instances that have work. This runs in the background, so the node
@@ -31,13 +38,13 @@ impl Instances {
         self.node.duties.spawn(wake);
     }
 
-    /// Starts the instances of one shard, or of all shards, and retries until all have started.
+    /// Starts the instances of one group, or of all shards, and retries until all have started.
     #[boxed]
-    pub async fn wake_patiently(&self, only: Option<Shard>) {
+    pub async fn wake_patiently(&self, only: Option<ShardGroup>) {
         let wake = || async {
             // A shard that is being handed over must not get new actors.
-            only.map_or(Ok(()), |shard| self.node.ensure_owned(shard))?;
-            self.wake_all(|shard| only.is_none_or(|only| only == shard))
+            only.map_or(Ok(()), |group| self.node.ensure_owned(group.first()))?;
+            self.wake_all(|shard| only.is_none_or(|group| group.shards().any(|own| own == shard)))
                 .await
         };
         let job = self.node.duties.job("instance_start");
@@ -53,10 +60,10 @@ impl Instances {
         of: impl Fn(Shard) -> bool + Sync,
     ) -> Result<(), EngineError> {
         let mut woken = self.wake_with_work(&of).await;
-        for shard in Shard::all() {
-            if of(shard) && self.node.ownership.owns(shard) {
-                woken = woken.and(self.wake_devices(shard).await);
-            }
+        let mut shards = Vec::from_iter(Shard::all());
+        shards.retain(|shard| of(*shard) && self.node.ownership.owns(*shard));
+        for shard in RECORDS.without_empty(&*self.node.store, shards).await {
+            woken = woken.and(self.wake_devices(shard).await);
         }
         woken
     }
@@ -91,9 +98,13 @@ impl Instances {
             }
         }
         let count = parts.len();
-        let mut woken = Ok(());
+        let (mut wakes, mut woken) = (Vec::new(), Ok(()));
         for (id, parts) in parts {
-            if let Err(error) = self.wake_one(id, parts).await {
+            wakes.push(async move { (id, self.wake_one(id, parts).await) });
+        }
+        let mut wakes = stream::iter(wakes).buffer_unordered(WAKES_AT_ONCE);
+        while let Some((id, result)) = wakes.next().await {
+            if let Err(error) = result {
                 tracing::warn!(instance = %id, %error, "cannot start an instance that has work");
                 woken = Err(error);
             }

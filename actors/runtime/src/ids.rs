@@ -18,8 +18,9 @@ use zajil_model::id::{
     BatchId, Epoch, MessageId, SHARDS, Shard, ShardClock, TICKS_PER_BUCKET, Tick,
 };
 use zajil_model::id_reservation::ReservationState;
+use zajil_model::shard_group::ShardGroup;
 use zajil_model::time::{Clock, Mono, Timestamp};
-use zajil_storage::{MessageLog, StoreError};
+use zajil_storage::{MessageLog, OwnLease, ShardOpened, StoreError};
 use zajil_tasks::{Tasks, boxed};
 
 pub mod generator;
@@ -29,6 +30,10 @@ pub use generator::{GeneratedId, IdGenerator};
 /// Distance between the current time and a new limit. With a minute, a busy shard writes its limit
 /// every 40 s, and skips at most a minute of ids after a crash.
 const CEILING_AHEAD: Duration = Duration::from_secs(60);
+
+/// A new limit is rounded down to a multiple of this many seconds. Shards that share a stored limit
+/// then ask for the same value, which is written once. The limit stays beyond [`CEILING_NEAR`].
+const CEILING_STEP_SECONDS: i64 = 20;
 
 /// The limit is raised in the background when it is less than this ahead of the current time.
 const CEILING_NEAR: Duration = Duration::from_secs(20);
@@ -97,6 +102,16 @@ struct OpenClock {
     raising: bool,
 }
 
+impl ClockSlot {
+    fn start(&self, opened: ShardOpened) {
+        *self.open.lock() = Some(OpenClock {
+            epoch: opened.epoch,
+            clock: ShardClock::new(opened.last, opened.ceiling),
+            raising: false,
+        });
+    }
+}
+
 impl ShardClocks {
     pub fn new(
         store: Arc<dyn MessageLog>,
@@ -114,15 +129,27 @@ impl ShardClocks {
         })
     }
 
-    /// Opens a shard under the epoch with which this node acquired it.
+    /// Opens the shards of a group under the epoch with which this node acquired it.
     ///
     /// # Errors
-    /// `Fenced` if a later owner has opened the shard.
+    /// `Fenced` if a later owner has opened the group.
     #[boxed]
-    pub async fn open(&self, shard: Shard, epoch: Epoch) -> Result<(), StoreError> {
-        let slot = self.slot(shard);
-        let _store_lock = slot.store_lock.lock().await;
-        self.open_slot(slot, shard, Some(epoch)).await
+    pub async fn open(
+        &self,
+        group: ShardGroup,
+        epoch: Epoch,
+        lease: OwnLease,
+    ) -> Result<(), StoreError> {
+        let mut locked = Vec::new();
+        for shard in group.shards() {
+            let slot = self.slot(shard);
+            locked.push((slot, slot.store_lock.lock().await));
+        }
+        let opened = self.store.open_group(group, epoch, lease).await?;
+        for ((slot, _store_lock), opened) in locked.into_iter().zip(opened) {
+            slot.start(opened);
+        }
+        Ok(())
     }
 
     /// Stops issuing ids of a shard, once pending requests to the store have ended.
@@ -280,21 +307,6 @@ impl ShardClocks {
         trial.allocate(n, self.clock.now()).map(|_| open.epoch)
     }
 
-    async fn open_slot(
-        &self,
-        slot: &ClockSlot,
-        shard: Shard,
-        epoch: Option<Epoch>,
-    ) -> Result<(), StoreError> {
-        let opened = self.store.open_shard(shard, epoch).await?;
-        *slot.open.lock() = Some(OpenClock {
-            epoch: opened.epoch,
-            clock: ShardClock::new(opened.last, opened.ceiling),
-            raising: false,
-        });
-        Ok(())
-    }
-
     async fn raise(&self, shard: Shard, n: u64) -> Result<Epoch, StoreError> {
         let slot = self.slot(shard);
         let _store_lock = slot.store_lock.lock().await;
@@ -302,7 +314,7 @@ impl ShardClocks {
             if self.opening == OpenMode::ByOwner {
                 return Err(StoreError::NotOpen(shard));
             }
-            self.open_slot(slot, shard, None).await?;
+            slot.start(self.store.open_shard(shard, None).await?);
         }
         let (epoch, last, ceiling) = {
             let open = slot.open.lock();
@@ -320,9 +332,10 @@ impl ShardClocks {
         } else {
             needed
         };
-        // A whole second, so that a store with one limit for all shards writes it once for many.
         let until = (needed.time() + CEILING_AHEAD).as_seconds();
-        let new_ceiling = Tick::at(Timestamp::from_seconds(until));
+        let new_ceiling = Tick::at(Timestamp::from_seconds(
+            until - until % CEILING_STEP_SECONDS,
+        ));
         if ceiling < new_ceiling {
             let ceiling = self
                 .store

@@ -115,6 +115,21 @@ impl<P: ToBytes, S: ToBytes, V> TypedTable<P, S, V> {
         )
     }
 
+    /// Leaves out the partitions that are empty, which a database finds out with one request for
+    /// dozens. After an error, returns all of them: a database refuses that request if a partition
+    /// has too many deleted rows, which only a [scan](Self::scan) gets past.
+    pub async fn without_empty(&self, store: &dyn RowStore, mut partitions: Vec<P>) -> Vec<P>
+    where
+        P: Copy,
+    {
+        let keys = Vec::from_iter(partitions.iter().map(|one| self.partition(*one)));
+        if let Ok(found) = store.rows_with_prefixes(keys, 1).await {
+            let mut found = found.iter();
+            partitions.retain(|_| found.next().is_some_and(|rows| !rows.is_empty()));
+        }
+        partitions
+    }
+
     /// Decodes the value of a row, such as the one that a conflict has returned.
     pub fn decode(&self, bytes: &[u8]) -> Result<V, StoreError> {
         self.format.decode(bytes)

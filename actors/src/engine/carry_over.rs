@@ -12,7 +12,6 @@ use zajil_tasks::boxed;
 
 use super::{Engine, tables};
 use crate::restore::{Part, RestoreError};
-use crate::runtime::duties;
 
 impl Engine {
     /// Stores one part of the old store.
@@ -98,9 +97,7 @@ impl Engine {
             self.batches().close_shard(shard).await;
             self.instances().close_shard(shard).await;
         }
-        self.batches().resume_batches();
-        duties::resume_all(self.media().clone(), Shard::all().collect()).await;
-        duties::resume_all(self.feed().clone(), Shard::all().collect()).await;
+        self.resume_stored_work(Shard::all().collect()).await;
         Ok(())
     }
 

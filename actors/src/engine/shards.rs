@@ -1,4 +1,4 @@
-//! Implementation of `ShardHost`, through which the cluster opens, closes and hands over shards.
+//! Implementation of `ShardHost`, through which the cluster opens, closes and hands over groups.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,17 +7,22 @@ use bytes::Bytes;
 use zajil_cluster::{ClosedShard, Handover, ShardError, ShardHost, ShardLocation};
 use zajil_model::id::{Epoch, Shard};
 use zajil_model::lease::NodeId;
-use zajil_tasks::{AbortOnDrop, boxed};
+use zajil_model::lease::shard::ShardOwner;
+use zajil_model::shard_group::ShardGroup;
+use zajil_tasks::{AbortOnDrop, boxed, join_all};
 
 use super::Engine;
-use crate::runtime::duties;
+use crate::opt_outs::OptOuts;
+use crate::runtime::duties::{self, Duty as _};
 use crate::runtime::shard_router::encode;
+use crate::runtime::shard_router::ownership_store::own_lease;
 use accept_shard::AcceptShard;
 
 pub(crate) mod accept_shard;
 
-/// Time limit for the next owner to report that it opened a shard.
-const OFFER_TIMEOUT: Duration = Duration::from_secs(5);
+/// Time limit for the next owner to report that it opened a group. A stopping node offers all its
+/// groups at once, and the database may be slow.
+const OFFER_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug)]
 pub struct EngineShards(Engine);
@@ -28,24 +33,42 @@ impl Engine {
         EngineShards(self.clone())
     }
 
-    /// Waits until this node serves a shard. Then resumes its events and downloads, and starts its
-    /// webhook endpoints, its instances that have unsettled messages, and its batches.
-    async fn wake_when_served(self, shard: Shard, epoch: Epoch) {
-        let ownership = self.ownership();
+    /// Resumes the events and downloads of shards, and starts their webhook endpoints and batches.
+    /// Each search reads all these shards together.
+    pub(super) async fn resume_stored_work(&self, shards: Vec<Shard>) {
+        self.webhooks().open_shards(&shards);
+        self.batches().resume_batches(&shards);
+        duties::resume_all(self.feed().clone(), shards.clone()).await;
+        duties::resume_all(self.media().clone(), shards).await;
+    }
+
+    /// Waits until this node serves a group. Then starts its instances that have unsettled messages,
+    /// and resumes its other work.
+    async fn wake_when_served(self, group: ShardGroup, epoch: Epoch) {
+        let (ownership, first) = (self.ownership(), group.first());
         let mut changed = ownership.changed();
-        while ownership.locate(shard) != ShardLocation::Local(epoch) {
-            if ownership.epoch(shard) != Some(epoch) {
+        while ownership.locate(first) != ShardLocation::Local(epoch) {
+            if ownership.epoch(first) != Some(epoch) {
                 return;
             }
             changed.changed().await;
         }
-        duties::resume(self.feed(), shard);
-        duties::resume(self.media(), shard);
-        self.webhooks().open_shard(shard);
-        let woken = self.instances().wake_patiently(Some(shard));
-        if self.duties().while_held(shard, woken).await.is_some() {
-            self.0.batches.resume_batches();
+        let woken = self.instances().wake_patiently(Some(group));
+        let resumed = self.resume_stored_work(group.shards().collect());
+        let both = futures_util::future::join(woken, resumed);
+        self.duties().while_held(first, both).await;
+    }
+
+    /// Ends the actors of a group, without waiting for their work.
+    async fn end_actors(&self, group: ShardGroup) {
+        let (parts, mut ending) = (&self.0, Vec::new());
+        for shard in group.shards() {
+            parts.webhooks.close_shard(shard);
+            ending.push(parts.instances.close_shard(shard));
+            ending.push(parts.batches.close_shard(shard));
+            ending.push(parts.key_quotas.close_shard(shard));
         }
+        join_all(ending).await;
     }
 }
 
@@ -67,57 +90,67 @@ impl ShardHost for EngineShards {
         drop(AbortOnDrop::new(task).await);
     }
 
+    async fn may_merge(&self) -> bool {
+        self.0.0.node.is_upgraded().await
+    }
+
     async fn open(
         &self,
-        shard: Shard,
+        group: ShardGroup,
+        owner: ShardOwner,
         epoch: Epoch,
-        from: Option<Handover>,
+        from: Vec<Handover>,
     ) -> Result<(), ShardError> {
         let parts = &self.0.0;
-        // Requests may have started actors while the shard was leaving this node. Such an actor has
-        // opened no session, so stop it: the next actor opens one.
-        parts.instances.close_shard(shard).await;
-        // Clear cached instances. The former owner may have confirmed a pause that the cache does
-        // not contain.
-        parts.directory.forget_shard(shard);
-        if let Some(from) = from {
-            parts.instances.receive_handover(epoch, &from);
+        for shard in group.shards() {
+            // Requests may have started actors while the shard was leaving this node. Such an actor
+            // has opened no session, so stop it: the next actor opens one.
+            parts.instances.close_shard(shard).await;
+            // Clear cached instances. The former owner may have confirmed a pause that the cache
+            // does not contain.
+            parts.directory.forget_shard(shard);
         }
-        let opened = parts.node.clocks.open(shard, epoch).await;
+        parts.instances.receive_group(group, epoch, &from);
+        let opened = parts.node.clocks.open(group, epoch, own_lease(owner)).await;
         opened.map_err(|error| ShardError(error.to_string()))?;
         // The former owner may have ended before it told this node of an opt-out. So apply its
         // pending opt-outs before anything is sent.
-        let resumed = duties::run_now(&parts.opt_outs, shard).await;
-        resumed.map_err(|error| ShardError(error.to_string()))?;
-        parts
-            .node
-            .duties
-            .spawn(self.0.clone().wake_when_served(shard, epoch));
+        let shards = group.shards().collect();
+        for shard in OptOuts::ROWS.without_empty(self.0.rows(), shards).await {
+            let resumed = duties::run_now(&parts.opt_outs, shard).await;
+            resumed.map_err(|error| ShardError(error.to_string()))?;
+        }
+        let wake = self.0.clone().wake_when_served(group, epoch);
+        parts.node.duties.spawn(wake);
         Ok(())
     }
 
-    async fn stop_sending(&self, shard: Shard, _epoch: Epoch) {
-        self.0.instances().stop_sending(shard).await;
+    async fn stop_sending(&self, group: ShardGroup, _epoch: Epoch) {
+        let stop = |shard| self.0.instances().stop_sending(shard);
+        join_all(Vec::from_iter(group.shards().map(stop))).await;
     }
 
     async fn close(
         &self,
-        shard: Shard,
+        group: ShardGroup,
         epoch: Epoch,
         _next: Option<NodeId>,
     ) -> Result<ClosedShard, ShardError> {
         let parts = &self.0.0;
-        let handed = parts.instances.hand_over(shard).await;
-        parts.webhooks.close_shard(shard);
-        tokio::join!(
-            parts.batches.close_shard(shard),
-            parts.key_quotas.close_shard(shard),
-            parts.instances.close_shard(shard),
-        );
-        parts.node.clocks.close(shard).await;
-        let closed = parts.node.store.close_shard(shard, epoch).await;
-        closed.map_err(|error| ShardError(error.to_string()))?;
-        parts.instances.forget_handover(shard);
+        let hand_over = |shard| parts.instances.hand_over(shard);
+        let handed = join_all(Vec::from_iter(group.shards().map(hand_over)))
+            .await
+            .concat();
+        self.0.end_actors(group).await;
+        for shard in group.shards() {
+            parts.node.clocks.close(shard).await;
+        }
+        // A database closes the whole group with its first shard, so all work must have ended.
+        for shard in group.shards() {
+            let closed = parts.node.store.close_shard(shard, epoch).await;
+            closed.map_err(|error| ShardError(error.to_string()))?;
+            parts.instances.forget_handover(shard);
+        }
         let state = if handed.is_empty() {
             Bytes::new()
         } else {
@@ -126,30 +159,31 @@ impl ShardHost for EngineShards {
         Ok(ClosedShard { state })
     }
 
-    fn check(&self, shard: Shard, epoch: Epoch) -> Result<(), ShardError> {
-        let served = self.0.0.node.store.check_shard(shard, epoch);
+    fn check(&self, group: ShardGroup, epoch: Epoch) -> Result<(), ShardError> {
+        let check = |shard| self.0.0.node.store.check_shard(shard, epoch);
+        let served = group.shards().try_for_each(check);
         served.map_err(|error| ShardError(error.to_string()))
     }
 
-    async fn drop_shard(&self, shard: Shard, epoch: Epoch) {
+    async fn drop_shard(&self, group: ShardGroup, epoch: Epoch) {
         let parts = &self.0.0;
-        // Without an epoch, nothing of the shard can be sent or written any more.
-        parts.node.clocks.lose(shard);
-        // Do not wait for writes in progress. The next owner reads those that are stored before it
-        // acquires the shard, and ignores those that are stored later.
-        parts.node.store.drop_shard(shard, epoch);
-        parts.webhooks.close_shard(shard);
-        tokio::join!(
-            parts.instances.close_shard(shard),
-            parts.batches.close_shard(shard),
-            parts.key_quotas.close_shard(shard),
-        );
-        parts.instances.forget_handover(shard);
+        for shard in group.shards() {
+            // Without an epoch, nothing of the shard can be sent or written any more.
+            parts.node.clocks.lose(shard);
+            // Do not wait for writes in progress. The next owner reads those that are stored before
+            // it acquires the group, and ignores those that are stored later.
+            parts.node.store.drop_shard(shard, epoch);
+        }
+        self.0.end_actors(group).await;
+        for shard in group.shards() {
+            parts.instances.forget_handover(shard);
+        }
     }
 
-    async fn offer(&self, next: NodeId, shard: Shard, hand_over: Handover) -> Option<Epoch> {
+    async fn offer(&self, next: NodeId, group: ShardGroup, hand_over: Handover) -> Option<Epoch> {
         let request = AcceptShard {
-            shard: shard.number(),
+            shard: group.first().number(),
+            is_whole_group: !group.is_single(),
             hand_over: hand_over.into(),
         };
         let acquired = self

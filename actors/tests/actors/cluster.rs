@@ -14,6 +14,8 @@ use zajil_model::lifecycle::Status;
 use zajil_model::message::Purpose;
 use zajil_storage::{ListFilter, ListRequest, TotalsFilter};
 
+mod takeovers;
+
 const ANNA: &str = "+966501234567";
 
 #[tokio::test(start_paused = true)]
@@ -144,6 +146,7 @@ async fn ids_of_a_former_owner_are_used_at_most_once() {
         .send_reserved(reserved[0], message.clone())
         .await;
     assert_eq!(again, Ok(reserved[0]), "it is in the log");
+    let message = cluster.submission(&instance, vec![text(ANNA, "late")]);
     let late = engine.acceptor().send_reserved(reserved[1], message).await;
     assert_eq!(late, Err(AcceptError::Sealed));
     cluster

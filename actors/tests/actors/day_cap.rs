@@ -15,6 +15,7 @@ use zajil_model::channel_template::{ChannelTemplate, TemplateCategory, TemplateS
 use zajil_model::id::Epoch;
 use zajil_model::lifecycle::Status;
 use zajil_model::pace::PaceSpec;
+use zajil_model::shard_group::ShardGroup;
 use zajil_model::wait::WaitReason;
 use zajil_transport::{Quality, TransportEvent};
 
@@ -40,7 +41,7 @@ async fn send_500_messages(world: &World) {
 /// Crashes the engine and its actors, and starts another engine. Writes in progress still complete.
 async fn crash(world: &mut World) {
     let (shards, shard) = (world.engine.shards().shared(), world.instance.id.shard());
-    shards.drop_shard(shard, Epoch(1)).await;
+    shards.drop_shard(ShardGroup::of(shard), Epoch(1)).await;
     world.crash_and_restart().await;
 }
 

@@ -14,6 +14,7 @@ use zajil_cluster::{CasResult, OwnershipStore};
 use zajil_model::id::Shard;
 use zajil_model::lease::{LeaseRow, NodeId, NodeState, SEND_DURATION};
 use zajil_model::lifecycle::Status;
+use zajil_model::shard_group::ShardGroup;
 
 const ANNA: &str = "+966501234567";
 
@@ -100,7 +101,11 @@ async fn pending_id_request_does_not_delay_dropping_a_shard() {
     drop(timeout(Duration::from_secs(1), waits).await);
 
     let shards = engine.shards().shared();
-    let dropped = timeout(Duration::from_secs(1), shards.drop_shard(shard, epoch)).await;
+    let dropped = timeout(
+        Duration::from_secs(1),
+        shards.drop_shard(ShardGroup::of(shard), epoch),
+    )
+    .await;
 
     assert!(dropped.is_ok(), "the shard waits for ids");
 }

@@ -1,7 +1,7 @@
 //! Simulated database that all nodes share. Like the database of the CQL store, it has linearizable
-//! rows and a log for each shard.
+//! rows and a log for each group of shards.
 //!
-//! Any node can append to any log. When a shard changes its owner, its epoch rises and the new
+//! Any node can append to any log. When a group changes its owner, its epoch rises and the new
 //! owner seals the log: records of earlier epochs that arrive later are ignored.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use zajil_model::id::{Epoch, MessageId, Shard, Tick};
 use zajil_model::lease::shard::{LogSeals, ShardRow};
 use zajil_model::lease::{LeaseRow, NodeId, NodeState};
+use zajil_model::shard_group::ShardGroup;
 use zajil_storage::{Condition, Entry, Row, RowKey, RowWrite, StoreError, Table, WriteResult};
 
 use crate::rare::{Rare, Reached};
@@ -51,6 +52,8 @@ pub(crate) struct Database {
     seals: bool,
     /// Seconds by which its clock is ahead.
     pub(crate) clock_ahead: Mutex<u64>,
+    /// Number of requests that have listed rows, except those of the cluster itself.
+    pub(crate) searches: Mutex<u64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,6 +61,11 @@ pub(crate) enum Appended {
     Counts,
     /// The append arrived after its epoch was sealed, and is ignored.
     Void,
+}
+
+/// Returns the shard under which the log of its group is kept.
+pub(crate) const fn log_of(shard: Shard) -> Shard {
+    ShardGroup::of(shard).first()
 }
 
 impl Database {
@@ -68,6 +76,7 @@ impl Database {
             reached,
             seals,
             clock_ahead: Mutex::default(),
+            searches: Mutex::default(),
         })
     }
 
@@ -109,6 +118,10 @@ impl Database {
         let value = self.state.lock().rows.get(key).cloned()?;
         let key = key.clone();
         Some(Row { key, value })
+    }
+
+    pub(crate) fn count_search(&self, table: Table) {
+        *self.searches.lock() += u64::from(!matches!(table, Table::Members | Table::ShardOwners));
     }
 
     pub(crate) fn rows(
@@ -159,7 +172,7 @@ impl Database {
 
     /// Returns the records of a log, without those that arrived after their epoch was sealed.
     pub(crate) fn read(&self, shard: Shard) -> Vec<(Position, Group)> {
-        let state = self.state.lock();
+        let (state, shard) = (self.state.lock(), log_of(shard));
         let Some(log) = state.logs.get(&shard) else {
             return Vec::new();
         };
@@ -240,7 +253,10 @@ impl Database {
 
     pub(crate) fn epoch(&self, shard: Shard) -> Epoch {
         let state = self.state.lock();
-        state.logs.get(&shard).map_or(Epoch(0), |log| log.epoch)
+        state
+            .logs
+            .get(&log_of(shard))
+            .map_or(Epoch(0), |log| log.epoch)
     }
 
     /// Returns how often shards have changed their owners.

@@ -41,6 +41,7 @@ mod process;
 mod rare;
 mod readers;
 mod receiver;
+mod searches;
 mod store;
 mod variant;
 mod verdict;

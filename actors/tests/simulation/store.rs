@@ -1,8 +1,8 @@
 //! Simulated store of one process, which works like the CQL store on the shared [`Database`].
 //!
-//! Each shard that the process owns has a projection and a writer. The projection is the current
-//! state in memory, replayed from the log. The writer repeats each append unchanged until it gets a
-//! response.
+//! Each group of shards that the process owns has a log, a projection and a writer, which are kept
+//! under its first shard. The projection is the current state in memory, replayed from the log. The
+//! writer repeats each append unchanged until it gets a response.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,18 +18,18 @@ use zajil_storage::StoreError;
 use zajil_storage_engines::{Budgets, MemoryStore};
 
 use crate::clock::SimClock;
-use crate::database::Database;
+use crate::database::{Database, log_of};
 use crate::rare::Reached;
 use crate::wire::{End, Lateness, Wire};
 
 mod feed;
-mod owned_shard;
+mod owned_log;
 mod port;
 mod positions;
 mod writer;
 
-use owned_shard::OwnedShard;
-pub(crate) use owned_shard::{now, parts, replay};
+use owned_log::OwnedLog;
+pub(crate) use owned_log::{now, parts, replay};
 
 /// Time limit of a request to the database.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
@@ -50,7 +50,7 @@ struct Inner {
     seen_tick: Arc<AtomicU64>,
     /// Timestamp of the last row that was written without a condition.
     stamped: AtomicU64,
-    shards: Mutex<BTreeMap<Shard, Arc<OwnedShard>>>,
+    shards: Mutex<BTreeMap<Shard, Arc<OwnedLog>>>,
 }
 
 impl NodeStore {
@@ -111,15 +111,15 @@ impl NodeStore {
         ((me, End::Store), (End::Store, me))
     }
 
-    fn owned(&self, shard: Shard) -> Result<Arc<OwnedShard>, StoreError> {
-        let owned = self.0.shards.lock().get(&shard).cloned();
+    fn owned(&self, shard: Shard) -> Result<Arc<OwnedLog>, StoreError> {
+        let owned = self.0.shards.lock().get(&log_of(shard)).cloned();
         owned
             .filter(|owned| owned.is_alive())
             .ok_or(StoreError::NotOpen(shard))
     }
 
     /// Removes a shard that the process no longer owns.
-    fn forget(&self, shard: Shard, owned: &Arc<OwnedShard>) {
+    fn forget(&self, shard: Shard, owned: &Arc<OwnedLog>) {
         let mut shards = self.0.shards.lock();
         if shards
             .get(&shard)

@@ -8,9 +8,9 @@ use tokio::time::timeout;
 use zajil_actors::runtime::shard_router::StoredOwnership;
 use zajil_cluster::membership::Membership;
 use zajil_cluster::{CasResult, Member, OwnershipStore, OwnershipStoreError};
-use zajil_model::id::Shard;
 use zajil_model::lease::shard::ShardRow;
 use zajil_model::lease::{LeaseRow, NodeId, NodeState, RENEWAL_TIMEOUT};
+use zajil_model::shard_group::ShardGroup;
 use zajil_model::time::Timestamp;
 use zajil_tasks::boxed;
 
@@ -76,21 +76,33 @@ impl OwnershipStore for VariantRows {
         self.inner.add_member(member).await
     }
 
-    async fn shard_rows(&self) -> Result<Vec<(Shard, ShardRow)>, OwnershipStoreError> {
-        self.inner.shard_rows().await
-    }
-
-    async fn read_shard(&self, shard: Shard) -> Result<Option<ShardRow>, OwnershipStoreError> {
-        self.inner.read_shard(shard).await
-    }
-
-    async fn cas_shard(
+    async fn owner_rows(
         &self,
-        shard: Shard,
+        groups: Vec<ShardGroup>,
+    ) -> Result<Vec<(ShardGroup, ShardRow)>, OwnershipStoreError> {
+        self.inner.owner_rows(groups).await
+    }
+
+    async fn read_group(&self, group: ShardGroup) -> Result<Option<ShardRow>, OwnershipStoreError> {
+        self.inner.read_group(group).await
+    }
+
+    async fn cas_group(
+        &self,
+        group: ShardGroup,
         before: Option<ShardRow>,
         after: ShardRow,
     ) -> CasResult<ShardRow> {
-        self.inner.cas_shard(shard, before, after).await
+        self.inner.cas_group(group, before, after).await
+    }
+
+    async fn merge(
+        &self,
+        group: ShardGroup,
+        singles: Vec<ShardRow>,
+        after: ShardRow,
+    ) -> CasResult<ShardRow> {
+        self.inner.merge(group, singles, after).await
     }
 
     async fn clock(&self) -> Result<Timestamp, OwnershipStoreError> {

@@ -16,6 +16,7 @@ use zajil_cluster::{MemoryIncarnationStore, Ownership, OwnershipStore, ShardLoca
 use zajil_model::id::{Epoch, InstanceId, MessageId, Shard};
 use zajil_model::instance::Instance;
 use zajil_model::lease::NodeId;
+use zajil_model::shard_group::{GROUP_SHARDS, ShardGroup};
 use zajil_storage::{
     ListFilter, ListRequest, MessageQueries as _, MessageRecord, RowKey, RowWrite, Table,
 };
@@ -38,9 +39,11 @@ use crate::wire::{End, Wire};
 
 pub(crate) mod setup;
 
-/// Number of shards: few, so that thousands of runs finish quickly, but enough that nodes can own
+/// Number of groups: few, so that thousands of runs finish quickly, but enough that nodes can own
 /// different numbers of them.
-pub(crate) const SHARDS: u16 = 12;
+const GROUPS: u16 = 12;
+
+pub(crate) const SHARDS: u16 = GROUPS * GROUP_SHARDS;
 
 /// Time step: each node runs for this time before the next node does. It is not longer than the
 /// shortest network delay, so that no packet is due at a time that its receiver has already passed.
@@ -234,7 +237,7 @@ impl World {
 
     /// Whether every shard has an owner, and each node owns its share.
     pub(crate) fn is_balanced(&self) -> bool {
-        let share = SHARDS / self.nodes.len().max(1) as u16;
+        let share = GROUPS / self.nodes.len().max(1) as u16 * GROUP_SHARDS;
         let owned = |process: &Process| process.ownership().owned();
         self.nodes.values().map(owned).sum::<u16>() == SHARDS
             && self.nodes.values().all(|process| owned(process) >= share)
@@ -307,7 +310,7 @@ impl World {
     /// rows of a batch that one instance sends.
     pub(crate) fn note_fillers(&self) {
         let mut owners = BTreeMap::<_, BTreeSet<Epoch>>::new();
-        for shard in Shard::all().take(usize::from(SHARDS)) {
+        for shard in ShardGroup::all().take(GROUPS.into()).map(ShardGroup::first) {
             for ((epoch, _), group) in self.database.read(shard) {
                 for part in parts(&group) {
                     owners.entry(part).or_default().insert(epoch);

@@ -18,7 +18,7 @@ const SEARCH_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Number of regular searches, ten minutes, in which each shard without known endpoints is searched
 /// once. This finds new endpoints of which this node was not notified. Searching all shards each
-/// time would burden the database of an idle cluster with 34 reads a second.
+/// time would burden the database of an idle cluster with 34 partitions a second.
 const SEARCH_PARTS: u16 = 20;
 
 /// Number of endpoints that are read at a time.
@@ -50,17 +50,15 @@ impl DueShards {
 }
 
 impl Webhooks {
-    /// Starts the endpoints of a shard that this node serves now.
-    pub fn open_shard(&self, shard: Shard) {
-        self.0.due.shards.lock().insert(shard);
+    /// Starts the endpoints of shards that this node serves now.
+    pub fn open_shards(&self, shards: &[Shard]) {
+        self.0.due.shards.lock().extend(shards);
         self.0.due.added.notify_one();
     }
 
     pub(super) async fn watch_shards(self) {
-        let (due, job) = (
-            &self.0.due,
-            self.0.context.node.duties.job("webhook_search"),
-        );
+        let (due, node) = (&self.0.due, &self.0.context.node);
+        let job = node.duties.job("webhook_search");
         let mut searches = interval(SEARCH_INTERVAL);
         searches.set_missed_tick_behavior(MissedTickBehavior::Delay);
         due.shards.lock().extend(Shard::all());
@@ -75,9 +73,13 @@ impl Webhooks {
             }
             let shards = std::mem::take(&mut *due.shards.lock());
             let (mut found, mut has_failed) = (BTreeSet::new(), false);
-            for shard in &shards {
-                due.with_endpoints.lock().remove(shard);
-                let search = self.search(*shard, &mut found);
+            due.with_endpoints
+                .lock()
+                .retain(|shard| !shards.contains(shard));
+            let mut owned = Vec::from_iter(shards.iter().copied());
+            owned.retain(|shard| node.ownership.owns(*shard));
+            for shard in BY_SHARD.without_empty(&*node.store, owned).await {
+                let search = self.search(shard, &mut found);
                 if job
                     .attempt_on(|| format!("shard {shard}"), search)
                     .await
@@ -85,7 +87,7 @@ impl Webhooks {
                 {
                     has_failed = true;
                     // The next regular search tries again.
-                    due.add_with_endpoints(*shard);
+                    due.add_with_endpoints(shard);
                 }
             }
             if !has_failed {

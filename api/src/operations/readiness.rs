@@ -114,7 +114,8 @@ fn of_node(engine: &Engine, is_draining: bool) -> BTreeMap<&'static str, Check> 
 }
 
 /// Returns the checks of a node in a cluster. A node that owns no shards is ready, because it
-/// forwards requests to the owners. While no shard has an owner, no node is ready.
+/// forwards requests to the owners. In a new cluster, no node is ready until every shard has got its
+/// first owner. Shards that move later make no node unready, because requests wait for them.
 fn of_cluster(status: &ClusterStatus) -> [(&'static str, Check); 2] {
     let why = &status.not_ready;
     let part = match (why.is_empty(), status.lease_age_ms) {
@@ -130,7 +131,10 @@ fn of_cluster(status: &ClusterStatus) -> [(&'static str, Check); 2] {
     );
     [
         ("cluster", Check::required(why.is_empty(), part)),
-        ("shards", Check::required(owned > 0, detail)),
+        (
+            "shards",
+            Check::required(owned > 0 && shards.nobody == 0, detail),
+        ),
     ]
 }
 
@@ -169,6 +173,16 @@ mod tests {
             detail(&empty, "shards"),
             "0 of 1024 have an owner, 0 are served here"
         );
+    }
+
+    #[test]
+    fn first_owners_are_awaited_but_takeovers_are_not() {
+        let (mut new, mut taking_over) = (second_of_three(), second_of_three());
+        new.shards.nobody = 16;
+        taking_over.shards.moving = 352;
+
+        assert!(!ready(&new));
+        assert!(ready(&taking_over));
     }
 
     #[test]

@@ -153,6 +153,13 @@ impl Pacer {
             .max(Mono::from_nanos(at.saturating_add(hold)));
     }
 
+    /// Shortens the first wait of a new pacer by a time in which certainly no owner has submitted a
+    /// message. This completes at most one token, because the rate may have been lower in that time.
+    pub fn credit_silence(&mut self, since: Mono, now: Mono) {
+        let complete_at = since.as_nanos().saturating_add(self.bucket.interval);
+        self.bucket.next = complete_at.max(now.as_nanos());
+    }
+
     /// Returns when the next submission is allowed, at the earliest `now`.
     pub fn ready_at(&self, now: Mono) -> Mono {
         self.deadline().max(now)

@@ -89,6 +89,20 @@ fn take_up_to(pacer: &mut Pacer, ledger: &mut Ledger, most: usize, now: Mono, ra
 }
 
 #[test]
+fn silence_shortens_the_first_wait_without_a_burst() {
+    let second = |seconds: u64| Mono::from_nanos(seconds * 1_000_000_000);
+    for (now, first) in [(100, 108), (105, 108), (900, 900)] {
+        let mut pacer = Pacer::new(&spec(0.125, Some(5), 0.0), second(now));
+
+        pacer.credit_silence(second(100), second(now));
+
+        assert_eq!(pacer.ready_at(second(now)), second(first));
+        assert!(pacer.try_acquire(second(first), 0.0));
+        assert_eq!(pacer.ready_at(second(first)), second(first + 8));
+    }
+}
+
+#[test]
 fn slow_submission_does_not_condense_the_next_ones() {
     let second = |seconds: f64| Mono::from_nanos((seconds * 1e9) as u64);
     let mut pacer = Pacer::new(&spec(1.0, Some(1), 0.0), second(0.0));

@@ -1,10 +1,15 @@
 //! Pacing state of an instance. A node that hands a shard over sends this state to the next owner.
+//!
+//! After a crash there is no such state, and the former owner may have sent until its lease ended.
+//! The first interval then counts from the takeover. The times in the log would often allow an
+//! earlier start, but they are from the clock of another node, on which the rate limit must not rely.
 
 use parking_lot::Mutex;
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 use serde::{Deserialize, Serialize};
 use zajil_model::id::{Epoch, InstanceId, Shard};
 use zajil_model::pace::PacerHandover;
+use zajil_model::shard_group::ShardGroup;
 use zajil_model::time::Mono;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -13,36 +18,72 @@ pub struct InstanceHandover {
     pub pace: PacerHandover,
 }
 
-/// State from former owners, for the actors that are about to start.
+/// What this node knows about the former owners of its shards, for the actors that will start.
 #[derive(Debug, Default)]
-pub struct ReceivedHandovers(Mutex<FxHashMap<InstanceId, ReceivedHandover>>);
+pub struct ReceivedHandovers(Mutex<FxHashMap<Shard, AcquiredShard>>);
 
-/// State with the time of its arrival, and the epoch (ownership period of the shard) that it is
-/// for.
-#[derive(Debug)]
+/// Where the pacing of the first actor of an instance continues.
+#[derive(Clone, Copy, Debug)]
 pub struct ReceivedHandover {
-    pub(crate) handed: InstanceHandover,
-    pub at: Mono,
+    /// `None` if the former owner has crashed, or had no actor for the instance.
+    pub(crate) pace: Option<PacerHandover>,
+    /// When this node acquired the shard. No former owner has sent since.
+    pub(crate) at: Mono,
+}
+
+#[derive(Debug)]
+struct AcquiredShard {
     epoch: Epoch,
+    at: Mono,
+    paces: FxHashMap<InstanceId, PacerHandover>,
+    /// Instances that have had an actor in this epoch.
+    started: FxHashSet<InstanceId>,
 }
 
 impl ReceivedHandovers {
-    pub fn insert(&self, all: Vec<InstanceHandover>, epoch: Epoch, at: Mono) {
-        let arrived =
-            |handed: InstanceHandover| (handed.instance, ReceivedHandover { handed, at, epoch });
-        self.0.lock().extend(all.into_iter().map(arrived));
+    pub fn insert(&self, group: ShardGroup, all: &[InstanceHandover], epoch: Epoch, at: Mono) {
+        for shard in group.shards() {
+            let own = all.iter().filter(|handed| handed.instance.shard() == shard);
+            let acquired = AcquiredShard {
+                epoch,
+                at,
+                paces: own.map(|handed| (handed.instance, handed.pace)).collect(),
+                started: FxHashSet::default(),
+            };
+            self.0.lock().insert(shard, acquired);
+        }
     }
 
     /// Returns the state for the first actor of an instance in an epoch. For later actors, the
     /// state would be outdated, so they read the store instead.
-    pub fn take(&self, instance: InstanceId, epoch: Option<Epoch>) -> Option<ReceivedHandover> {
-        let arrived = self.0.lock().remove(&instance);
-        arrived.filter(|arrived| Some(arrived.epoch) == epoch)
+    pub fn take(&self, instance: InstanceId, epoch: Epoch) -> Option<ReceivedHandover> {
+        let mut shards = self.0.lock();
+        let shard = shards.get_mut(&instance.shard())?;
+        (shard.epoch == epoch && shard.started.insert(instance)).then(|| ReceivedHandover {
+            pace: shard.paces.remove(&instance),
+            at: shard.at,
+        })
     }
 
     pub fn forget(&self, shard: Shard) {
-        self.0
-            .lock()
-            .retain(|instance, _| instance.shard() != shard);
+        self.0.lock().remove(&shard);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use zajil_actors_runtime::rows::testing::id;
+
+    use super::*;
+
+    #[test]
+    fn only_the_first_actor_counts_from_the_takeover() {
+        let (received, at) = (ReceivedHandovers::default(), Mono::from_nanos(7));
+        let instance: InstanceId = id(1);
+        received.insert(ShardGroup::of(instance.shard()), &[], Epoch(2), at);
+
+        let taken = [1, 2, 2].map(|epoch| Some(received.take(instance, Epoch(epoch))?.at));
+
+        assert_eq!(taken, [None, Some(at), None]);
     }
 }

@@ -22,6 +22,7 @@ use zajil_model::wait::SLOW_AFTER;
 use zajil_transport::Outbound;
 
 use crate::actor::claims::OpenClaims;
+use crate::actor::handover::ReceivedHandover;
 use crate::actor::in_flight::InFlightMessages;
 use crate::actor::message_window::QueuedMessage;
 
@@ -86,9 +87,12 @@ impl Outbox {
         }
     }
 
-    /// Continues with the pacing state of the former owner. It arrived at the time `at`.
-    pub(super) fn resume(&mut self, handover: &PacerHandover, at: Mono) {
-        self.pace.resume(handover, at);
+    /// Continues the pacing of the former owner.
+    pub(super) fn resume(&mut self, received: ReceivedHandover, mono: Mono) {
+        match &received.pace {
+            Some(pace) => self.pace.resume(pace, received.at),
+            None => self.pace.credit_silence(received.at, mono),
+        }
     }
 
     pub(super) fn handover(&self, mono: Mono) -> PacerHandover {

@@ -128,10 +128,9 @@ pub fn resume_later<D: Duty>(duty: &D, partition: D::Partition) {
 
 /// Like [`resume`], for many partitions of which few have rows. Returns when all are checked.
 pub async fn resume_all<D: Duty>(duty: D, partitions: Vec<D::Partition>) {
-    for partition in partitions {
-        if has_rows(&duty, partition).await != Ok(false) {
-            resume(&duty, partition);
-        }
+    let (store, table) = (duty.driver().duties.store(), D::ROWS);
+    for partition in table.without_empty(store, partitions).await {
+        resume(&duty, partition);
     }
 }
 

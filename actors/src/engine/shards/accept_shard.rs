@@ -1,9 +1,10 @@
-//! Request to another node to acquire a shard that was released for it.
+//! Request to another node to acquire a group of shards that was released for it.
 
 use serde::{Deserialize, Serialize};
 use zajil_cluster::Handover;
 use zajil_model::id::{Epoch, Shard};
 use zajil_model::lease::NodeId;
+use zajil_model::shard_group::ShardGroup;
 
 use crate::engine::Engine;
 use crate::runtime::shard_router::owner_request;
@@ -40,20 +41,29 @@ impl From<HandoverMessage> for Handover {
 }
 
 owner_request!(
-    /// Offers a released shard to the node that was chosen as its next owner.
+    /// Offers a released group to the node that was chosen as its next owner.
     pub struct AcceptShard {
+        /// The first shard of the group.
         pub shard: u16,
+        /// Version 0.5 knows only singles, and has left before there are whole groups.
+        #[serde(default)]
+        pub is_whole_group: bool,
         pub hand_over: HandoverMessage,
     }
 
-    /// Returns the epoch under which the shard was opened, or `None` if it was not opened.
+    /// Returns the epoch under which the group was opened, or `None` if it was not opened.
     #[number(111)]
     #[retry(Always)]
     async fn execute(self, engine: &Engine) -> Option<Epoch> {
         let (cluster, shard) = (engine.cluster()?, Shard::new(self.shard)?);
-        let acquired = cluster.accept_shard(shard, self.hand_over.into()).await;
+        let group = if self.is_whole_group {
+            ShardGroup::of(shard)
+        } else {
+            ShardGroup::single(shard)
+        };
+        let acquired = cluster.accept_group(group, self.hand_over.into()).await;
         if let Err(error) = &acquired {
-            tracing::debug!(%shard, %error, "cannot acquire a shard that was released for this node");
+            tracing::debug!(%group, %error, "cannot acquire a group that was released for this node");
         }
         acquired.ok()
     }

@@ -176,11 +176,10 @@ async fn feed_goes_on_while_a_node_hands_its_shards_over() {
         .find(|instance| cluster.owner(instance) == 1);
     let (reader, staying) = (cluster.engine(1).clone(), staying.unwrap());
     faults.delay_writes(Duration::from_millis(40));
-    let (mut after, mut pages) = (FeedCursor::default(), 0);
+    let mut after = FeedCursor::default();
     let follow = async {
-        loop {
-            pages += 1;
-            receive(&reader, staying, pages).await;
+        for number in 1..=10 {
+            receive(&reader, staying, number).await;
             let page = read_received(&reader, account, after).await;
             assert_eq!((page.is_complete, page.events.len()), (true, 1));
             after = page.reached;
@@ -188,10 +187,7 @@ async fn feed_goes_on_while_a_node_hands_its_shards_over() {
         }
     };
 
-    tokio::select! {
-        _ = cluster.drain(3) => {}
-        () = follow => {}
-    }
+    let (report, ()) = tokio::join!(cluster.drain(3), follow);
 
-    assert!(pages > 3, "{pages}");
+    assert_eq!(report.dropped, 0);
 }

@@ -23,6 +23,7 @@ use zajil_model::lease::NodeId;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::{Lane, Message};
 use zajil_model::pace::PaceSpec;
+use zajil_model::shard_group::{GROUP_SHARDS, GROUPS};
 use zajil_model::time::Clock;
 use zajil_storage::Store;
 use zajil_storage_engines::MemoryStore;
@@ -84,6 +85,13 @@ impl TestCluster {
     }
 
     pub(crate) async fn on(store: Arc<dyn Store>, count: u64) -> Self {
+        let cluster = Self::starting(store, count).await;
+        cluster.wait_until_balanced().await;
+        cluster
+    }
+
+    /// Returns before the nodes have joined.
+    pub(crate) async fn starting(store: Arc<dyn Store>, count: u64) -> Self {
         let clock: Arc<dyn Clock> = Arc::new(TokioClock::new());
         let mut cluster = Self {
             store,
@@ -99,7 +107,6 @@ impl TestCluster {
         for node in 1..=count {
             cluster.start(node).await;
         }
-        cluster.wait_until_balanced().await;
         cluster
     }
 
@@ -203,21 +210,25 @@ impl TestCluster {
         let running = self.nodes.remove(&node).unwrap();
         let report = running.cluster.drain(Duration::from_secs(20)).await;
         running.engine.drain(Duration::from_secs(5)).await;
+        // A real link that stops still answers the requests that are on their way.
+        tokio::time::sleep(Duration::from_millis(50)).await;
         self.network.crash(NodeId(node));
         self.gossip.leave(NodeId(node));
         self.gossip.spread();
         report
     }
 
-    /// Waits until every node owns its share of the shards.
+    /// Waits until every node owns its share of the shards, and knows the other owners.
     pub(crate) async fn wait_until_balanced(&self) {
-        let share = 1_024 / self.nodes.len() as u16;
+        let share = GROUPS / self.nodes.len() as u16 * GROUP_SHARDS;
         for _ in 0..2_000 {
             let owned = |node: &Running| node.engine.ownership().owned();
             let all: u16 = self.nodes.values().map(owned).sum();
-            if all == 1_024 && self.nodes.values().all(|node| owned(node) >= share) {
+            let is_settled = |node| owned(node) >= share && self.knows_owners(node);
+            if all == 1_024 && self.nodes.values().all(is_settled) {
                 return;
             }
+            self.gossip.spread();
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
         let owned = self
@@ -225,6 +236,17 @@ impl TestCluster {
             .iter()
             .map(|(n, node)| (*n, node.engine.ownership().owned()));
         panic!("not balanced: {:?}", owned.collect::<Vec<_>>());
+    }
+
+    fn knows_owners(&self, node: &Running) -> bool {
+        let (known, shares) = (
+            node.engine.ownership().nodes(),
+            node.cluster.status().shards.by_node,
+        );
+        let mut all = self.nodes.values().map(|other| other.engine.ownership());
+        all.all(|other| {
+            known.contains(&other.node()) && shares.get(&other.node()) == Some(&other.owned())
+        })
     }
 
     pub(crate) fn engine(&self, node: u64) -> &Engine {

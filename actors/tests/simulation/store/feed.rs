@@ -1,6 +1,7 @@
 //! Change feed over the shards of one simulated process. It uses the code of the CQL store to merge
 //! the changes of the shards.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use zajil_model::id::{AccountId, Shard};
@@ -13,12 +14,13 @@ use zajil_storage_engines::cql::feed::{FeedSource, advance_logs, merge_changes};
 use zajil_tasks::boxed;
 
 use super::NodeStore;
-use super::owned_shard::OwnedShard;
+use super::owned_log::OwnedLog;
+use crate::database::log_of;
 
 struct ShardFeed<'a> {
     store: &'a NodeStore,
     shard: Shard,
-    owned: Arc<OwnedShard>,
+    owned: Arc<OwnedLog>,
 }
 
 #[boxed]
@@ -53,7 +55,7 @@ impl ChangeFeed for NodeStore {
     }
 
     fn shards_with_feed(&self, account: AccountId) -> Vec<Shard> {
-        let has_items = |owned: &OwnedShard| {
+        let has_items = |owned: &OwnedLog| {
             let ends = FeedStream::ALL.map(|stream| owned.feed_end(stream.of(account)));
             ends != [Cursor::default(); 2]
         };
@@ -75,6 +77,7 @@ impl NodeStore {
                 owned: Arc::clone(owned),
             })
         };
-        shards.unwrap_or(&all).iter().map(source).collect()
+        let logs = BTreeSet::from_iter(shards.unwrap_or(&all).iter().copied().map(log_of));
+        logs.iter().map(source).collect()
     }
 }

@@ -9,23 +9,20 @@ use tokio::time::sleep;
 use zajil_model::address::Address;
 use zajil_model::id::{BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
+use zajil_model::shard_group::ShardGroup;
 use zajil_model::time::{Clock as _, Timestamp};
 use zajil_storage::{
     Append, AppendCallback, Condition, DatedPartition, ExpiryRange, Health, ListPage, ListRequest,
-    MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore,
-    RowWrite, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult,
+    MessageLog, MessageQueries, MessageRecord, OwnLease, QueueBacklog, QueuedChunk, Row, RowKey,
+    RowStore, RowWrite, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult,
 };
 use zajil_storage_engines::cql::LogClock;
-use zajil_tasks::{SpawnBoxed as _, boxed};
+use zajil_tasks::boxed;
 
 use super::NodeStore;
-use super::owned_shard::{self, Call, OwnedShard, replay};
-use crate::database::Position;
+use super::owned_log::{self, OwnedLog, replay};
+use crate::database::{Position, log_of};
 use crate::wire::Lateness;
-use crate::world::SHARDS;
-
-/// Number of shards whose ownership rows share a partition.
-const SHARDS_TOGETHER: u16 = 16;
 
 #[boxed]
 impl RowStore for NodeStore {
@@ -67,14 +64,45 @@ impl RowStore for NodeStore {
         limit: usize,
         reverse: bool,
     ) -> Result<Vec<Row>, StoreError> {
-        let beyond = (SHARDS.div_ceil(SHARDS_TOGETHER)).to_be_bytes();
-        if table == Table::ShardOwners && partition >= beyond.as_slice() {
-            // The simulated cluster has only the first [`SHARDS`] shards.
-            return Ok(Vec::new());
-        }
+        self.0.database.count_search(table);
         let (partition, after) = (partition.to_vec(), after.map(<[u8]>::to_vec));
         self.ask("read rows", Lateness::Seldom, move |database| {
             database.rows(table, &partition, after.as_deref(), limit, reverse)
+        })
+        .await
+    }
+
+    async fn rows_behind(
+        &self,
+        starts: Vec<RowKey>,
+        limit: usize,
+    ) -> Result<Vec<Vec<Row>>, StoreError> {
+        self.ask("read rows", Lateness::Seldom, move |database| {
+            let read = |key: &RowKey| {
+                database.rows(key.table, &key.partition, Some(&key.sort), limit, false)
+            };
+            starts.iter().map(read).collect()
+        })
+        .await
+    }
+
+    async fn rows_with_prefixes(
+        &self,
+        prefixes: Vec<RowKey>,
+        limit: usize,
+    ) -> Result<Vec<Vec<Row>>, StoreError> {
+        let Some(first) = prefixes.first() else {
+            return Ok(Vec::new());
+        };
+        self.0.database.count_search(first.table);
+        self.ask("read rows", Lateness::Seldom, move |database| {
+            let read = |key: &RowKey| {
+                let after = (!key.sort.is_empty()).then_some(&key.sort[..]);
+                let mut rows = database.rows(key.table, &key.partition, after, limit, false);
+                rows.retain(|row| row.key.sort.starts_with(&key.sort));
+                rows
+            };
+            prefixes.iter().map(read).collect()
         })
         .await
     }
@@ -85,11 +113,19 @@ impl MessageLog for NodeStore {
     async fn open_shard(
         &self,
         shard: Shard,
-        epoch: Option<Epoch>,
+        _epoch: Option<Epoch>,
     ) -> Result<ShardOpened, StoreError> {
-        let epoch = epoch.ok_or(StoreError::Invalid(
-            "a shard is opened under an epoch".into(),
-        ))?;
+        Err(StoreError::NotOpen(shard))
+    }
+
+    async fn open_group(
+        &self,
+        shards: ShardGroup,
+        epoch: Epoch,
+        lease: OwnLease,
+    ) -> Result<Vec<ShardOpened>, StoreError> {
+        assert!(!shards.is_single(), "a new cluster has only whole groups");
+        let shard = shards.first();
         if let Ok(owned) = self.owned(shard) {
             if epoch <= owned.epoch {
                 return Err(StoreError::NotOpen(shard));
@@ -115,17 +151,17 @@ impl MessageLog for NodeStore {
         // Write the rows of all appends again. The former owner may have crashed before it wrote
         // them.
         for ((_, stamp), group) in &log {
-            self.put_rows_once(*stamp, &owned_shard::rows(group))
-                .await?;
+            self.put_rows_once(*stamp, &owned_log::rows(group)).await?;
         }
         let replayed = replay(shard, epoch, &log, self.0.budgets).await?;
-        let owned = Arc::new(OwnedShard::new(epoch, clock, replayed));
+        let owned = Arc::new(OwnedLog::new(epoch, lease, clock, replayed));
         self.0.shards.lock().insert(shard, owned);
-        Ok(ShardOpened {
+        let opened = ShardOpened {
             epoch,
             last: ids,
             ceiling: ids,
-        })
+        };
+        Ok(vec![opened; shards.size().into()])
     }
 
     async fn close_shard(&self, shard: Shard, epoch: Epoch) -> Result<(), StoreError> {
@@ -157,49 +193,17 @@ impl MessageLog for NodeStore {
         ceiling: Tick,
     ) -> Result<Tick, StoreError> {
         let raised = self.ask("raise a ceiling", Lateness::Seldom, move |database| {
-            database.raise(shard, epoch, ceiling)
+            database.raise(log_of(shard), epoch, ceiling)
         });
         raised.await?
     }
 
     fn append(&self, append: Append, done: AppendCallback) {
-        let Append {
-            shard,
-            epoch,
-            entries,
-        } = append;
-        let owned = match self.owned(shard) {
-            Ok(owned) if owned.epoch == epoch => owned,
-            Ok(owned) => {
-                let current = owned.epoch;
-                return done(Err(StoreError::Fenced {
-                    shard,
-                    ours: epoch,
-                    current,
-                }));
-            }
-            Err(error) => return done(Err(error)),
-        };
-        if owned.push(Call { entries, done }) {
-            let writes = self.clone().write_all(shard, owned);
-            tokio::runtime::Handle::current().spawn_boxed(writes);
-        }
+        self.enqueue(append, false, done);
     }
 
     fn append_claim(&self, append: Append, done: AppendCallback) {
-        let (shard, epoch) = (append.shard, append.epoch);
-        let store = self.clone();
-        let handle = tokio::runtime::Handle::current();
-        let durable = move |result: Result<(), StoreError>| {
-            handle.spawn_boxed(async move {
-                let counts = match result {
-                    Ok(()) => store.still_counts(shard, epoch).await,
-                    Err(error) => Err(error),
-                };
-                done(counts);
-            });
-        };
-        self.append(append, Box::new(durable));
+        self.enqueue(append, true, done);
     }
 
     async fn queued_chunks(

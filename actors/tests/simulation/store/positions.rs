@@ -6,7 +6,7 @@ use zajil_model::id::AccountId;
 use zajil_storage::{ChangeFeed as _, Cursor, FeedQuery, FeedStream};
 use zajil_storage_engines::MemoryStore;
 
-use super::owned_shard::now;
+use super::owned_log::now;
 
 /// All records of an append have the same position in the log. [`Cursor::within`] tells them apart:
 /// it is higher by this number for each further record.

@@ -1,4 +1,4 @@
-//! Writer of a shard's log. It writes the waiting appends as one group at a time, and repeats the
+//! Writer of a log. It writes the waiting appends as one group at a time, and repeats the
 //! group unchanged until it gets a response.
 
 use std::sync::Arc;
@@ -6,13 +6,14 @@ use std::time::Duration;
 
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout};
-use zajil_model::id::{Epoch, SHARD_BITS, Shard, Tick};
+use zajil_model::id::{SHARD_BITS, Shard, Tick};
 use zajil_model::time::Clock as _;
-use zajil_storage::{RowWrite, StoreError};
+use zajil_storage::{Append, AppendCallback, RowStore as _, RowWrite, StoreError};
+use zajil_tasks::SpawnBoxed as _;
 
-use super::owned_shard::{self, OwnedShard};
+use super::owned_log::{self, Call, OwnedLog};
 use super::{NodeStore, REQUEST_TIMEOUT};
-use crate::database::{Appended, Group, Position};
+use crate::database::{Appended, Group, Position, log_of};
 use crate::rare::Rare;
 use crate::wire::Lateness;
 
@@ -23,11 +24,40 @@ const RETRY_DELAY: Duration = Duration::from_millis(100);
 const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 
 impl NodeStore {
-    pub(super) async fn write_all(self, shard: Shard, owned: Arc<OwnedShard>) {
+    pub(super) fn enqueue(&self, append: Append, is_claim: bool, done: AppendCallback) {
+        let Append {
+            shard,
+            epoch,
+            entries,
+        } = append;
+        let owned = match self.owned(shard) {
+            Ok(owned) if owned.epoch == epoch => owned,
+            Ok(owned) => {
+                let current = owned.epoch;
+                return done(Err(StoreError::Fenced {
+                    shard,
+                    ours: epoch,
+                    current,
+                }));
+            }
+            Err(error) => return done(Err(error)),
+        };
+        if owned.push(Call {
+            entries,
+            is_claim,
+            done,
+        }) {
+            let writes = self.clone().write_all(log_of(shard), owned);
+            tokio::runtime::Handle::current().spawn_boxed(writes);
+        }
+    }
+
+    async fn write_all(self, shard: Shard, owned: Arc<OwnedLog>) {
         let mut flushed_at = Instant::now();
         while let Some(calls) = owned.next_group() {
             let group: Group = Arc::new(calls.iter().map(|call| call.entries.clone()).collect());
-            let Some(first) = self.write_group(shard, &owned, &group).await else {
+            let has_claims = calls.iter().any(|call| call.is_claim);
+            let Some(first) = self.write_group(shard, &owned, &group, has_claims).await else {
                 owned.lose();
                 for call in calls {
                     // The outcome is unknown. If the append is durable, the next owner reads it
@@ -53,7 +83,13 @@ impl NodeStore {
 
     /// Appends a group to the log, and then writes the rows that it contains. Returns the tick of
     /// its first append, or `None` if the shard was lost.
-    async fn write_group(&self, shard: Shard, owned: &OwnedShard, group: &Group) -> Option<u64> {
+    async fn write_group(
+        &self,
+        shard: Shard,
+        owned: &OwnedLog,
+        group: &Group,
+        has_claims: bool,
+    ) -> Option<u64> {
         let calls = group.len() as u64;
         let first = loop {
             if let Some(positions) = owned.log.allocate(calls, self.0.clock.now()) {
@@ -65,15 +101,14 @@ impl NodeStore {
         let written = self
             .append_until_confirmed(shard, owned, position, group)
             .await;
-        (written && self.put_rows(shard, owned, position, group).await).then_some(first)
+        // No seal excludes rows. So, like the CQL store, write only those that later owners find.
+        let rows = owned_log::rows(group);
+        let counts = written && ((rows.is_empty() && !has_claims) || self.confirm(owned).await);
+        (counts && self.put_rows(owned, first, &rows).await).then_some(first)
     }
 
     /// Raises the durable limit of a log.
-    pub(super) async fn raise_log(
-        &self,
-        shard: Shard,
-        owned: &OwnedShard,
-    ) -> Result<(), StoreError> {
+    pub(super) async fn raise_log(&self, shard: Shard, owned: &OwnedLog) -> Result<(), StoreError> {
         let (epoch, to) = (owned.epoch, owned.log.next_ceiling(self.0.clock.now()));
         while owned.is_alive() {
             let raised = self.ask("raise a log", Lateness::Seldom, move |database| {
@@ -92,7 +127,7 @@ impl NodeStore {
     }
 
     /// Releases a shard: its log ends here, and the next owner continues right after it.
-    pub(super) async fn release(&self, shard: Shard, owned: &OwnedShard) -> Result<(), StoreError> {
+    pub(super) async fn release(&self, shard: Shard, owned: &OwnedLog) -> Result<(), StoreError> {
         let epoch = owned.epoch;
         while owned.is_alive() {
             let last = owned.log.last();
@@ -109,24 +144,9 @@ impl NodeStore {
 
     /// Repeats the write of a group's rows until it succeeds. Of several writes of a row, the one
     /// with the latest timestamp counts, whichever node made it.
-    async fn put_rows(
-        &self,
-        shard: Shard,
-        owned: &OwnedShard,
-        (epoch, stamp): Position,
-        group: &Group,
-    ) -> bool {
-        let rows = owned_shard::rows(group);
-        // No seal excludes rows. So, like the CQL store, write only those that later owners find.
-        let mut counts = rows.is_empty();
+    async fn put_rows(&self, owned: &OwnedLog, stamp: u64, rows: &[RowWrite]) -> bool {
         while owned.is_alive() {
-            if !counts {
-                match self.still_counts(shard, epoch).await {
-                    Err(StoreError::Closed) => return false,
-                    confirmed => counts = confirmed.is_ok(),
-                }
-            }
-            if counts && self.put_rows_once(stamp, &rows).await.is_ok() {
+            if self.put_rows_once(stamp, rows).await.is_ok() {
                 return true;
             }
             sleep(RETRY_DELAY).await;
@@ -158,7 +178,7 @@ impl NodeStore {
     async fn append_until_confirmed(
         &self,
         shard: Shard,
-        owned: &OwnedShard,
+        owned: &OwnedLog,
         position: Position,
         group: &Group,
     ) -> bool {
@@ -178,14 +198,14 @@ impl NodeStore {
         let (answer, answered) = oneshot::channel();
         let (wire, database) = (self.0.wire.clone(), Arc::clone(&self.0.database));
         let (group, reached) = (Arc::clone(group), Arc::clone(&self.0.reached));
-        let has_rows = owned_shard::parts(&group).next().is_some();
+        let has_rows = owned_log::parts(&group).next().is_some();
         let lateness = if has_rows {
             Lateness::VeryOften
         } else {
             Lateness::Often
         };
         self.0.wire.send(there, lateness, move || {
-            let accepts = owned_shard::accepts(&group);
+            let accepts = owned_log::accepts(&group);
             if database.append(shard, position, &group) == Appended::Void {
                 reached.note(Rare::LateAppend);
                 if has_rows {
@@ -205,23 +225,23 @@ impl NodeStore {
         matches!(timeout(REQUEST_TIMEOUT, answered).await, Ok(Ok(())))
     }
 
-    /// Checks that no other node has acquired the shard. If none has, every later owner will read
-    /// the records that are durable now.
-    pub(super) async fn still_counts(&self, shard: Shard, epoch: Epoch) -> Result<(), StoreError> {
-        let now = self.ask(
-            "read the epoch of a shard",
-            Lateness::Seldom,
-            move |database| database.epoch(shard),
-        );
-        match now.await? {
-            now if now == epoch => Ok(()),
-            _ => Err(StoreError::Closed),
+    /// Reads the lease of this process. If it is still held, and the process has not given the log
+    /// up, every later owner will read the records that are durable now.
+    async fn confirm(&self, owned: &OwnedLog) -> bool {
+        let lease = &owned.lease;
+        while owned.is_alive() {
+            if let Ok(row) = self.row(&lease.key).await {
+                let row = row.and_then(|row| (lease.decode)(&row.value).ok());
+                return row.is_some_and(|row| !lease.owner.is_gone(&row)) && owned.is_alive();
+            }
+            sleep(RETRY_DELAY).await;
         }
+        false
     }
 
     /// Compares the epoch with the one in the database, like the conditional write of a real flush.
     /// If they differ, another node has acquired the shard.
-    async fn flush(&self, shard: Shard, owned: &OwnedShard) {
+    async fn flush(&self, shard: Shard, owned: &OwnedLog) {
         let epoch = self.ask("flush", Lateness::Seldom, move |database| {
             database.epoch(shard)
         });

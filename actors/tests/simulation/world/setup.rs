@@ -122,7 +122,7 @@ pub(crate) async fn aim_next_id(engine: &Engine, taken: &[Shard]) -> Result<(), 
 
 /// Number of batch drafts that are created at the same time. More are created until one of them is
 /// on a shard of this cluster.
-const DRAFTS: usize = 64;
+const DRAFTS: usize = 4;
 
 pub(crate) async fn create_batches(
     engine: &Engine,

@@ -12,6 +12,7 @@ use zajil_cluster::ShardLocation;
 use zajil_cluster::link::{LinkError, Method, RequestOutcome};
 use zajil_model::id::Shard;
 use zajil_model::lease::NodeId;
+use zajil_model::shard_group::GROUP_SHARDS;
 use zajil_storage::{MessageQueries, StoreError};
 use zajil_tasks::try_join_all;
 
@@ -22,9 +23,9 @@ use crate::shard_router::{
 };
 
 /// Maximum number of shards that are read from the database before their owners are sought again.
-/// Each costs as much as its takeover, and would delay that. So a query that lacks more first waits
-/// as long as a takeover needs to begin.
-const MAX_STORED_READS: usize = 16;
+/// They cost as much as the takeover of a group, and would delay it. So a query that lacks more than
+/// one group, as after the crash of a node, first waits as long as a takeover needs to begin.
+const MAX_STORED_READS: usize = GROUP_SHARDS as usize;
 
 pub(super) type Shards = BTreeSet<Shard>;
 

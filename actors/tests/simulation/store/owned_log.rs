@@ -1,4 +1,4 @@
-//! A shard that a process owns: its projection, the positions in its log, and the waiting appends.
+//! A log that a process owns: its projection, its positions, and the waiting appends.
 
 use std::sync::Arc;
 
@@ -7,7 +7,7 @@ use zajil_model::id::{BatchId, Epoch, InstanceId, Shard, Tick};
 use zajil_model::message::Queue;
 use zajil_storage::{
     Append, AppendCallback, ChangeFeed as _, Cursor, Entry, FeedItem, FeedKey, FeedQuery,
-    MessageLog as _, QueueBacklog, RowWrite, StoreError,
+    MessageLog as _, OwnLease, QueueBacklog, RowWrite, StoreError,
 };
 use zajil_storage_engines::cql::LogClock;
 use zajil_storage_engines::{Budgets, MemoryStore};
@@ -17,13 +17,15 @@ use crate::database::{Group, Position};
 
 pub(super) struct Call {
     pub(super) entries: Vec<Entry>,
+    pub(super) is_claim: bool,
     pub(super) done: AppendCallback,
 }
 
 #[derive(derive_more::Debug)]
-#[debug("OwnedShard({epoch:?})")]
-pub(super) struct OwnedShard {
+#[debug("OwnedLog({epoch:?})")]
+pub(super) struct OwnedLog {
     pub(super) epoch: Epoch,
+    pub(super) lease: OwnLease,
     pub(super) projection: Arc<MemoryStore>,
     pub(super) log: LogClock,
     positions: Mutex<Positions>,
@@ -37,10 +39,11 @@ struct Waiting {
     lost: bool,
 }
 
-impl OwnedShard {
-    pub(super) fn new(epoch: Epoch, log: LogClock, replayed: Replayed) -> Self {
+impl OwnedLog {
+    pub(super) fn new(epoch: Epoch, lease: OwnLease, log: LogClock, replayed: Replayed) -> Self {
         Self {
             epoch,
+            lease,
             log,
             projection: replayed.projection,
             positions: Mutex::new(replayed.positions),

@@ -67,6 +67,11 @@ owner_request!(
 /// an append rarely waits for an append to another part.
 const STRIPES: usize = 64;
 
+/// An append with fewer messages may wait for others, and share their database requests. A block
+/// over 100 numbers would otherwise need four requests for each ten rows. Larger appends are cheap
+/// enough, so a full block over a few numbers does not wait.
+const FEW_MESSAGES: usize = 50;
+
 /// Locks that allow one append to a part at a time.
 #[derive(Debug)]
 pub(super) struct PartLocks([Arc<Mutex<()>>; STRIPES]);
@@ -157,6 +162,7 @@ async fn append_missing_rows(ports: &BatchPorts, part: AppendPartRows) -> Result
             accepted.push(Arc::clone(&chunk));
             entries.push(Entry::Accept(chunk));
         }
+        let can_wait = ids.len() < FEW_MESSAGES;
         earlier.extend(numbers.into_iter().zip(ids));
         let progress = store::PartProgress {
             next_row: part.upto.max(next_row),
@@ -165,7 +171,7 @@ async fn append_missing_rows(ports: &BatchPorts, part: AppendPartRows) -> Result
         };
         let row = store::put_part_progress(batch, instance, &progress);
         entries.push(Entry::Rows(vec![row]));
-        append(ports, shard, epoch, entries).await?;
+        append(ports, shard, epoch, entries, can_wait).await?;
         accepted
             .iter()
             .for_each(|chunk| ports.accepted.count(chunk));
@@ -214,6 +220,7 @@ async fn append(
     shard: Shard,
     epoch: Epoch,
     entries: Vec<Entry>,
+    can_wait: bool,
 ) -> Result<(), StoreError> {
     let (reply, answer) = oneshot::channel();
     let append = Append {
@@ -222,6 +229,10 @@ async fn append(
         entries,
     };
     let done = move |result| drop(reply.send(result));
-    ports.log.append(append, Box::new(done));
+    if can_wait {
+        ports.log.append_soon(append, Box::new(done));
+    } else {
+        ports.log.append(append, Box::new(done));
+    }
     answer.await.map_err(|_| StoreError::Closed)?
 }

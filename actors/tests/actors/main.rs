@@ -10,6 +10,7 @@ mod channel_templates;
 mod checkpoints;
 mod claims;
 mod cluster;
+mod database_cost;
 mod day_cap;
 mod delivery;
 mod devices;

@@ -82,8 +82,8 @@ impl State {
         Some(())
     }
 
-    /// The store returns the current owner of the shard. A former owner thereby learns that it was
-    /// replaced.
+    /// The store confirms the claim, or a former owner learns that it was replaced.
+    /// [`crate::confirm`] covers the steps of this check.
     pub(crate) fn confirmed(&mut self, n: usize, rules: &Rules) -> Option<()> {
         let shard = self.shard;
         let sender = self.at(n, Phase::Claiming)?;

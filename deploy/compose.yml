@@ -51,20 +51,21 @@ x-settings: &settings
 
 services:
   # The nodes start one after the other, because ScyllaDB nodes must join singly. Each node is in
-  # its own rack, because a keyspace with tablets needs as many racks as replicas.
+  # its own rack, because a keyspace with tablets needs as many racks as replicas. Without
+  # `--commitlog-sync=batch`, a power failure could lose messages and send others twice.
   scylla-1:
     <<: *scylla
-    command: ["--endpoint-snitch=GossipingPropertyFileSnitch", "--dc=dc1", "--rack=rack1", "--seeds=scylla-1", "--smp=1", "--memory=1G", "--overprovisioned=1"]
+    command: ["--endpoint-snitch=GossipingPropertyFileSnitch", "--dc=dc1", "--rack=rack1", "--seeds=scylla-1", "--smp=1", "--memory=1G", "--overprovisioned=1", "--commitlog-sync=batch"]
     volumes: ["scylla-1:/var/lib/scylla"]
   scylla-2:
     <<: *scylla
-    command: ["--endpoint-snitch=GossipingPropertyFileSnitch", "--dc=dc1", "--rack=rack2", "--seeds=scylla-1", "--smp=1", "--memory=1G", "--overprovisioned=1"]
+    command: ["--endpoint-snitch=GossipingPropertyFileSnitch", "--dc=dc1", "--rack=rack2", "--seeds=scylla-1", "--smp=1", "--memory=1G", "--overprovisioned=1", "--commitlog-sync=batch"]
     volumes: ["scylla-2:/var/lib/scylla"]
     depends_on:
       scylla-1: { condition: service_healthy }
   scylla-3:
     <<: *scylla
-    command: ["--endpoint-snitch=GossipingPropertyFileSnitch", "--dc=dc1", "--rack=rack3", "--seeds=scylla-1", "--smp=1", "--memory=1G", "--overprovisioned=1"]
+    command: ["--endpoint-snitch=GossipingPropertyFileSnitch", "--dc=dc1", "--rack=rack3", "--seeds=scylla-1", "--smp=1", "--memory=1G", "--overprovisioned=1", "--commitlog-sync=batch"]
     volumes: ["scylla-3:/var/lib/scylla"]
     depends_on:
       scylla-2: { condition: service_healthy }

@@ -27,6 +27,7 @@ from pods import HTTP, Release
 
 PROGRAM = Path(os.environ["PROGRAM"]).resolve()
 SHARDS = 1024
+GROUP_SHARDS = 16
 NUMBERS = [f"shop-{index}" for index in range(6)]
 # At their rate, the rows outlast all restarts even on a slow machine.
 ROWS = [f"+96650{1_000_000 + index}" for index in range(2000)]
@@ -149,7 +150,7 @@ class Scenarios(unittest.TestCase):
             own = [
                 node["shards_owned"] for view in self.live_nodes() for node in view if node["here"]
             ]
-            return sum(own) == SHARDS and min(own) == SHARDS // len(pods)
+            return sum(own) == SHARDS and max(own) - min(own) <= GROUP_SHARDS
 
         self.release.update_dns()
         until(f"the nodes hear each other: {step}", 20, is_complete)

@@ -10,6 +10,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use zajil_model::shard_group::GROUP_SHARDS;
 
 use crate::checker::{self, Evidence, Report, Rules};
 use crate::cql::Cql;
@@ -328,25 +329,56 @@ impl Cluster {
 
     /// Returns how many leases the running nodes have lost.
     pub async fn lost_leases(&self) -> f64 {
-        let mut lost = 0.0;
-        for number in self.running() {
-            let count = self.node(number).metric("zajil_lease_lost_total").await;
-            lost += count.unwrap_or_default();
-        }
-        lost
+        self.total("zajil_lease_lost_total").await
     }
 
-    /// Waits until all running nodes own equally many shards.
+    /// Returns the sum of a metric over the running nodes.
+    pub async fn total(&self, metric: &str) -> f64 {
+        let mut sum = 0.0;
+        for number in self.running() {
+            sum += self.node(number).metric(metric).await.unwrap_or_default();
+        }
+        sum
+    }
+
+    /// Returns how many shards a node knows as singles. For version 0.5, these are all shards.
+    pub async fn singles(&self, number: u8) -> u64 {
+        let singles = self.node(number).metric("zajil_shards_ungrouped").await;
+        singles.map_or(SHARDS, |singles| singles as u64)
+    }
+
+    /// Waits until all shards are merged into whole groups, and have an owner.
+    ///
+    /// # Panics
+    /// There was no progress for `timeout`.
+    pub async fn await_merged(&self, timeout: Duration) {
+        for number in self.running() {
+            await_with_progress("all merged", timeout, async || {
+                let singles = self.singles(number).await;
+                if singles == 0 { Ok(()) } else { Err(singles) }
+            })
+            .await;
+        }
+        self.await_owned(timeout).await;
+    }
+
+    /// Waits until all running nodes own equally many groups, and none is moving.
     ///
     /// # Panics
     /// The shards are not balanced, and none has moved for `timeout`.
     pub async fn await_balanced(&self, timeout: Duration) {
         let nodes = self.running().len() as u64;
-        let share = SHARDS / nodes..=SHARDS.div_ceil(nodes);
         await_with_progress("balanced", timeout, async || {
+            let is_merged = self.singles(self.running()[0]).await == 0;
+            let size = u64::from(if is_merged { GROUP_SHARDS } else { 1 });
+            let groups = SHARDS / size;
+            let share = groups / nodes * size..=groups.div_ceil(nodes) * size;
             let owned = self.owned_shards().await;
             let fair = owned.values().all(|count| share.contains(count));
-            if fair && owned.values().sum::<u64>() == SHARDS {
+            if fair
+                && owned.values().sum::<u64>() == SHARDS
+                && self.total("zajil_shards_in_motion").await == 0.0
+            {
                 Ok(())
             } else {
                 Err(owned)

@@ -56,6 +56,6 @@ pub fn temp_folder() -> io::Result<TempDir> {
     clippy::disallowed_methods,
     reason = "options of a test run are no settings of a node"
 )]
-pub(crate) fn setting(name: &str) -> Option<String> {
+pub fn setting(name: &str) -> Option<String> {
     std::env::var(name).ok()
 }

@@ -4,28 +4,31 @@
 //! all of them, without disturbing other tests on the same server. The proxy reads version 4 of the
 //! CQL protocol, and works with a single Cassandra server on this machine.
 
+use std::collections::BTreeSet;
 use std::future::pending;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::OnceLock;
+use std::time::Duration;
 
 use anyhow::{Context, Result};
-use bytes::Buf as _;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt, BufReader};
+use parking_lot::Mutex;
+use tokio::io::{AsyncWriteExt, BufReader};
 use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::net::{TcpListener, TcpStream, lookup_host};
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
-use zajil_model::id::Shard;
+use tokio::time::{Instant, sleep_until};
+use zajil_model::shard_group::ShardGroup;
 
 use crate::cql::Cql;
 
-const HEADER_BYTES: usize = 9;
+mod frame;
 
-/// Opcodes of the CQL protocol.
-const SUPPORTED: u8 = 0x06;
-const RESULT: u8 = 0x08;
-const EXECUTE: u8 = 0x0a;
+use frame::CqlFrame;
+
+/// Responses that can wait in a connection: one for each stream id of the protocol.
+const MAX_RESPONSES: usize = 32_768;
 
 #[derive(Debug)]
 pub struct CqlProxy {
@@ -41,9 +44,12 @@ struct State {
     marker: Option<String>,
     /// Whether the database has executed the request that contained the marker.
     is_marked_request_done: bool,
-    /// Shard whose flushes never reach the database.
-    unflushed: Option<Shard>,
-    has_dropped_flush: bool,
+    /// See [`CqlProxy::release_appends`].
+    passes_only_appends: bool,
+    has_read_lease: bool,
+    /// Group whose flushes never reach the database.
+    unflushed: Option<ShardGroup>,
+    delay: Duration,
 }
 
 impl CqlProxy {
@@ -93,7 +99,30 @@ impl CqlProxy {
 
     /// Delivers what was held back, even if the node has given up on it in the meantime.
     pub fn release(&self) {
-        self.state.send_modify(|state| state.is_holding = false);
+        self.state.send_modify(|state| {
+            state.is_holding = false;
+            state.passes_only_appends = false;
+        });
+    }
+
+    /// Like [`Self::release`], but the node gets only the responses that an append needs: those to
+    /// plain writes and to the quorum read of its lease. Nothing else tells it that it was replaced.
+    pub fn release_appends(&self) {
+        self.state.send_modify(|state| {
+            state.is_holding = false;
+            state.passes_only_appends = true;
+            state.has_read_lease = false;
+        });
+    }
+
+    /// Whether a quorum read of a lease has arrived since [`Self::release_appends`].
+    pub fn has_read_lease(&self) -> bool {
+        self.state.borrow().has_read_lease
+    }
+
+    /// Delays each response by this time. The delays of concurrent requests do not add up.
+    pub fn delay_responses(&self, delay: Duration) {
+        self.state.send_modify(|state| state.delay = delay);
     }
 
     /// Whether the database has executed the request with the marker of [`Self::hold_from`].
@@ -101,18 +130,10 @@ impl CqlProxy {
         self.state.borrow().is_marked_request_done
     }
 
-    /// Drops the requests that commit a flush of this shard, so that its next owner has to replay
+    /// Drops the requests that commit a flush of this group, so that its next owner has to replay
     /// the log. `None` lets all flushes pass again.
-    pub fn drop_flushes_of(&self, shard: Option<Shard>) {
-        self.state.send_modify(|state| {
-            state.unflushed = shard;
-            state.has_dropped_flush = false;
-        });
-    }
-
-    /// Whether the node has tried to flush the shard of [`Self::drop_flushes_of`].
-    pub fn has_dropped_flush(&self) -> bool {
-        self.state.borrow().has_dropped_flush
+    pub fn drop_flushes_of(&self, group: Option<ShardGroup>) {
+        self.state.send_modify(|state| state.unflushed = group);
     }
 }
 
@@ -122,6 +143,7 @@ async fn serve(listener: TcpListener, database: SocketAddr, state: watch::Sender
         let connection = Connection {
             state: state.clone(),
             marked_stream: OnceLock::new(),
+            revealing_streams: Mutex::default(),
         };
         connections.spawn(connection.pass(node, database));
         while connections.try_join_next().is_some() {}
@@ -132,6 +154,8 @@ struct Connection {
     state: watch::Sender<State>,
     /// Stream id of the request with the marker, if this connection has carried it.
     marked_stream: OnceLock<[u8; 2]>,
+    /// Stream ids of the running requests whose rows [`CqlProxy::release_appends`] withholds.
+    revealing_streams: Mutex<BTreeSet<[u8; 2]>>,
 }
 
 impl Connection {
@@ -148,9 +172,11 @@ impl Connection {
             }
             ended
         };
+        let (responses, waiting) = mpsc::channel(MAX_RESPONSES);
         tokio::select! {
             ended = requests => ended,
-            ended = self.pass_responses(from_database, to_node) => ended,
+            ended = self.read_responses(from_database, responses) => ended,
+            () = self.pass_responses(waiting, to_node) => Ok(()),
         }
     }
 
@@ -158,7 +184,10 @@ impl Connection {
         let mut from = BufReader::new(from);
         loop {
             let request = CqlFrame::read(&mut from).await?;
-            let mut is_dropped = false;
+            let (mut is_dropped, reads_lease) = (false, request.reads_lease());
+            if request.is_statement() && !reads_lease {
+                self.revealing_streams.lock().insert(request.stream());
+            }
             self.state.send_if_modified(|state| {
                 let marker = state
                     .marker
@@ -167,8 +196,8 @@ impl Connection {
                     state.is_holding = true;
                     self.marked_stream.get_or_init(|| request.stream());
                 }
-                is_dropped = state.unflushed.is_some_and(|shard| request.flushes(shard));
-                state.has_dropped_flush |= is_dropped;
+                is_dropped = state.unflushed.is_some_and(|group| request.flushes(group));
+                state.has_read_lease |= reads_lease;
                 marker.is_some()
             });
             if !is_dropped {
@@ -178,16 +207,40 @@ impl Connection {
         }
     }
 
-    async fn pass_responses(&self, from: ReadHalf<'_>, mut to: WriteHalf<'_>) -> io::Result<()> {
+    /// Queues each response with the time at which it is due.
+    async fn read_responses(
+        &self,
+        from: ReadHalf<'_>,
+        to: mpsc::Sender<(Instant, CqlFrame)>,
+    ) -> io::Result<()> {
         let mut from = BufReader::new(from);
         loop {
             let mut response = CqlFrame::read(&mut from).await?;
             response.hide_compression();
-            if response.opcode() == RESULT && self.marked_stream.get() == Some(&response.stream()) {
+            if response.is_result() && self.marked_stream.get() == Some(&response.stream()) {
                 self.state
                     .send_modify(|state| state.is_marked_request_done = true);
             }
+            let due = Instant::now() + self.state.borrow().delay;
+            to.send((due, response)).await.ok();
+        }
+    }
+
+    async fn pass_responses(
+        &self,
+        mut from: mpsc::Receiver<(Instant, CqlFrame)>,
+        mut to: WriteHalf<'_>,
+    ) {
+        while let Some((due, response)) = from.recv().await {
+            // Even a timer that is due can take a millisecond.
+            if due > Instant::now() {
+                sleep_until(due).await;
+            }
             self.await_release().await;
+            let is_revealing = self.revealing_streams.lock().remove(&response.stream());
+            if is_revealing && response.has_rows() && self.state.borrow().passes_only_appends {
+                continue;
+            }
             // The node may have closed the connection, and the marked request may still be running.
             to.write_all(&response.0).await.ok();
         }
@@ -197,69 +250,5 @@ impl Connection {
         let mut state = self.state.subscribe();
         let released = state.wait_for(|state| !state.is_holding).await;
         drop(released.expect("the connection has a sender"));
-    }
-}
-
-/// A request or response of the CQL protocol, with its header.
-struct CqlFrame(Vec<u8>);
-
-impl CqlFrame {
-    async fn read(from: &mut (impl AsyncRead + Unpin)) -> io::Result<Self> {
-        let mut bytes = vec![0; HEADER_BYTES];
-        from.read_exact(&mut bytes).await?;
-        let length = (&bytes[5..]).get_u32() as usize;
-        bytes.resize(HEADER_BYTES + length, 0);
-        from.read_exact(&mut bytes[HEADER_BYTES..]).await?;
-        Ok(Self(bytes))
-    }
-
-    fn stream(&self) -> [u8; 2] {
-        [self.0[2], self.0[3]]
-    }
-
-    fn opcode(&self) -> u8 {
-        self.0[4]
-    }
-
-    fn find(&self, text: &str) -> Option<usize> {
-        let mut windows = self.0.windows(text.len());
-        windows.position(|window| window == text.as_bytes())
-    }
-
-    /// Renames the compression that the server offers. The driver then sends its requests
-    /// uncompressed, and the proxy can read them.
-    fn hide_compression(&mut self) {
-        if self.opcode() == SUPPORTED
-            && let Some(at) = self.find("lz4")
-        {
-            self.0[at..at + 3].copy_from_slice(b"off");
-        }
-    }
-
-    /// Whether this request commits a flush of the shard. It has the values of the statement `flush`
-    /// in `storage/engines/src/cql/statements.rs`.
-    fn flushes(&self, shard: Shard) -> bool {
-        match self.values().as_deref() {
-            Some([_epoch, _seq, _head, _redo, number, _old_epoch, _old_seq]) => {
-                *number == shard.number().to_be_bytes()
-            }
-            _ => false,
-        }
-    }
-
-    /// Returns the values with which this request executes a prepared statement.
-    fn values(&self) -> Option<Vec<&[u8]>> {
-        /// Bytes of the consistency and the flags, which follow the id of the statement.
-        const OPTION_BYTES: usize = 3;
-        let mut body = (self.opcode() == EXECUTE).then(|| &self.0[HEADER_BYTES..])?;
-        let id_bytes = usize::from(body.try_get_u16().ok()?);
-        body = body.get(id_bytes + OPTION_BYTES..)?;
-        let count = body.try_get_u16().ok()?;
-        let value = |_| {
-            // A negative length stands for null.
-            let length = usize::try_from(body.try_get_i32().ok()?).unwrap_or(0);
-            body.split_off(..length)
-        };
-        (0..count).map(value).collect()
     }
 }

@@ -294,10 +294,12 @@ fn copy_secret(from: &Path, to: &Path) -> Result<()> {
     Ok(fs::set_permissions(to, fs::Permissions::from_mode(0o600))?)
 }
 
+/// The tables of versions up to 0.5 have singles, which the node first opens and then merges.
 async fn await_all_shards(node: &Node) {
-    await_with_progress("all owned", NODE_TIMEOUT, async || {
+    await_with_progress("all owned and merged", NODE_TIMEOUT, async || {
+        let singles = node.metric("zajil_shards_ungrouped").await;
         match node.metric("zajil_shards_owned").await {
-            Some(owned) if (owned as u64) < SHARDS => Err(owned),
+            Some(owned) if (owned as u64) < SHARDS || singles > Some(0.0) => Err((owned, singles)),
             _ => Ok(()),
         }
     })

@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use tokio::task::JoinSet;
 use zajil_model::id::{InstanceId, Shard};
 use zajil_model::lifecycle::Status;
+use zajil_model::shard_group::ShardGroup;
 use zajil_tests::clock::wall_micros;
 use zajil_tests::cluster::{Cluster, ClusterBuilder};
 use zajil_tests::cql::{Cql, CqlServer, Plan as Servers};
@@ -36,8 +37,8 @@ const BULKS: u64 = 200;
 const BULK: u64 = 100;
 
 /// Time after which `/readyz` certainly reports failing requests to the database. Nodes report them
-/// after 10 s.
-const REPORTED_AFTER: Duration = seconds(15);
+/// after 10 s, and a flush may begin only after 30 s.
+const REPORTED_AFTER: Duration = seconds(45);
 
 /// Runs statements that delete rows of one partition.
 async fn delete(cql: &Cql, deletes: &[String]) -> Result<()> {
@@ -103,12 +104,12 @@ async fn node_starts_although_many_rows_were_deleted() -> Result<()> {
     Ok(())
 }
 
-/// Stores the row of a shard that had many owners. All nodes must be stopped.
+/// Stores the row of a group that had many owners. Its sort key is `group`. All nodes must be stopped.
 async fn age(cql: &Cql, keyspace: &str, shard: Shard) -> Result<()> {
-    let (part, sort) = (shard.number() / 16, shard.number());
+    let part = ShardGroup::of(shard).number();
     let update = format!(
         "UPDATE {keyspace}.rows SET value = {OLD_SHARD} WHERE tab = 21 AND part = 0x{part:04x} AND \
-         sort = 0x{sort:04x} IF value != null"
+         sort = 0x67726f7570 IF value != null"
     );
     cql.run(1, &update).await
 }

@@ -6,8 +6,9 @@
 //! failure names the phase that caused it.
 //!
 //! - To add a fault, add a file to `journey/phases`, a variant to [`Phase`], and list it in
-//!   [`FAULTS`].
+//!   [`SHORT`] or [`FAULTS`].
 //! - To add a guarantee, add a function to [`checks`]. It then runs after every phase.
+//! - To run only some phases, name them: `ZAJIL_TEST_PHASES=Cut,Drain ./test cluster journey`.
 
 mod campaigns;
 mod checks;
@@ -16,26 +17,37 @@ mod ledger;
 mod phases;
 mod setup;
 mod snapshot;
+mod stored_rows;
 mod traffic;
 mod work;
 
 use std::panic::AssertUnwindSafe;
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use futures_util::FutureExt as _;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 use zajil_tests::clock::Stopwatch;
 use zajil_tests::previous_version;
 use zajil_tests::program::Program;
-use zajil_tests::test_run::seeded_rng;
+use zajil_tests::test_run::{seeded_rng, setting};
 
 use ending::Ending;
 use phases::Phase;
 use setup::Journey;
 use traffic::Traffic;
 
-/// The faults, in the order of the short form.
+/// The short form. It drains and kills a node only with a slow database, which is the harder case.
+const SHORT: [Phase; 6] = [
+    Phase::Calm,
+    Phase::Slow,
+    Phase::SlowKill,
+    Phase::Freeze,
+    Phase::Cut,
+    Phase::Hang,
+];
+
+/// The faults that the long form repeats.
 const FAULTS: [Phase; 5] = [
     Phase::Kill,
     Phase::Freeze,
@@ -44,17 +56,29 @@ const FAULTS: [Phase; 5] = [
     Phase::Hang,
 ];
 
+/// The faults that the long form has once, before the daily limit is used up.
+const EARLY_FAULTS: [Phase; 3] = [Phase::Slow, Phase::SlowKill, Phase::CutMessage];
+
 /// Starts with the previous version. All checks run after each node, so also on a mixed cluster.
-const UPGRADE: [Phase; 4] = [Phase::Calm, Phase::Upgrade, Phase::Upgrade, Phase::Upgrade];
+const UPGRADE: [Phase; 4] = [Phase::Calm, Phase::Upgrade, Phase::Upgrade, Phase::Merge];
 
 /// How often the long form goes through all faults. With three rounds, most faults hit every node.
 const LONG_ROUNDS: usize = 3;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_keeps_its_guarantees_through_every_fault() -> Result<()> {
-    let phases = [&[Phase::Calm][..], &FAULTS].concat();
     let rng = seeded_rng("journey");
-    travel(Program::UnderTest, &phases, Ending::Purge, rng).await
+    let Some(names) = setting("ZAJIL_TEST_PHASES") else {
+        return travel(Program::UnderTest, &SHORT, Some(Ending::Purge), rng).await;
+    };
+    let find = |name: &str| {
+        let mut all = SHORT.into_iter().chain(FAULTS).chain(EARLY_FAULTS);
+        let found = all.find(|phase| format!("{phase:?}") == name);
+        found.with_context(|| format!("ZAJIL_TEST_PHASES: there is no phase {name}"))
+    };
+    let phases: Vec<_> = names.split(',').map(find).collect::<Result<_>>()?;
+    // An ending demands that the cap and the limit were reached, which takes several phases.
+    travel(Program::UnderTest, &phases, None, rng).await
 }
 
 /// Each person's three campaigns meet different versions, and the limit is reached after the
@@ -67,7 +91,7 @@ async fn cap_and_limit_stay_exact_through_an_upgrade() -> Result<()> {
     travel(
         Program::Previous,
         &phases,
-        Ending::Purge,
+        Some(Ending::Purge),
         seeded_rng("upgrade"),
     )
     .await
@@ -80,24 +104,34 @@ async fn upgraded_cluster_keeps_its_guarantees_through_shuffled_faults() -> Resu
     let mut rng = seeded_rng("long journey");
     let mut faults = FAULTS.repeat(LONG_ROUNDS);
     faults.shuffle(&mut rng);
-    let phases = [&UPGRADE[..], &faults].concat();
-    travel(Program::Previous, &phases, Ending::Wait, rng).await
+    let phases = [&UPGRADE[..], &EARLY_FAULTS, &faults].concat();
+    travel(Program::Previous, &phases, Some(Ending::Wait), rng).await
 }
 
 /// Starts a cluster with a program, and takes it through the phases.
-async fn travel(program: Program, phases: &[Phase], ending: Ending, rng: StdRng) -> Result<()> {
+async fn travel(
+    program: Program,
+    phases: &[Phase],
+    ending: Option<Ending>,
+    rng: StdRng,
+) -> Result<()> {
     let took = Stopwatch::start();
-    let mut journey = Box::pin(Journey::start(program, phases.len(), rng)).await?;
+    let own_people: u32 = phases.iter().copied().map(Phase::own_people).sum();
+    let daily_limit = campaigns::daily_limit(phases.len()) + own_people;
+    let mut journey = Box::pin(Journey::start(program, daily_limit, rng)).await?;
     println!("the cluster has started after {:.1?}", took.elapsed());
     for (number, phase) in (1..).zip(phases) {
         let name = format!("phase {number} ({phase:?})");
         named(&name, Box::pin(run_phase(&mut journey, *phase))).await;
     }
-    named("the ending", Box::pin(ending.run(&mut journey))).await;
+    if let Some(ending) = ending {
+        named("the ending", Box::pin(ending.run(&mut journey))).await;
+    }
     Ok(())
 }
 
 async fn run_phase(journey: &mut Journey, phase: Phase) -> Result<()> {
+    phase.prepare(journey).await?;
     let traffic = Traffic::start(journey).await;
     phase.run(journey).await?;
     journey.await_whole().await;

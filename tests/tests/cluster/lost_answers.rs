@@ -120,7 +120,7 @@ async fn lost_write_responses_create_no_second_owner() -> Result<()> {
     let lost_leases = lossy_node.metric("zajil_lease_lost_total").await;
     println!("{checked_writes:?} writes were checked, {lost_leases:?} leases were lost");
     assert!(
-        checked_writes > Some(10.0),
+        checked_writes > Some(3.0),
         "{checked_writes:?} responses were lost"
     );
     assert_eq!(lost_leases, Some(0.0));

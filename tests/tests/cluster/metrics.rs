@@ -5,9 +5,10 @@ use zajil_tests::cluster::ClusterBuilder;
 use zajil_tests::metrics_page::MetricsPage;
 
 /// Additional metrics of nodes that share a database.
-const FAMILIES_OF_SEVERAL: [&str; 33] = [
+const FAMILIES_OF_SEVERAL: [&str; 37] = [
     "zajil_cluster_view_hash",
     "zajil_cql_open_shards",
+    "zajil_cql_partitions_total",
     "zajil_cql_repeated_total",
     "zajil_cql_replayed_appends_total",
     "zajil_cql_request_duration_seconds",
@@ -32,13 +33,16 @@ const FAMILIES_OF_SEVERAL: [&str; 33] = [
     "zajil_link_calls_total",
     "zajil_link_connections_total",
     "zajil_link_served_total",
+    "zajil_node_takeover_duration_seconds",
     "zajil_ownership_scan_duration_seconds",
     "zajil_shard_releases_total",
     "zajil_shard_takes_total",
     "zajil_shards_expected",
     "zajil_shards_in_motion",
     "zajil_shards_lost_total",
+    "zajil_shards_ungrouped",
     "zajil_shards_unowned",
+    "zajil_takeover_pending_shards",
 ];
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,6 +1,7 @@
 //! Compatibility of stored data: a node with a database reads what released versions stored.
 //!
-//! `tables.cql` has the tables of a keyspace into which a version imported its own export.
+//! `tables.cql` has the tables of a keyspace into which a version imported its own export. Up to
+//! 0.5, these tables have singles, so the responses also show that a merge into groups loses nothing.
 
 use anyhow::Result;
 use zajil_tests::cluster::ClusterConfig;

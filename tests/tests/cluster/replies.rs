@@ -36,12 +36,7 @@ async fn write_all(people: &People, who: Range<u32>, text: &str, together: usize
 
 /// Returns the number of requests that all nodes have sent to the database.
 async fn database_requests(cluster: &Cluster) -> f64 {
-    let mut sum = 0.0;
-    for number in cluster.running() {
-        let requests = cluster.node(number).metric("zajil_cql_requests_total");
-        sum += requests.await.unwrap_or_default();
-    }
-    sum
+    cluster.total("zajil_cql_requests_total").await
 }
 
 /// Returns its batches when all rows are sent.

@@ -37,20 +37,31 @@ pub(super) fn group(campaign: usize) -> Range<u32> {
     first..first + GROUP
 }
 
-/// Starts the next campaign. Each step goes to another node, because any node can control a batch.
+/// Starts the next campaign.
 pub(super) async fn start(journey: &mut Journey) {
     let index = journey.ledger.campaigns.len();
     let groups = index.saturating_sub(MARKETING_CAP)..=index;
     // The groups alternate, so that a fault meets new people as well as capped ones.
     let people = (0..GROUP).flat_map(|n| groups.clone().map(move |of| group(of).start + n));
     let phones: Vec<_> = people.map(phone_number).collect();
+    let path = start_for(journey, &phones, STEADY_NUMBERS, ROWS_PER_MINUTE).await;
+    journey.ledger.campaigns.push(path);
+}
 
+/// Starts a campaign on the first few numbers, and returns its path. Each step goes to another node,
+/// because any node can control a batch.
+pub(super) async fn start_for(
+    journey: &mut Journey,
+    phones: &[String],
+    numbers: usize,
+    rows_per_minute: u32,
+) -> String {
     let cluster = journey.cluster();
     let [first, second, third] = NODES.map(|node| cluster.customer_at(node));
     let batch = json!({
-        "name": format!("campaign {index}"),
-        "instances": cluster.instances[..STEADY_NUMBERS],
-        "rate": { "count": ROWS_PER_MINUTE, "per": "minute" },
+        "name": format!("campaign after {} people", journey.ledger.rows.len()),
+        "instances": cluster.instances[..numbers],
+        "rate": { "count": rows_per_minute, "per": "minute" },
         "channel_template": { "name": TEMPLATE, "parameters": { "1": "Noura", "2": "20 %" } },
     });
     let path = first.create_batch(&batch).await;
@@ -61,8 +72,8 @@ pub(super) async fn start(journey: &mut Journey) {
     let started = first.post(&format!("{path}/start"), &json!({})).await;
     assert!(started.is_success(), "{}", started.text());
 
-    journey.ledger.campaigns.push(path);
     for phone in phones {
-        *journey.ledger.rows.entry(phone).or_default() += 1;
+        *journey.ledger.rows.entry(phone.clone()).or_default() += 1;
     }
+    path
 }

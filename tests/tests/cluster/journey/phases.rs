@@ -8,6 +8,10 @@ mod drain;
 mod freeze;
 mod hang;
 mod kill;
+mod merge;
+mod slow;
+
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use tokio::time::sleep;
@@ -15,6 +19,9 @@ use zajil_model::lease::LEASE_DURATION;
 use zajil_tests::cluster::Cluster;
 
 use super::setup::Journey;
+
+/// How long a former owner gets to do what it must not do. It would do so at once.
+const TEMPTATION_TIME: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Phase {
@@ -26,24 +33,49 @@ pub(super) enum Phase {
     Freeze,
     /// A node is stopped gracefully.
     Drain,
-    /// A node cannot reach the database.
+    /// The database responds after 200 ms. Messages must not cost more, and a node is then drained.
+    Slow,
+    /// A node is killed while the database is that slow.
+    SlowKill,
+    /// A node loses the database while it stores a reply.
     Cut,
+    /// A node loses the database while it accepts a message.
+    CutMessage,
     /// No node gets a response from the database for a minute, while people write STOP.
     Hang,
     /// The next node is drained, and starts with the program under test.
     Upgrade,
+    /// The last node is upgraded, and another one is killed while shards are merged into groups.
+    Merge,
 }
 
 impl Phase {
+    /// Returns how much of the daily limit the phase needs, apart from the usual traffic.
+    pub(super) fn own_people(self) -> u32 {
+        if self == Self::Slow { slow::PEOPLE } else { 0 }
+    }
+
+    /// Runs the part of the phase that comes before the traffic.
+    pub(super) async fn prepare(self, journey: &mut Journey) -> Result<()> {
+        match self {
+            Self::Slow => slow::compare_costs(journey).await?,
+            Self::SlowKill => journey.delay_responses(slow::DELAY),
+            _ => {}
+        }
+        Ok(())
+    }
+
     pub(super) async fn run(self, journey: &mut Journey) -> Result<()> {
         match self {
             Self::Calm => calm::run(journey).await,
-            Self::Kill => kill::run(journey).await,
+            Self::Kill | Self::SlowKill => kill::run(journey).await,
             Self::Freeze => freeze::run(journey).await,
-            Self::Drain => drain::run(journey).await,
-            Self::Cut => cut::run(journey).await,
+            Self::Drain | Self::Slow => drain::run(journey).await,
+            Self::Cut => cut::run(journey, cut::Late::Reply).await,
+            Self::CutMessage => cut::run(journey, cut::Late::Message).await,
             Self::Hang => hang::run(journey).await,
             Self::Upgrade => drain::upgrade(journey).await,
+            Self::Merge => merge::run(journey).await,
         }
     }
 }

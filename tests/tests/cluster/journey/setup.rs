@@ -19,7 +19,7 @@ use zajil_tests::test_run::temp_folder;
 use zajil_tests::wait::{await_with_progress, millis, seconds};
 use zajil_tests::webhook_receiver::{Reaction, WebhookReceiver};
 
-use super::campaigns::{self, MARKETING_CAP};
+use super::campaigns::MARKETING_CAP;
 use super::ledger::Ledger;
 use super::traffic::CUSTOMERS;
 
@@ -48,9 +48,7 @@ pub(super) struct Journey {
 }
 
 impl Journey {
-    /// Starts the cluster. The daily limit depends on the number of phases, so that the campaigns
-    /// reach it late in the journey.
-    pub(super) async fn start(program: Program, phases: usize, rng: StdRng) -> Result<Self> {
+    pub(super) async fn start(program: Program, daily_limit: u32, rng: StdRng) -> Result<Self> {
         let (cql, keys) = (Cql::shared("journey").await, temp_folder()?);
         let mut builder = ClusterBuilder::new()
             .run_as(program)
@@ -63,7 +61,6 @@ impl Journey {
             builder = builder.database_address(node, proxy.address());
             proxies.push(proxy);
         }
-        let daily_limit = campaigns::daily_limit(phases);
         let script = json!({ "limits": { "people_a_day": daily_limit } });
         let paces = [PACE; STEADY_NUMBERS];
         let mut journey = Self {
@@ -94,6 +91,26 @@ impl Journey {
     /// Returns the proxy between a node and the database.
     pub(super) fn proxy(&self, node: u8) -> &CqlProxy {
         &self.proxies[usize::from(node) - 1]
+    }
+
+    /// Delays the responses of the database to all nodes.
+    pub(super) fn delay_responses(&self, delay: Duration) {
+        for proxy in &self.proxies {
+            proxy.delay_responses(delay);
+        }
+    }
+
+    /// Ends a fault: makes the database quick again, and starts the node that has ended.
+    pub(super) async fn start_again(&mut self, node: u8) -> Result<()> {
+        self.delay_responses(Duration::ZERO);
+        self.cloud.cluster.start(node).await
+    }
+
+    /// Returns the index of an instance among the numbers of Meta.
+    pub(super) fn place_of(&self, instance: u64) -> u32 {
+        let mut all = self.cluster().instances.iter();
+        let place = all.position(|id| *id == instance);
+        place.expect("the instance is one of the cluster") as u32
     }
 
     /// Selects the node after the last victim. So the faults hit all nodes in turn, including the
@@ -135,10 +152,7 @@ impl Journey {
     /// Lets people write to a number. Meta then accepts texts from this number to them, and does not
     /// count them towards the daily limit.
     pub(super) async fn open_windows(&mut self, instance: u64, people: impl Iterator<Item = u32>) {
-        let place = (0..)
-            .zip(&self.cluster().instances)
-            .find(|(_, id)| **id == instance);
-        let number = phone_number_id(place.expect("the instance is one of the cluster").0);
+        let number = phone_number_id(self.place_of(instance));
         for person in people {
             let text = format!("Hello from {person} to {number}");
             let message = json!({ "from": phone_number(person), "to": number, "text": text });

@@ -45,8 +45,15 @@ async fn restart(journey: &mut Journey, node: u8) -> Result<()> {
     let (stopped_at, handed_over) = (wall_micros(), CancellationToken::new());
     let drain = async {
         let _ends_the_client = handed_over.drop_guard_ref();
+        let (took, logged) = (Stopwatch::start(), cluster.node(node).log().len());
         let ended = cluster.stop(node).await?;
         ensure!(ended.code() == Some(0), "node {node} ended with {ended}");
+        let log = cluster.node(node).log().split_off(logged);
+        ensure!(log.contains("handed over all shards"), "{log}");
+        println!(
+            "node {node} handed over all shards in {:.1?}",
+            took.elapsed()
+        );
         cluster.await_owned(PATIENCE).await;
         Ok(())
     };
@@ -57,7 +64,7 @@ async fn restart(journey: &mut Journey, node: u8) -> Result<()> {
     let lost = customer.request_log().indeterminate.len() - lost_before;
     ensure!(lost == 0, "{lost} messages got no clear response");
     work.await_resumed(journey).await?;
-    journey.cloud.cluster.start(node).await
+    journey.start_again(node).await
 }
 
 async fn send_until(

@@ -13,6 +13,7 @@ use zajil_model::lifecycle::Status;
 use zajil_tests::clock::wall_micros;
 use zajil_tests::wait::{await_with_progress, seconds};
 
+use super::TEMPTATION_TIME;
 use crate::journey::setup::{Journey, PATIENCE};
 use crate::journey::work::Work;
 
@@ -27,9 +28,6 @@ const THROTTLE_WAIT: Duration = seconds(12);
 
 /// Time for the database to confirm a claim that the API already shows.
 const CONFIRMATION_TIME: Duration = seconds(1);
-
-/// How long the thawed node could send its claimed messages. It would do so at once.
-const TEMPTATION_TIME: Duration = seconds(2);
 
 pub(super) async fn run(journey: &mut Journey) -> Result<()> {
     let victim = journey.next_victim();

@@ -22,7 +22,7 @@ pub(super) async fn run(journey: &mut Journey) -> Result<()> {
     work.await_resumed(journey).await?;
     let poster = await_poster(journey.cluster()).await;
     println!("node {poster} posts the events in place of node {victim}");
-    journey.cloud.cluster.start(victim).await
+    journey.start_again(victim).await
 }
 
 /// Waits until a running node posts events. Returns its number.

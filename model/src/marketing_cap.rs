@@ -185,10 +185,14 @@ pub const fn frees_place(state: &MessageState) -> bool {
 ///
 /// `lasted` includes the wait for an answer, which takes `answer_time`. A group has to last for
 /// twice that time longer. So a slow database gets fewer and larger requests.
-pub fn group_size(last: usize, lasted: Duration, answer_time: Duration) -> usize {
+///
+/// A group also ends early if its messages are skipped or delayed. So no group is larger than what
+/// the number can send in 20 seconds at its `rate` of messages a second.
+pub fn group_size(last: usize, lasted: Duration, answer_time: Duration, rate: f64) -> usize {
     let ahead = MAX_AHEAD.min(AHEAD + answer_time * 2);
     let factor = ahead.div_duration_f64(lasted).min(4.0);
-    ((last as f64 * factor).round() as usize).clamp(1, MAX_GROUP)
+    let size = (last as f64 * factor).round();
+    (size.min(rate * MAX_AHEAD.as_secs_f64()) as usize).clamp(1, MAX_GROUP)
 }
 
 #[cfg(test)]
@@ -217,10 +221,14 @@ mod tests {
 
     #[test]
     fn groups_follow_the_speed_of_their_queue() {
-        let size = |millis| group_size(100, Duration::from_millis(millis), Duration::ZERO);
+        let size = |millis| group_size(100, Duration::from_millis(millis), Duration::ZERO, 80.0);
         assert_eq!([0, 500, 10_000, 900_000].map(size), [400, 200, 10, 1]);
-        let at_once = Duration::ZERO;
-        assert_eq!(group_size(MAX_GROUP, at_once, at_once), MAX_GROUP);
+    }
+
+    #[test]
+    fn no_group_outgrows_the_pace_of_its_number() {
+        let size = |rate| group_size(MAX_GROUP, Duration::ZERO, Duration::ZERO, rate);
+        assert_eq!([0.01, 0.33, 10.0, 80.0].map(size), [1, 6, 200, MAX_GROUP]);
     }
 
     #[test]
@@ -229,7 +237,7 @@ mod tests {
         let settled_size = |answer_seconds| {
             let answer = Duration::from_secs(answer_seconds);
             let lasted = |size| answer + Duration::from_millis(100) * size as u32;
-            (0..50).fold(1, |size, _| group_size(size, lasted(size), answer))
+            (0..50).fold(1, |size, _| group_size(size, lasted(size), answer, 10.0))
         };
 
         assert_eq!([0, 2, 5].map(settled_size), [10, 30, 60]);

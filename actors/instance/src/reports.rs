@@ -2,11 +2,13 @@
 //! sending down while they back up.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 use zajil_actors_records::identity::recent::RecentLinks;
 use zajil_actors_runtime::EngineError;
+use zajil_actors_runtime::retry::wait_until;
 use zajil_actors_runtime::shard_router::CONFIRM_TIMEOUT;
 use zajil_model::instance::Instance;
 use zajil_model::problem;
@@ -17,6 +19,13 @@ use zajil_transport::TransportEvent;
 use super::Instances;
 use super::actor::pending_reports::Report;
 use super::statuses::plain_statuses;
+
+/// How long the status `sent` waits for the append of the response that it repeats. This leaves
+/// half of a callback's time for an append of its own.
+const RESPONSE_PATIENCE: Duration = Duration::from_millis(1_500);
+
+/// Interval at which the status checks for that append: short beside the time of an append.
+const RESPONSE_POLL_INTERVAL: Duration = Duration::from_millis(25);
 
 impl Instances {
     /// Counts opt-outs for the batches that pause at a share of them.
@@ -39,6 +48,7 @@ impl Instances {
         mut events: Vec<TransportEvent>,
     ) -> Result<(), EngineError> {
         self.drop_costs_during_upgrade(&mut events).await;
+        self.await_repeated_response(&events).await;
         let plain = plain_statuses(&events);
         let is_stored = match plain.and_then(|plain| self.add_statuses(instance.id, &plain)) {
             Some(pending) => {
@@ -50,6 +60,30 @@ impl Instances {
             return Ok(());
         }
         Err(EngineError::Unavailable(problem::events_not_stored()))
+    }
+
+    /// The status `sent` needs no append once the response to its message is durable. So it waits
+    /// for that, or a slow database would get one more append for each message. In a store with one
+    /// log, that append shares a write and costs less than the wait.
+    async fn await_repeated_response(&self, events: &[TransportEvent]) {
+        if let [
+            TransportEvent::Acked { wa_id, .. },
+            TransportEvent::Named { .. },
+        ] = events
+            && !self.node.store.has_one_log()
+            && let Some(id) = self.node.wa_key.message_id(*wa_id)
+        {
+            let is_over = || {
+                let counted = self.context.counted_reports.lock();
+                counted.is_confirmed(id) || !counted.has_ack(id)
+            };
+            let over = timeout(
+                RESPONSE_PATIENCE,
+                wait_until(RESPONSE_POLL_INTERVAL, is_over),
+            );
+            // Without a confirmation, the actor stores the status.
+            Box::pin(over).await.unwrap_or_default();
+        }
     }
 
     /// A node of 0.5 cannot read a reported amount. While one may be left, only the charge is stored.

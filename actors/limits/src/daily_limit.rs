@@ -47,7 +47,7 @@ pub struct DailyLimits {
     node: Arc<NodeContext>,
     directory: Directory,
     numbers: Arc<ReadCache<AccountId, Numbers>>,
-    queues: Arc<GroupQueues<Business, Request<CountPeople, Counted>>>,
+    queues: Arc<GroupQueues<Business, Request<CountPeople, Option<Counted>>>>,
     /// A group takes its count out, and puts it back only if all its changes are stored.
     counts: Arc<Mutex<FxHashMap<Business, LoadedCount>>>,
     holdings: Arc<Holdings>,

@@ -9,7 +9,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use zajil_actors_limits::daily_limit::counted_people;
-use zajil_actors_records::inbound::last_written;
+use zajil_actors_records::inbound::window::{WindowQuestion, were_open};
 use zajil_actors_runtime::rows::read_all;
 use zajil_model::address::Address;
 use zajil_model::first_contacts::{FirstContactUsage, FirstContacts, UNLIMITED};
@@ -17,6 +17,7 @@ use zajil_model::hold::{HeldContent, Hold, Holds};
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::MessageEvent;
+use zajil_model::marketing_cap::USE_WITHIN;
 use zajil_model::message::MessageRef;
 use zajil_model::send_window::WindowEntry;
 use zajil_model::time::Timestamp;
@@ -133,12 +134,16 @@ impl DailyLimit {
         };
         let (context, send) = (me.context.clone(), me.sender());
         let (number, instance) = (me.instance.clone(), me.id());
+        let until = me.now() + USE_WITHIN;
         me.context.node.tasks.spawn(async move {
             let (ids, recipients): (Vec<_>, Vec<_>) = unread.into_iter().unzip();
-            match windows_of(&context, &number, &recipients, length).await {
-                Ok(ends) => send(InstanceMsg::WindowsRead(
-                    ids.into_iter().zip(ends).collect(),
-                )),
+            match open_windows(&context, &number, &recipients, until - length).await {
+                Ok(open) => {
+                    let ends = open.into_iter().map(|is_open| is_open.then_some(until));
+                    send(InstanceMsg::WindowsRead(
+                        ids.into_iter().zip(ends).collect(),
+                    ));
+                }
                 Err(error) => tracing::warn!(%instance, %error, "cannot read windows"),
             }
         });
@@ -384,23 +389,22 @@ fn read_chats(me: &ActorContext, session: &SessionManager, unread: Vec<(MessageI
     });
 }
 
-/// Returns for each recipient when their window ends, if it is open.
-pub(super) async fn windows_of(
+/// Returns for each recipient whether a message after `written_after` has opened their window.
+pub(super) async fn open_windows(
     context: &InstanceContext,
     instance: &Instance,
     recipients: &[Address],
-    length: Duration,
-) -> Result<Vec<Option<Timestamp>>, StoreError> {
-    let (store, now) = (&*context.node.store, context.node.clock.now());
-    let people = context
-        .identity
-        .all_numbers(instance.account, recipients)
-        .await?;
-    let reads = people.into_iter().map(|person| async move {
-        let written = last_written(store, instance.id, &person, (now, length)).await?;
-        Ok::<_, StoreError>(written.map(|at| at + length))
-    });
-    read_all(reads).await
+    written_after: Timestamp,
+) -> Result<Vec<bool>, StoreError> {
+    let question = |recipient: &Address| WindowQuestion {
+        instance: instance.id,
+        recipient: recipient.clone(),
+        written_after,
+        asked_at: context.node.clock.now(),
+    };
+    let questions = Vec::from_iter(recipients.iter().map(question));
+    let store = &*context.node.store;
+    were_open(store, &context.identity, instance.account, &questions).await
 }
 
 /// All notations of a number count as one person.

@@ -8,7 +8,7 @@ use zajil_model::pace::CapWait;
 use zajil_model::wait::WaitStatus;
 
 use crate::actor::InstanceState;
-use crate::actor::daily_limit::{person, windows_of};
+use crate::actor::daily_limit::{open_windows, person};
 use crate::actor::requests::answer;
 use crate::commands::obstacle::{GetObstacle, PATIENCE};
 
@@ -44,9 +44,10 @@ impl InstanceState {
             let limits = &context.daily_limits;
             let full = limits.hold_of(&instance, person(&code.recipient)).await?;
             if let Some(length) = reply_window {
-                let ends = windows_of(&context, &instance, from_ref(&code.recipient), length);
+                let since = context.node.clock.now() - length;
+                let open = open_windows(&context, &instance, from_ref(&code.recipient), since);
                 // A message needs no place within an open window.
-                if ends.await.ok()? != [None] {
+                if open.await.ok()? == [true] {
                     return None;
                 }
             }

@@ -2,8 +2,11 @@
 //! of a copied row, the daily limit of the business, and the marketing cap of each person.
 //!
 //! A queue asks for the messages of its next second, shortly before it needs them. If a message has
-//! no answer at its turn, the instance waits briefly. Then only those that need a place wait.
+//! no answer at its turn, the instance waits briefly. Then only those that lack a place wait.
 //! Service messages do not even wait briefly for the marketing cap.
+//!
+//! While a count is only slow, the waiting messages keep their turn, so the queue behind them is
+//! neither read nor given places. They step aside only when the count fails or hangs.
 
 use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};
@@ -19,6 +22,7 @@ use zajil_model::refusal::Failure;
 use zajil_model::send_window::{BlockedBy, WindowEntry};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_model::verdict::{Cause, Count, Place, Verdict};
+use zajil_model::wait::SLOW_AFTER;
 
 use crate::actor::InstanceState;
 use crate::actor::daily_limit::is_limited;
@@ -32,7 +36,7 @@ mod limit;
 /// Longest time for which all messages wait for an answer. One takes two requests to the store.
 const PATIENCE: Duration = Duration::from_millis(250);
 
-/// Delay of messages after a request that has failed or is slow.
+/// Delay of messages after a request that has failed or hangs.
 pub(super) const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Time between the last moment to prepare a message and the last moment to submit it.
@@ -49,7 +53,7 @@ const COUNTS: [Count; 3] = [Count::Original, Count::DailyLimit, Count::Marketing
 pub(super) enum NextTurn {
     /// The send window chooses the message.
     InOrder,
-    /// Marketing waits for an answer of the cap, and this service message passes it.
+    /// Other messages wait for an answer, and this one passes them.
     Only(MessageId),
     /// All messages wait for an answer, at most until this time.
     NoneUntil(Mono),
@@ -64,7 +68,7 @@ pub(super) struct PlacesInCount {
     /// Messages for the next request. There is one request at a time.
     unasked: Vec<MessageId>,
     asked_at: Option<Mono>,
-    /// How long the last request took.
+    /// How long the last request took. Zero after a failure, so that a retry asks for no more.
     answer_time: Duration,
     /// When the last request has failed.
     failed_at: Option<Mono>,
@@ -141,7 +145,7 @@ impl IndexMut<Count> for Places {
 impl PlacesInCount {
     /// Returns what a message that has not asked yet can expect.
     pub(super) fn place_of_next(&self, mono: Mono) -> Place {
-        if self.is_failing(mono) && !self.is_idle() {
+        if self.is_late(mono) && !self.is_idle() {
             Place::Unreadable
         } else {
             Place::Unasked
@@ -173,18 +177,24 @@ impl PlacesInCount {
         }
     }
 
-    /// Returns until when the next message waits for its answer.
-    fn awaited_until(&self, mono: Mono) -> Option<Mono> {
+    /// Returns the start of the request for which the next message waits.
+    fn awaited_since(&self, mono: Mono) -> Option<Mono> {
         let is_awaited = self.is_awaited && !self.is_failing(mono);
-        is_awaited.then(|| self.asked_at.unwrap_or(mono) + PATIENCE)
+        is_awaited.then(|| self.asked_at.unwrap_or(mono))
     }
 
     fn is_idle(&self) -> bool {
         self.known.is_empty() && self.returns.due().is_none()
     }
 
-    fn is_failing(&self, mono: Mono) -> bool {
+    /// Whether the count is shown as the reason why messages wait.
+    fn is_late(&self, mono: Mono) -> bool {
         self.failed_at.is_some() || self.asked_at.is_some_and(|at| mono >= at + PATIENCE)
+    }
+
+    /// Whether the messages that wait for the count step aside.
+    fn is_failing(&self, mono: Mono) -> bool {
+        self.failed_at.is_some() || self.asked_at.is_some_and(|at| mono >= at + SLOW_AFTER)
     }
 
     /// Returns what is known of a message, unless it has to ask again.
@@ -201,17 +211,25 @@ impl PlacesInCount {
 impl InstanceState {
     /// Returns which message may be prepared next.
     pub(super) fn next_turn(&self, mono: Mono) -> NextTurn {
-        let [original, limit, cap] = COUNTS.map(|count| self.places[count].awaited_until(mono));
-        match (original.max(limit), cap) {
-            (Some(until), _) => NextTurn::NoneUntil(until),
-            (None, Some(until)) => {
-                let service = self.window.find_ready(|entry| {
-                    !self.needs_place(Count::MarketingCap, &entry.item.message)
-                });
-                service.map_or(NextTurn::NoneUntil(until), NextTurn::Only)
-            }
-            (None, None) => NextTurn::InOrder,
-        }
+        let awaited = COUNTS
+            .into_iter()
+            .filter_map(|count| Some((count, self.places[count].awaited_since(mono)?)));
+        let changes = awaited
+            .clone()
+            .flat_map(|(_, since)| [since + PATIENCE, since + SLOW_AFTER]);
+        let Some(until) = changes.filter(|at| *at > mono).min() else {
+            return NextTurn::InOrder;
+        };
+        let passing = self.window.find_ready(|entry| {
+            awaited.clone().all(|(count, since)| {
+                if mono < since + PATIENCE {
+                    count == Count::MarketingCap && !self.needs_place(count, &entry.item.message)
+                } else {
+                    self.place(count, &entry.item.message, false) == Place::Granted
+                }
+            })
+        });
+        passing.map_or(NextTurn::NoneUntil(until), NextTurn::Only)
     }
 
     /// Returns the place of a message in a shared count. Before the message is prepared, a place
@@ -227,7 +245,7 @@ impl InstanceState {
             Some(PlaceState::Taken | PlaceState::Submitted) => Place::Granted,
             _ if !self.needs_place(count, message) => Place::Granted,
             Some(PlaceState::Denied) => Place::Denied,
-            _ if places.is_failing(self.me.mono()) => Place::Unreadable,
+            _ if places.is_late(self.me.mono()) => Place::Unreadable,
             _ => Place::Unasked,
         }
     }
@@ -251,7 +269,7 @@ impl InstanceState {
             },
         };
         for &count in reached {
-            if !self.needs_place(count, &ready.item.message) {
+            if !self.needs_place(count, &ready.item.message) || self.would_lie_idle(count, ready) {
                 continue;
             }
             let (mono, places) = (self.me.mono(), &mut self.places[count]);
@@ -267,6 +285,47 @@ impl InstanceState {
                 self.add_group(count, ready, now);
             }
         }
+    }
+
+    /// Whether a message waits for its place at the front of its queue.
+    pub(super) fn keeps_turn(&self, count: Count, ready: &WindowEntry<QueuedMessage>) -> bool {
+        !self.places[count].is_failing(self.me.mono()) && !self.would_lie_idle(count, ready)
+    }
+
+    /// Whether a place would be of no use to a message, because a later count fails. One group of
+    /// each queue still takes places, and so finds out when that count works again.
+    fn would_lie_idle(&self, count: Count, ready: &WindowEntry<QueuedMessage>) -> bool {
+        let is_stopped = |entry: &WindowEntry<QueuedMessage>| {
+            let mut later = COUNTS.into_iter().skip(count as usize + 1);
+            later.any(|later| {
+                self.places[later].is_failing(self.me.mono())
+                    && self.place(later, &entry.item.message, false) == Place::Unreadable
+            })
+        };
+        let known = self.places[count].known.keys();
+        is_stopped(ready)
+            && known.filter_map(|id| self.window.get(*id)).any(|other| {
+                other.queue == ready.queue && self.has_taken(count, other.id) && is_stopped(other)
+            })
+    }
+
+    /// Returns where a message waits while a count cannot be read. In the schedule, it would lose
+    /// the places that it has.
+    pub(super) fn delay_without_place(
+        &self,
+        ready: &WindowEntry<QueuedMessage>,
+        now: Timestamp,
+    ) -> Delayed {
+        let has_place = COUNTS.iter().any(|count| self.has_taken(*count, ready.id));
+        if !has_place && self.window.len_of(ready.queue) > MAX_WAITING_SINGLES {
+            Delayed::new(ready.queue, now + RETRY_DELAY, now)
+        } else {
+            Delayed::InQueue(now + RETRY_DELAY)
+        }
+    }
+
+    fn has_taken(&self, count: Count, id: MessageId) -> bool {
+        self.places[count].state(id, self.me.now() + SUBMIT_WITHIN) == Some(PlaceState::Taken)
     }
 
     fn is_counted_in(&self, count: Count) -> bool {
@@ -299,15 +358,6 @@ impl InstanceState {
         let part = |batch| self.inbox.part_state(batch);
         let part = message.chunk().queue.batch().and_then(part);
         message.message().copy_of.is_some() || part.is_some_and(|part| part.rules.seeks_originals)
-    }
-}
-
-/// Returns where a message waits while a count cannot be read.
-pub(super) fn delay_without_place(queue: Queue, window: &MessageWindow, now: Timestamp) -> Delayed {
-    if window.len_of(queue) > MAX_WAITING_SINGLES {
-        Delayed::new(queue, now + RETRY_DELAY, now)
-    } else {
-        Delayed::InQueue(now + RETRY_DELAY)
     }
 }
 

@@ -16,7 +16,7 @@ use crate::actor::InstanceState;
 use crate::actor::holds::Delayed;
 use crate::actor::message_window::QueuedMessage;
 use crate::actor::outbox::{PreparedMessage, RETRY_DELAY};
-use crate::actor::places::{NextTurn, delay_without_place};
+use crate::actor::places::NextTurn;
 
 impl InstanceState {
     /// Takes messages that are due soon from the send window, and records their attempts.
@@ -208,12 +208,14 @@ impl InstanceState {
             (Cause::Asking(Count::DailyLimit), _) if !self.shares_count() => {
                 Delayed::InQueue(self.daily_limit.request_window(&mut ready, now))
             }
-            (Cause::Asking(count), _) => {
+            (Cause::Asking(count) | Cause::Unreadable(count), _)
+                if self.keeps_turn(count, &ready) =>
+            {
                 self.places[count].await_answer();
                 self.window.retry(ready, now);
                 return;
             }
-            _ => delay_without_place(ready.queue, &self.window, now),
+            _ => self.delay_without_place(&ready, now),
         };
         self.delay(ready, delayed, now);
     }

@@ -1,11 +1,17 @@
 //! Ends the blocks of a business and counts their people, on the owner of its count.
+//!
+//! A group of requests counts and stores at most one page of each journal. A request that needs
+//! more joins a later group, so the others never wait for whole journals.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use zajil_actors_runtime::EngineError;
-use zajil_model::first_contacts::block::BlockId;
+use zajil_actors_runtime::rows::run_all;
+use zajil_model::first_contacts::block::{Block, BlockId};
+use zajil_model::first_contacts::business::BusinessCount;
 use zajil_model::lease::NodeId;
+use zajil_storage::StoreError;
 use zajil_tasks::join_all;
 
 use super::change::{BlockChange, Change, CountPeople, LoadedCount};
@@ -20,14 +26,15 @@ const RECALL_TIMEOUT: Duration = Duration::from_millis(500);
 const SHOW_INTERVAL: Duration = Duration::from_secs(1);
 
 impl DailyLimits {
-    /// Brings the count up to date as far as a group of requests needs it.
+    /// Counts the next people of the journals that a group needs. Returns for each request whether
+    /// it can be answered now.
     pub(super) async fn settle_blocks(
         &self,
         business: Business,
         group: &[CountPeople],
         loaded: &mut LoadedCount,
         changed: &mut Changed,
-    ) -> Result<(), EngineError> {
+    ) -> Result<Vec<bool>, EngineError> {
         let (count, clock) = (&mut loaded.count, &self.node.clock);
         let (mut takes, mut kept, mut has_returns) = (0, 0, false);
         for change in group.iter().flat_map(|request| &request.changes) {
@@ -46,30 +53,71 @@ impl DailyLimits {
             && (loaded.journals_read_at).is_none_or(|at| clock.mono().since(at) >= SHOW_INTERVAL);
         // A message can only give back a place that has been counted.
         let reads_all = is_shown || has_returns || !recalled.is_empty();
-        if reads_all {
+        let is_read = |block: &&Block| reads_all || ended.contains(&block.id);
+        let read = Vec::from_iter(count.blocks.iter().filter(is_read).copied());
+        let has_more = if recalled.is_empty() && group.iter().any(CountPeople::reserves) {
+            // The numbers of a whole node may wait for this block.
+            !read.is_empty()
+        } else {
+            match self
+                .count_pages(business, &read, &ended, count, changed)
+                .await
+            {
+                Ok(has_more) => has_more,
+                Err(error) if has_returns => return Err(error.into()),
+                Err(error) => {
+                    tracing::warn!(account = %business.account, %error, "cannot count a block of the daily limit yet");
+                    false
+                }
+            }
+        };
+        if reads_all && !has_more {
             loaded.journals_read_at = Some(clock.mono());
         }
-        for mut block in std::mem::take(&mut count.blocks) {
-            let mut has_ended = ended.contains(&block.id);
-            let mut add = |person, contact| {
+        let gives_back = |change: &Change| matches!(change, Change::GiveBack(..));
+        let waits = |request: &CountPeople| match request.block {
+            Some(BlockChange::Reserve(..)) => false,
+            Some(BlockChange::Return(_)) => true,
+            None => {
+                !recalled.is_empty()
+                    || request.only_reads()
+                    || request.changes.iter().any(gives_back)
+            }
+        };
+        Ok(group.iter().map(|one| !(has_more && waits(one))).collect())
+    }
+
+    /// Counts a page of each block in `read`, and removes the `ended` blocks that are fully counted.
+    /// Returns whether pages are left. A block whose journal cannot be read stays reserved.
+    async fn count_pages(
+        &self,
+        business: Business,
+        read: &[Block],
+        ended: &[BlockId],
+        count: &mut BusinessCount,
+        changed: &mut Changed,
+    ) -> Result<bool, StoreError> {
+        let next_page = |block| journal::next_page(&self.node, business.account, block);
+        let pages = run_all(read.iter().copied().map(next_page).collect()).await;
+        let (mut has_more, mut result) = (false, Ok(()));
+        for (&Block { id, .. }, page) in read.iter().zip(pages) {
+            let Ok(page) = page else {
+                result = page.map(drop);
+                continue;
+            };
+            for (person, contact) in page.people {
                 if let Some(contact) = count.count(person, contact) {
                     changed.put(person, contact);
                 }
-            };
-            if (has_ended || reads_all)
-                && let Err(error) =
-                    journal::read(&self.node, business.account, &mut block, &mut add).await
-            {
-                if has_returns {
-                    return Err(error.into());
-                }
-                // The block stays reserved, and the next read continues behind the counted entries.
-                tracing::warn!(account = %business.account, %error, "cannot count a block of the daily limit yet");
-                has_ended = false;
             }
-            count.blocks.extend((!has_ended).then_some(block));
+            if page.is_last && ended.contains(&id) {
+                count.blocks.retain(|block| block.id != id);
+            } else if let Some(block) = count.blocks.iter_mut().find(|block| block.id == id) {
+                block.counted = page.end;
+            }
+            has_more |= !page.is_last;
         }
-        Ok(())
+        result.map(|()| has_more)
     }
 
     /// Returns those of some blocks that their nodes certainly spend no more.

@@ -81,12 +81,15 @@ owner_request!(
     #[retry(Always)]
     #[traffic(BySize)]
     async fn execute(self, limits: &DailyLimits) -> Result<Counted, EngineError> {
-        let (business, changes, owner) = (self.business, self.changes.len(), limits.clone());
-        let store = move |group| owner.clone().store_group(business, group);
-        limits
-            .queues
-            .submit(&limits.node.tasks, business, changes, self, store)
-            .await
+        let (business, changes) = (self.business, self.changes.len());
+        loop {
+            let (owner, queues) = (limits.clone(), &limits.queues);
+            let store = move |group| owner.clone().store_group(business, group);
+            let answer = queues.submit(&limits.node.tasks, business, changes, self.clone(), store);
+            if let Some(counted) = answer.await? {
+                return Ok(counted);
+            }
+        }
     }
 );
 
@@ -100,11 +103,12 @@ impl DailyLimits {
         self.holdings.forget_unused(self.node.clock.mono());
     }
 
+    /// A request gets no answer if more of the journals has to be counted for it.
     async fn store_group(
         self,
         business: Business,
         group: Vec<CountPeople>,
-    ) -> Result<Vec<Counted>, EngineError> {
+    ) -> Result<Vec<Option<Counted>>, EngineError> {
         // An append succeeds only in the epoch of the read, so no other owner has counted since.
         let (node, shard) = (&self.node, business.account.shard());
         let (epoch, now) = (node.open_epoch(shard).await?, node.clock.now());
@@ -121,7 +125,7 @@ impl DailyLimits {
         let count = match count {
             Some(count) => count,
             None if group.iter().all(CountPeople::only_reads) => {
-                return Ok(vec![Counted::default(); group.len()]);
+                return Ok(vec![Some(Counted::default()); group.len()]);
             }
             None if group[0].stated == Some(UNLIMITED) => BusinessCount::default(),
             None => Box::pin(self.join_shares(business, &mut changed)).await?,
@@ -161,18 +165,22 @@ impl DailyLimits {
         group: &[CountPeople],
         loaded: &mut LoadedCount,
         changed: &mut Changed,
-    ) -> Result<Vec<Counted>, EngineError> {
+    ) -> Result<Vec<Option<Counted>>, EngineError> {
         let (count, now) = (&mut loaded.count, loaded.used_at);
         for request in group {
             count.limit = request.stated.or(count.limit).or(request.saved);
         }
         count.advance(now);
-        self.settle_blocks(business, group, loaded, changed).await?;
+        let are_ready = self.settle_blocks(business, group, loaded, changed).await?;
         let count = &mut loaded.count;
-        let apply = |request: &CountPeople| request.apply(count, changed, now);
-        let mut answers: Vec<_> = group.iter().map(apply).collect();
+        let mut answers = Vec::new();
+        for (request, is_ready) in group.iter().zip(are_ready) {
+            answers.push(is_ready.then(|| request.apply(count, changed, now)));
+        }
         for (request, answer) in group.iter().zip(&mut answers) {
-            if let Some(BlockChange::Reserve(id, kept_percent)) = request.block {
+            if let (Some(BlockChange::Reserve(id, kept_percent)), Some(answer)) =
+                (request.block, answer)
+            {
                 let nodes = self.node.ownership.nodes().len() as u32;
                 answer.block = count.grant(id, kept_percent, nodes, now);
             }
@@ -196,6 +204,10 @@ impl CountPeople {
 
     pub(super) const fn only_reads(&self) -> bool {
         self.stated.is_none() && self.changes.is_empty() && self.block.is_none()
+    }
+
+    pub(super) const fn reserves(&self) -> bool {
+        matches!(self.block, Some(BlockChange::Reserve(..)))
     }
 
     fn apply(&self, count: &mut BusinessCount, changed: &mut Changed, now: Timestamp) -> Counted {

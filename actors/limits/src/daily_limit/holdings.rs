@@ -4,11 +4,13 @@
 //! group of messages. The next block is requested in the background.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use zajil_actors_runtime::EngineError;
 use zajil_actors_runtime::group_queues::{GroupQueues, Request};
+use zajil_actors_runtime::retry::retry_at_most;
 use zajil_actors_runtime::rows::{KnownPeriods, RowGroup};
 use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::first_contacts::block::{BlockId, Holding, Needs, Spent};
@@ -16,9 +18,13 @@ use zajil_model::marketing_cap::USE_WITHIN;
 use zajil_model::time::Mono;
 use zajil_tasks::boxed;
 
-use super::change::{BlockChange, CountPeople};
+use super::change::{BlockChange, CountPeople, Counted};
 use super::journal::{self, JournalEntry};
 use super::{Business, DailyLimits};
+
+/// Attempts to get or to return one block, and the pause between them. They outlast a takeover.
+const ATTEMPTS: usize = 16;
+const PAUSE: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
 pub(super) struct Holdings {
@@ -152,7 +158,7 @@ impl DailyLimits {
     async fn renew(self, mut request: CountPeople, id: BlockId, kept_percent: u8) {
         let business = request.business;
         request.block = Some(BlockChange::Reserve(id, kept_percent));
-        let (answer, mono) = (self.send(request).await, self.node.clock.mono());
+        let (answer, mono) = (self.change_block(request).await, self.node.clock.mono());
         let replaced = self.holdings.change(business, |holding| {
             if let Ok(counted) = &answer
                 && let Some(block) = counted.block
@@ -163,7 +169,7 @@ impl DailyLimits {
             None
         });
         if let Some(replaced) = replaced {
-            let returned = self.send(CountPeople {
+            let returned = self.change_block(CountPeople {
                 block: Some(BlockChange::Return(replaced)),
                 ..CountPeople::of(business)
             });
@@ -172,6 +178,12 @@ impl DailyLimits {
                 tracing::debug!(%error, "cannot return a block of the daily limit");
             }
         }
+    }
+
+    /// The owner may have granted a request that has timed out. Asking for another block instead
+    /// would leave that part of the limit reserved for nobody.
+    async fn change_block(&self, request: CountPeople) -> Result<Counted, EngineError> {
+        retry_at_most(ATTEMPTS, PAUSE, || self.send(request.clone())).await
     }
 }
 

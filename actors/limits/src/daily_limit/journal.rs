@@ -59,29 +59,30 @@ pub(super) fn add(rows: &mut RowGroup, spent: &Spent, entries: &[JournalEntry]) 
     }
 }
 
-/// Passes the people in the entries that the block has not counted yet to `add`, and moves the
-/// block past these entries. The position of a failed write stays empty, and its messages have no
-/// place.
-pub(super) async fn read(
+/// The next entries of a journal that its block has not counted yet.
+pub(super) struct Page {
+    pub(super) people: Vec<(u64, Contact)>,
+    /// The position behind these entries.
+    pub(super) end: u32,
+    pub(super) is_last: bool,
+}
+
+/// The position of a failed write stays empty, and its messages have no place.
+pub(super) async fn next_page(
     node: &NodeContext,
     account: AccountId,
-    block: &mut Block,
-    add: &mut (impl FnMut(u64, Contact) + Send),
-) -> Result<(), StoreError> {
+    block: Block,
+) -> Result<Page, StoreError> {
     let id = block.id;
-    loop {
-        let scan = JOURNAL.scan(block.granted_at.day(), id.number);
-        let (first, after) = ((id.holder, id.number), block.counted.checked_sub(1));
-        let page = scan.of_first(&*node.store, first, after, SCAN_ROWS, |_| true);
-        let (positions, entries): (Vec<u32>, Vec<_>) = page.await?.into_iter().unzip();
-        for (person, contact) in first_contacts(node, account, entries).await? {
-            add(person, contact);
-        }
-        block.counted = positions.last().map_or(block.counted, |last| last + 1);
-        if positions.len() < SCAN_ROWS {
-            return Ok(());
-        }
-    }
+    let scan = JOURNAL.scan(block.granted_at.day(), id.number);
+    let (first, after) = ((id.holder, id.number), block.counted.checked_sub(1));
+    let page = scan.of_first(&*node.store, first, after, SCAN_ROWS, |_| true);
+    let (positions, entries): (Vec<u32>, Vec<_>) = page.await?.into_iter().unzip();
+    Ok(Page {
+        people: first_contacts(node, account, entries).await?,
+        end: positions.last().map_or(block.counted, |last| last + 1),
+        is_last: positions.len() < SCAN_ROWS,
+    })
 }
 
 /// Leaves out the entries whose recipient had an open window.
@@ -92,17 +93,9 @@ async fn first_contacts(
 ) -> Result<Vec<(u64, Contact)>, StoreError> {
     let (unread, mut closed): (Vec<_>, Vec<_>) = entries
         .into_iter()
-        .partition(|entry| entry.unread_recipient().is_some());
-    let recipients = Vec::from_iter(unread.iter().filter_map(JournalEntry::unread_recipient));
+        .partition(|entry| entry.question().is_some());
+    let questions = Vec::from_iter(unread.iter().filter_map(JournalEntry::question));
     let identity = Identity::new(node.store.clone(), node.clock.clone());
-    let people = identity.all_numbers(account, &recipients).await?;
-    let question = |(entry, addresses): (&JournalEntry, Vec<Address>)| WindowQuestion {
-        instance: entry.instance,
-        addresses,
-        written_after: entry.use_by - Duration::from_secs(entry.window_seconds.into()),
-        asked_at: entry.use_by - USE_WITHIN,
-    };
-    let questions = Vec::from_iter(unread.iter().zip(people).map(question));
     let are_open = were_open(&*node.store, &identity, account, &questions).await?;
     let answered = unread.into_iter().zip(are_open);
     closed.extend(answered.filter_map(|(entry, is_open)| (!is_open).then_some(entry)));
@@ -118,10 +111,15 @@ async fn first_contacts(
 }
 
 impl JournalEntry {
-    /// Returns the recipient if their window has to be read.
-    fn unread_recipient(&self) -> Option<Address> {
-        let phone = Phone::from_number(self.person).filter(|_| self.window_seconds > 0);
-        phone.map(Address::from)
+    /// Returns `None` unless the window of the recipient has to be read.
+    fn question(&self) -> Option<WindowQuestion> {
+        let phone = Phone::from_number(self.person).filter(|_| self.window_seconds > 0)?;
+        Some(WindowQuestion {
+            instance: self.instance,
+            recipient: Address::from(phone),
+            written_after: self.use_by - Duration::from_secs(self.window_seconds.into()),
+            asked_at: self.use_by - USE_WITHIN,
+        })
     }
 }
 

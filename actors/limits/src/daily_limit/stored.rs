@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use zajil_actors_runtime::rows::{
-    Age, ExpiringTable, Export, Kept, OnErasure, Personal, RowGroup, TypedTable,
+    Age, ExpiringTable, Export, Kept, OnErasure, Personal, RowGroup, TypedTable, read_all,
 };
 use zajil_model::first_contacts::COUNTED_FOR;
 use zajil_model::first_contacts::block::Block;
@@ -105,11 +105,13 @@ pub(super) async fn read(
     for day in BTreeSet::from([since.day(), now.day(), latest.day()]) {
         scans.extend((0..PARTS).map(|part| PEOPLE.scan(day, key ^ part)));
     }
-    for scan in scans {
-        let found = scan.of_first(store, (account, key), None, usize::MAX, |(at, _)| {
+    let reads = scans.into_iter().map(|scan| {
+        scan.of_first(store, (account, key), None, usize::MAX, move |(at, _)| {
             *at > since
-        });
-        for (person, (use_by, message)) in found.await? {
+        })
+    });
+    for found in read_all(reads).await? {
+        for (person, (use_by, message)) in found {
             count.count(
                 person,
                 Contact {

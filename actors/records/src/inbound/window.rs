@@ -34,15 +34,16 @@ pub const WINDOWS: ExpiringTable<((InstanceId, PersonKey), Timestamp), ()> = Exp
     Personal::Yes(Export::HasTheOriginal, OnErasure::Deleted),
 );
 
-/// Number of a person's messages in which [`were_open`] searches. If the deciding message is not
-/// among them, the window counts as closed, which is the safe side for a limit.
+/// Number of a person's messages of a day in which [`were_open`] searches, besides the last one. If
+/// the deciding message is not among them, the window counts as closed, which is the safe side for
+/// a limit.
 const SEARCHED_MESSAGES: usize = 64;
 
-/// Asks whether a person had an open window at an earlier moment.
+/// Asks whether a person had an open window at a moment, which may be the present.
 #[derive(Debug)]
 pub struct WindowQuestion {
     pub instance: InstanceId,
-    pub addresses: Vec<Address>,
+    pub recipient: Address,
     /// The person must have written after this time.
     pub written_after: Timestamp,
     /// Their message must have arrived by this time.
@@ -98,10 +99,15 @@ pub async fn were_open(
     account: AccountId,
     questions: &[WindowQuestion],
 ) -> Result<Vec<bool>, StoreError> {
+    if questions.is_empty() {
+        return Ok(Vec::new());
+    }
+    let recipients = Vec::from_iter(questions.iter().map(|one| one.recipient.clone()));
+    let people = identity.all_numbers(account, &recipients).await?;
     let (mut askers, mut prefixes) = (Vec::new(), Vec::new());
     for (index, question) in questions.iter().enumerate() {
         let last_day = (question.asked_at + CLOCK_TOLERANCE).day();
-        for person in question.addresses.iter().map(PersonKey::of) {
+        for person in people[index].iter().map(PersonKey::of) {
             let hash = question.instance.get() ^ person.hash();
             let first = (question.instance, person);
             for day in question.written_after.day().0..=last_day.0 {
@@ -118,9 +124,11 @@ pub async fn were_open(
         let last_parts = rows.iter().filter_map(|row| row.key.sort.last_chunk::<8>());
         times[index].extend(last_parts.filter_map(|bytes| Timestamp::from_bytes(bytes)));
     }
-    let answers = questions.iter().zip(times);
-    read_all(answers.map(|(question, times)| question.answer(store, identity, account, times)))
-        .await
+    let mut answers = Vec::new();
+    for ((question, addresses), times) in questions.iter().zip(&people).zip(times) {
+        answers.push(question.answer(store, identity, account, addresses, times));
+    }
+    read_all(answers).await
 }
 
 impl WindowQuestion {
@@ -131,8 +139,13 @@ impl WindowQuestion {
         store: &dyn RowStore,
         identity: &Identity,
         account: AccountId,
-        times: Vec<Timestamp>,
+        addresses: &[Address],
+        mut times: Vec<Timestamp>,
     ) -> Result<bool, StoreError> {
+        if times.len() >= SEARCHED_MESSAGES {
+            let window = (self.asked_at, self.asked_at.since(self.written_after));
+            times.extend(last_written(store, self.instance, addresses, window).await?);
+        }
         let first = times
             .into_iter()
             .filter(|at| *at > self.written_after)
@@ -145,10 +158,7 @@ impl WindowQuestion {
         let instances = BTreeSet::from([self.instance]);
         let of_number = (account, Some(&instances));
         // A message that names a user id is listed only under that.
-        let addresses = identity
-            .all_addresses(account, &self.addresses)
-            .await?
-            .concat();
+        let addresses = identity.all_addresses(account, addresses).await?.concat();
         let latest = of_person(store, of_number, &addresses, None, SEARCHED_MESSAGES).await?;
         Ok(latest.iter().any(|record| {
             record.message.is_by_person()
@@ -179,6 +189,9 @@ async fn last_from(
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
+    use zajil_actors_runtime::paused_clock::PausedClock;
     use zajil_actors_runtime::rows::testing::{ONE, THREE, assert_key, id};
     use zajil_model::inbound::{InboundMessage, Sender};
     use zajil_storage_engines::MemoryStore;
@@ -243,6 +256,30 @@ mod tests {
 
         assert_eq!(last(&store, "+525512340000").await, Some(NOW));
         assert_eq!(last(&store, "+5575988250000").await, Some(NOW));
+    }
+
+    #[tokio::test]
+    async fn window_is_found_behind_many_older_messages() {
+        let (store, phones) = (
+            Arc::new(MemoryStore::new()),
+            ["+966501234567", "+966501234568"],
+        );
+        for second in 0..2 * SEARCHED_MESSAGES {
+            let at = NOW - 25 * HOUR + Duration::from_secs(second as u64);
+            receive(&store, phones[second % 2], at).await;
+        }
+        receive(&store, phones[0], NOW - 23 * HOUR).await;
+        let identity = Identity::new(store.clone(), PausedClock::start());
+        let questions = phones.map(|phone| WindowQuestion {
+            instance: id(7),
+            recipient: phone.parse().unwrap(),
+            written_after: NOW - 24 * HOUR,
+            asked_at: NOW,
+        });
+
+        let open = were_open(&*store, &identity, id(1), &questions).await;
+
+        assert_eq!(open, Ok(vec![true, false]));
     }
 
     #[test]

@@ -17,6 +17,7 @@ use crate::support::{World, text};
 
 mod blocks;
 mod business;
+mod slow_database;
 
 const DAY: Duration = Duration::from_secs(86_400);
 

@@ -72,6 +72,24 @@ async fn sent_after_the_response_needs_no_append() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn sent_waits_for_the_slow_append_of_the_response() {
+    let (faults, world, ids) = in_flight(1).await;
+    // The event about the new session needs an append, too.
+    seconds(2).await;
+    faults.delay_appends_of(world.instance.id.shard(), Duration::from_secs(1));
+    let (appends, began) = (faults.appends(), Instant::now());
+    world.respond(ids[0]).await;
+    sleep(Duration::from_millis(300)).await;
+
+    world.callback(world.sent(ids[0])).await;
+
+    assert_eq!(
+        (began.elapsed().as_secs(), faults.appends()),
+        (1, appends + 1)
+    );
+}
+
+#[tokio::test(start_paused = true)]
 async fn response_after_sent_needs_no_append() {
     let (faults, world, ids) = in_flight(1).await;
     world.callback(world.sent(ids[0])).await;

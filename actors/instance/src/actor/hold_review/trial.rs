@@ -12,7 +12,7 @@ use zajil_model::time::Timestamp;
 
 use super::HoldReview;
 use crate::actor::actor_context::ActorContext;
-use crate::actor::daily_limit::windows_of;
+use crate::actor::daily_limit::open_windows;
 use crate::actor::message_window::MessageWindow;
 use crate::actor::{InstanceMsg, InstanceState};
 
@@ -155,8 +155,8 @@ fn pass_if_first_contact(me: &ActorContext, recipient: Address, length: Duration
     let (context, instance) = (Arc::clone(&me.context), Arc::clone(&me.instance));
     let (send, sent_from) = (me.sender(), me.now() - PASSES_AFTER);
     me.context.node.tasks.spawn(async move {
-        let ends = windows_of(&context, &instance, &[recipient], length).await;
-        if ends.is_ok_and(|ends| ends[0] < Some(sent_from)) {
+        let open = open_windows(&context, &instance, &[recipient], sent_from - length).await;
+        if open.is_ok_and(|open| open == [false]) {
             send(InstanceMsg::TrialPassed(HoldScope::FirstContacts));
         }
     });

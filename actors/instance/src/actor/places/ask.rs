@@ -33,13 +33,13 @@ impl InstanceState {
         }
         places.use_by = (now + USE_WITHIN).max(places.use_by + Duration::from_micros(1));
         places.asked_at = Some(mono);
-        let (mut tickets, mut terms, mut copies) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut tickets, mut terms, mut ids) = (Vec::new(), Vec::new(), Vec::new());
         for id in std::mem::take(&mut places.unasked) {
             if let Some(place) = places.known.get_mut(&id) {
                 place.use_by = places.use_by;
                 tickets.push(place.ticket(id));
                 terms.push(place.terms);
-                copies.push(id);
+                ids.push(id);
             }
         }
         let (caps, send) = (self.me.context.marketing_caps.clone(), self.me.sender());
@@ -50,13 +50,20 @@ impl InstanceState {
         self.me.context.node.tasks.spawn(async move {
             let decided = |taken: Vec<bool>| taken.into_iter().map(Some).collect();
             let taken = match count {
-                Count::Original => Box::pin(holders.take(&copies)).await.map(decided),
+                Count::Original => Box::pin(holders.take(&ids)).await.map(decided),
                 Count::MarketingCap => {
                     let caps = caps.for_numbers(is_simulated);
                     Box::pin(caps.take(account, &tickets)).await.map(decided)
                 }
                 Count::DailyLimit => {
-                    let taken = Box::pin(limit.take(&tickets, &terms)).await;
+                    let taken = Box::pin(limit.take(&tickets, &mut terms)).await;
+                    if !matches!(&taken, Ok((answers, _)) if !answers.contains(&None)) {
+                        // So the next attempt does not read the same windows again.
+                        let closed = ids.iter().zip(terms).filter(|(_, one)| one.is_closed);
+                        send(InstanceMsg::WindowsRead(
+                            closed.map(|(id, _)| (*id, None)).collect(),
+                        ));
+                    }
                     taken.map(|(answers, usage)| {
                         send(InstanceMsg::PeopleCounted(usage));
                         answers
@@ -80,9 +87,9 @@ impl InstanceState {
     ) {
         let (places, now, mono) = (&mut self.places[count], self.me.now(), self.me.mono());
         let was_failing = places.is_failing(mono);
-        let asked_at = places.asked_at.take();
-        places.answer_time = asked_at.map_or(Duration::ZERO, |at| mono.since(at));
         let has_failed = answers.iter().any(|(_, is_taken)| is_taken.is_none());
+        let asked_at = places.asked_at.take().filter(|_| !has_failed);
+        places.answer_time = asked_at.map_or(Duration::ZERO, |at| mono.since(at));
         (places.failed_at, places.is_awaited) = (has_failed.then_some(mono), false);
         places.returns.check_soon(mono);
         for (id, is_taken) in answers {
@@ -110,7 +117,7 @@ impl InstanceState {
         // A message waits for its counts one after the other.
         let answer_time = self.places.0.iter().map(|places| places.answer_time).sum();
         let size = last.map_or(1, |(size, at)| {
-            group_size(*size, mono.since(*at), answer_time)
+            group_size(*size, mono.since(*at), answer_time, self.outbox.rate())
         });
         let lacks_place = |entry: &&WindowEntry<QueuedMessage>| {
             let message = &entry.item.message;
@@ -136,7 +143,7 @@ impl InstanceState {
                 asks_for_more: index + group.len() / LEFT_DIVISOR == group.len(),
                 terms: Terms {
                     is_row: entry.queue.batch().is_some(),
-                    was_denied: entry.item.window == ReplyWindow::Closed,
+                    is_closed: entry.item.window == ReplyWindow::Closed,
                 },
             };
             self.places[count].known.insert(entry.id, place);

@@ -13,19 +13,19 @@ use zajil_model::first_contacts::FirstContactUsage;
 use zajil_model::instance::Instance;
 
 use crate::actor::InstanceState;
-use crate::actor::daily_limit::{person, windows_of};
+use crate::actor::daily_limit::{open_windows, person};
 use crate::context::InstanceContext;
 
 /// What the daily limit has to know about a message, besides its ticket.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Terms {
     pub(super) is_row: bool,
-    /// If so, the window of its recipient is not read again.
-    pub(super) was_denied: bool,
+    /// Whether the window of its recipient was found closed. If so, it is not read again.
+    pub(super) is_closed: bool,
 }
 
 /// A message that may need a place, with its position in its group.
-type Wanting<'a> = (usize, (&'a Ticket, &'a Terms));
+type Wanting<'a> = (usize, (&'a Ticket, &'a mut Terms));
 
 /// Takes and returns the places of an instance, outside of its actor.
 pub(in crate::actor) struct LimitClient {
@@ -54,14 +54,17 @@ impl LimitClient {
     pub(super) async fn take(
         &self,
         tickets: &[Ticket],
-        terms: &[Terms],
+        terms: &mut [Terms],
     ) -> Result<(Vec<Option<bool>>, Option<FirstContactUsage>), EngineError> {
         let mut answers = vec![Some(true); tickets.len()];
         let mut wanting: Vec<_> = (0..).zip(tickets.iter().zip(terms)).collect();
         // The owner can read a window later only by a phone number, because it gets just a hash.
         self.drop_open(&mut wanting, |recipient| recipient.phone().is_none())
             .await?;
-        let entries = wanting.iter().map(|(_, one)| self.entry(*one)).collect();
+        let entries = wanting
+            .iter()
+            .map(|(_, (ticket, terms))| self.entry(ticket, **terms))
+            .collect();
         let (request, kept) = (self.request(Vec::new()), self.instance.pace.singles_percent);
         let limits = &self.context.daily_limits;
         if let Some(spent) = limits.spend(&request, kept, entries).await? {
@@ -116,8 +119,8 @@ impl LimitClient {
         }
     }
 
-    fn entry(&self, (ticket, terms): (&Ticket, &Terms)) -> JournalEntry {
-        let is_unread = !terms.was_denied && ticket.recipient.phone().is_some();
+    fn entry(&self, ticket: &Ticket, terms: Terms) -> JournalEntry {
+        let is_unread = !terms.is_closed && ticket.recipient.phone().is_some();
         let window = self.reply_window.filter(|_| is_unread);
         JournalEntry {
             person: person(&ticket.recipient),
@@ -134,18 +137,25 @@ impl LimitClient {
         wanting: &mut Vec<Wanting<'_>>,
         selects: fn(&Address) -> bool,
     ) -> Result<(), EngineError> {
-        let Some(length) = self.reply_window else {
+        let (Some(length), Some((_, (first, _)))) = (self.reply_window, wanting.first()) else {
             return Ok(());
         };
         let is_read =
-            |(_, (ticket, terms)): &Wanting<'_>| !terms.was_denied && selects(&ticket.recipient);
+            |(_, (ticket, terms)): &Wanting<'_>| !terms.is_closed && selects(&ticket.recipient);
         let read = wanting.iter().filter(|one| is_read(one));
         let people = Vec::from_iter(read.map(|(_, (ticket, _))| ticket.recipient.clone()));
-        let ends = windows_of(&self.context, &self.instance, &people, length).await?;
-        let mut ends = ends.into_iter();
-        wanting.retain(|one @ (_, (ticket, _))| {
-            !is_read(one) || ends.next().flatten() <= Some(ticket.use_by)
-        });
+        // The tickets of a group all have the same time.
+        let open = open_windows(
+            &self.context,
+            &self.instance,
+            &people,
+            first.use_by - length,
+        );
+        let mut open = open.await?.into_iter();
+        wanting.retain(|one| !is_read(one) || open.next() != Some(true));
+        for (_, (ticket, terms)) in wanting {
+            terms.is_closed |= selects(&ticket.recipient);
+        }
         Ok(())
     }
 }

@@ -1,0 +1,215 @@
+//! A slow database gets no more work from campaigns with a daily limit and a marketing cap.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::json;
+use zajil_actors::daily_limit::Business;
+use zajil_actors::daily_limit::change::{BlockChange, CountPeople};
+use zajil_actors::daily_limit::journal::JournalEntry;
+use zajil_model::batch::BatchCommand;
+use zajil_model::first_contacts::block::BlockId;
+use zajil_model::id::MessageId;
+use zajil_model::instance::Instance;
+use zajil_model::lease::NodeId;
+use zajil_storage::{Row, Store, Table};
+use zajil_storage_engines::MemoryStore;
+
+use super::business::{numbers, people, state_limit};
+use super::{code, like_meta, seconds};
+use crate::support::batches::rows;
+use crate::support::faulty_store::FaultyStore;
+use crate::support::test_cluster::TestCluster;
+
+const NUMBERS: usize = 12;
+const SLOW_RATE: f64 = 1.0 / 3.0;
+const RESPONSE_TIME: Duration = Duration::from_millis(200);
+
+/// A campaign on three nodes.
+struct Campaign {
+    cluster: TestCluster,
+    faults: Arc<FaultyStore>,
+    data: Arc<dyn Store>,
+    numbers: Vec<Arc<Instance>>,
+}
+
+impl Campaign {
+    /// Returns when all numbers are sending, each at `rate`.
+    async fn start(rate: f64, people: u64) -> Self {
+        let mut new = like_meta().await.offer_batch();
+        let data: Arc<dyn Store> = Arc::new(MemoryStore::new());
+        let faults = Arc::new(FaultyStore::over(data.clone()));
+        let cluster = TestCluster::on(faults.clone(), 3).await;
+        cluster.whatsapp.set_script(json!({ "idempotent": false }));
+        cluster.whatsapp.has_windows();
+        let (engine, account) = (cluster.engine(1), cluster.account().await);
+        let numbers = numbers(engine, account, 0..NUMBERS as u32, rate).await;
+        state_limit(engine, &numbers, 100_000).await;
+        let cap = engine.marketing_caps().set(account, "2/7d".parse().ok());
+        cap.await.unwrap();
+        new.instances.clone_from(&numbers);
+        let batches = engine.batches();
+        let id = batches.create(account, new).await.unwrap().record.id;
+        let mut upload = batches.upload(account, id, 0).await.unwrap();
+        for from in (0..people).step_by(1_000) {
+            let block = rows(from, people.min(from + 1_000));
+            upload.append_rows(block).await.unwrap();
+        }
+        drop(upload);
+        for command in [BatchCommand::Seal, BatchCommand::Start] {
+            batches.command(account, id, command).await.unwrap();
+        }
+        seconds(5).await;
+        Self {
+            cluster,
+            faults,
+            data,
+            numbers,
+        }
+    }
+
+    fn slow_down(&self) {
+        self.faults.delay_writes(RESPONSE_TIME);
+        self.faults.delay_row_reads(RESPONSE_TIME);
+        self.faults.delay_read_results(RESPONSE_TIME);
+        self.faults.delay_claims(RESPONSE_TIME * 4);
+    }
+
+    fn sent(&self) -> usize {
+        self.cluster.whatsapp.frames().len()
+    }
+
+    /// Returns how many places of the daily limit the nodes have written into their journals.
+    fn places(&self) -> usize {
+        let rows = self
+            .data
+            .contents()
+            .unwrap()
+            .table_rows(Table::Conversations);
+        let is_place = |row: &Row| row.key.partition.starts_with(b"spent places");
+        rows.flat_map(Result::unwrap).filter(is_place).count()
+    }
+
+    /// Returns the number of writes, appends and reads of queues until `count` more messages are sent.
+    async fn calls_for(&self, count: usize) -> usize {
+        let calls =
+            || self.faults.row_writes() + self.faults.appends() + self.faults.started_reads();
+        let (before, goal) = (calls(), self.sent() + count);
+        for _ in 0..3_000 {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+            if self.sent() >= goal {
+                return calls() - before;
+            }
+        }
+        panic!("only {} of {goal} messages are sent", self.sent());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn slow_number_takes_places_only_for_its_next_messages() {
+    let campaign = Campaign::start(SLOW_RATE, 3_000).await;
+
+    campaign.slow_down();
+    seconds(90).await;
+
+    let (sent, places) = (campaign.sent(), campaign.places());
+    assert!(sent >= 28 * NUMBERS, "{sent}");
+    assert!(places.abs_diff(sent) <= 2 * NUMBERS, "{places} for {sent}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn cap_that_hangs_leaves_the_daily_limit_to_login_codes() {
+    let mut campaign = Campaign::start(SLOW_RATE, 3_000).await;
+    let (before, number) = (campaign.places(), campaign.numbers[0].clone());
+
+    // Spending a block needs no read, so only the cap hangs.
+    campaign.faults.delay_row_reads(Duration::from_secs(40));
+    seconds(30).await;
+    campaign.faults.delay_row_reads(Duration::ZERO);
+    let (places, sent) = (campaign.places() - before, campaign.sent());
+    let codes = vec![code("+966550000000")];
+    campaign.cluster.send(1, &number, codes).await.unwrap();
+    seconds(1).await;
+
+    assert!(places <= 2 * NUMBERS, "{places}");
+    assert_eq!(campaign.sent(), sent + 1);
+    seconds(50).await;
+    assert!(
+        campaign.sent() >= sent + 10 * NUMBERS,
+        "{}",
+        campaign.sent()
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn slow_numbers_make_no_more_calls_to_a_slow_database() {
+    let campaign = Campaign::start(SLOW_RATE, 3_000).await;
+
+    let quick = campaign.calls_for(240).await;
+    campaign.slow_down();
+    let slow = campaign.calls_for(240).await;
+
+    // Which numbers happen to share a write changes the count by a few percent.
+    assert!(slow <= quick + quick / 20, "{slow} instead of {quick}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn all_numbers_resume_after_the_owner_of_the_count_dies() {
+    let mut campaign = Campaign::start(SLOW_RATE, 3_000).await;
+    campaign.slow_down();
+    seconds(20).await;
+
+    let owner = campaign
+        .cluster
+        .owner_of(campaign.numbers[0].account.shard());
+    campaign.cluster.kill(owner);
+    let before = campaign.sent();
+    seconds(30).await;
+
+    let frames = campaign.cluster.whatsapp.frames();
+    let sending = BTreeSet::from_iter(frames[before..].iter().map(|one| one.id.issuing_shard()));
+    let all = BTreeSet::from_iter(campaign.numbers.iter().map(|number| number.id.shard()));
+    assert_eq!(sending, all);
+    assert_eq!(people(&campaign.cluster.whatsapp), frames.len());
+    assert!(campaign.places() <= frames.len() + 3 * NUMBERS);
+}
+
+#[tokio::test(start_paused = true)]
+async fn block_is_granted_before_long_journals_are_counted() {
+    let campaign = Campaign::start(SLOW_RATE, 12).await;
+    seconds(30).await;
+    let number = &campaign.numbers[0];
+    let engine = campaign.cluster.engine(campaign.cluster.owner(number));
+    let limits = engine.daily_limits();
+    let read = CountPeople::of(Business::of(engine.directory(), number));
+    let entry = |person| JournalEntry {
+        person,
+        message: MessageId::new(person).unwrap(),
+        use_by: engine.clock().now(),
+        instance: number.id,
+        window_seconds: 0,
+    };
+    let spent = limits.spend(&read, 0, (1..=3_500).map(entry).collect());
+    assert!(spent.await.unwrap().is_some());
+    campaign
+        .faults
+        .delay_appends_of(number.account.shard(), RESPONSE_TIME * 4);
+    let id = BlockId {
+        holder: NodeId(1),
+        number: 1,
+    };
+    let reserve = CountPeople {
+        block: Some(BlockChange::Reserve(id, 0)),
+        ..read.clone()
+    };
+
+    let (counted, granted) = tokio::join!(limits.send(read), async {
+        tokio::time::sleep(RESPONSE_TIME).await;
+        limits.send(reserve).await.unwrap()
+    });
+
+    assert_eq!(granted.block.map(|block| block.id), Some(id));
+    let used = [granted, counted.unwrap()].map(|answer| answer.usage.unwrap().used);
+    assert!(matches!(used, [1_000..=1_012, 3_512]), "{used:?}");
+}

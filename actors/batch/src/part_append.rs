@@ -63,22 +63,22 @@ owner_request!(
     }
 );
 
-/// Number of locks that all parts share. A node usually appends to fewer parts at the same time, so
-/// an append rarely waits for an append to another part.
-const STRIPES: usize = 64;
+/// Number of locks that all parts share. A block has up to 100 parts, and with ten times as many
+/// locks, an append rarely waits for an append to another part.
+const STRIPES: usize = 1_024;
 
-/// An append with fewer messages may wait for others, and share their database requests. A block
-/// over 100 numbers would otherwise need four requests for each ten rows. Larger appends are cheap
-/// enough, so a full block over a few numbers does not wait.
+/// In a database, an append with fewer messages may wait for others, and share their requests. A
+/// block over 100 numbers would otherwise need four requests for each ten rows. Larger appends are
+/// cheap enough, so a full block over a few numbers does not wait.
 const FEW_MESSAGES: usize = 50;
 
 /// Locks that allow one append to a part at a time.
 #[derive(Debug)]
-pub(super) struct PartLocks([Arc<Mutex<()>>; STRIPES]);
+pub(super) struct PartLocks(Vec<Arc<Mutex<()>>>);
 
 impl Default for PartLocks {
     fn default() -> Self {
-        Self(std::array::from_fn(|_| Arc::default()))
+        Self((0..STRIPES).map(|_| Arc::default()).collect())
     }
 }
 
@@ -162,7 +162,7 @@ async fn append_missing_rows(ports: &BatchPorts, part: AppendPartRows) -> Result
             accepted.push(Arc::clone(&chunk));
             entries.push(Entry::Accept(chunk));
         }
-        let can_wait = ids.len() < FEW_MESSAGES;
+        let can_wait = ids.len() < FEW_MESSAGES && !ports.log.has_one_log();
         earlier.extend(numbers.into_iter().zip(ids));
         let progress = store::PartProgress {
             next_row: part.upto.max(next_row),

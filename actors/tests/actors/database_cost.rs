@@ -69,7 +69,8 @@ async fn slow_numbers_share_their_database_requests() {
         campaigns.push(create_campaign(&engine, numbers).await);
     }
 
-    // The first block starts the actors, which happens once and not for each message.
+    // The first block starts the actors, which report their connection within two seconds. That
+    // happens once, and not for each message.
     for first in [0, ROWS] {
         store.take_bill();
         for (n, id) in (0..).zip(&campaigns) {
@@ -80,7 +81,7 @@ async fn slow_numbers_share_their_database_requests() {
                 .await
                 .unwrap();
         }
-        sleep(Duration::from_secs(1)).await;
+        sleep(Duration::from_secs(3)).await;
     }
     let uploading = store.take_bill();
     for id in campaigns {

@@ -83,11 +83,11 @@ impl Progress {
         shared.metrics.takeover_pending(shards);
         if shards > 0 && self.takeover_began.is_none() {
             self.takeover_began = Some(shared.mono());
-            tracing::info!(shards, "began to take over shards");
+            tracing::info!(planned = shards, "began to take over shards");
         } else if let Some(began) = self.takeover_began.take_if(|_| shards == 0) {
             let (shards, took) = (std::mem::take(&mut self.taken), shared.mono().since(began));
             shared.metrics.took_over(took);
-            tracing::info!(shards, ?took, "finished taking over shards");
+            tracing::info!(taken = shards, ?took, "finished taking over shards");
         }
     }
 }

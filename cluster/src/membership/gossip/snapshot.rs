@@ -47,7 +47,9 @@ impl GossipSnapshot {
         };
         snapshot.silent_seeds.extend(resolved);
         snapshot.silent_seeds.remove(&this.gossip_advertise_addr);
-        for id in library.live_nodes().filter(|id| *id != this) {
+        // An earlier incarnation of this node has the same address, and can still count as live.
+        let others = library.live_nodes();
+        for id in others.filter(|id| id.gossip_advertise_addr != this.gossip_advertise_addr) {
             snapshot.silent_seeds.remove(&id.gossip_advertise_addr);
             let timeout = library.failure_detection_timeout(id).unwrap_or_default();
             snapshot.detection = snapshot.detection.max(timeout);

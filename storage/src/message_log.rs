@@ -125,6 +125,12 @@ pub trait MessageLog: Send + Sync + fmt::Debug {
         Duration::ZERO
     }
 
+    /// Returns a time after which no former owner has sent a message of an instance, by the clock of
+    /// that owner. `None` if that is not known, for example because an attempt had no outcome.
+    fn silent_since(&self, _instance: InstanceId) -> Option<Timestamp> {
+        None
+    }
+
     /// Reads chunks of a queue in the order of acceptance, starting after the id `after`, up to
     /// `max_messages` and `max_bytes`. Returns at least one chunk if there is one. May leave out
     /// chunks whose messages are all settled or scheduled.

@@ -264,6 +264,9 @@ impl Actor for InstanceActor {
             me,
         };
         if let Some(arrived) = arrived {
+            let me = &state.me;
+            let since = me.context.node.store.silent_since(me.id());
+            let arrived = arrived.with_silence(since, me.now(), me.mono());
             state.outbox.resume(arrived, mono);
         }
         let _main = self.context.node.runtimes.main.enter();

@@ -1,8 +1,9 @@
 //! Pacing state of an instance. A node that hands a shard over sends this state to the next owner.
 //!
-//! After a crash there is no such state, and the former owner may have sent until its lease ended.
-//! The first interval then counts from the takeover. The times in the log would often allow an
-//! earlier start, but they are from the clock of another node, on which the rate limit must not rely.
+//! After a crash there is no such state. The first interval then counts from the last record in the
+//! log of the shard, or from the takeover if the former owner may have sent after that record.
+
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -10,7 +11,10 @@ use serde::{Deserialize, Serialize};
 use zajil_model::id::{Epoch, InstanceId, Shard};
 use zajil_model::pace::PacerHandover;
 use zajil_model::shard_group::ShardGroup;
-use zajil_model::time::Mono;
+use zajil_model::time::{Mono, Timestamp};
+
+/// Difference between the clocks of two nodes up to which rate limits hold (P5).
+const CLOCK_TOLERANCE: Duration = Duration::from_millis(200);
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InstanceHandover {
@@ -27,7 +31,7 @@ pub struct ReceivedHandovers(Mutex<FxHashMap<Shard, AcquiredShard>>);
 pub struct ReceivedHandover {
     /// `None` if the former owner has crashed, or had no actor for the instance.
     pub(crate) pace: Option<PacerHandover>,
-    /// When this node acquired the shard. No former owner has sent since.
+    /// When this node acquired the shard, or earlier. No former owner has sent since.
     pub(crate) at: Mono,
 }
 
@@ -38,6 +42,21 @@ struct AcquiredShard {
     paces: FxHashMap<InstanceId, PacerHandover>,
     /// Instances that have had an actor in this epoch.
     started: FxHashSet<InstanceId>,
+}
+
+impl ReceivedHandover {
+    /// Adds the time since which former owners were silent according to their log.
+    pub(crate) fn with_silence(
+        mut self,
+        since: Option<Timestamp>,
+        now: Timestamp,
+        mono: Mono,
+    ) -> Self {
+        if let (None, Some(since)) = (self.pace, since) {
+            self.at = self.at.min(mono - now.since(since + CLOCK_TOLERANCE));
+        }
+        self
+    }
 }
 
 impl ReceivedHandovers {

@@ -60,9 +60,18 @@ async fn node_stays_ready_during_a_takeover() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn first_interval_counts_from_the_takeover() {
-    for (idle, waits) in [(45, [15, 75]), (600, [0, 60])] {
-        let mut cluster = TestCluster::new(2).await;
+async fn first_interval_counts_from_the_last_possible_send() {
+    // Seconds of silence before the takeover if the log tells them, seconds after it, and the waits.
+    let cases = [
+        (None, 45, [15, 75]),
+        (None, 600, [0, 60]),
+        (Some(40), 0, [20, 80]),
+        (Some(90), 0, [0, 60]),
+    ];
+    for (silent, idle, waits) in cases {
+        let store = Arc::new(FaultyStore::default());
+        let mut cluster = TestCluster::on(store.clone(), 2).await;
+        sleep(Duration::from_secs(90)).await;
         let account = cluster.account().await;
         let instance = cluster
             .instance(account, "shop", per_second(1.0 / 60.0))
@@ -72,11 +81,13 @@ async fn first_interval_counts_from_the_takeover() {
         while !cluster.engine(other).ownership().owns(instance.id.shard()) {
             sleep(STEP).await;
         }
+        *store.silent_since.lock() =
+            silent.map(|ago| cluster.clock.now() - Duration::from_secs(ago));
         sleep(Duration::from_secs(idle)).await;
 
         let (since, messages) = (cluster.clock.mono(), vec![text(ANNA, "hello"); 2]);
         cluster.send(other, &instance, messages).await.unwrap();
-        sleep(Duration::from_secs(80)).await;
+        sleep(Duration::from_secs(90)).await;
 
         let frames = cluster.whatsapp.frames();
         let waited = frames

@@ -55,6 +55,7 @@ pub(crate) enum ListFault {
 pub(crate) struct FaultyStore {
     inner: Inner,
     pub(crate) list_fault: Mutex<Option<ListFault>>,
+    pub(crate) silent_since: Mutex<Option<zajil_model::time::Timestamp>>,
     pub(crate) disk_pressure: Mutex<zajil_storage::DiskPressure>,
     /// Delay of reads of queues and of the schedule, after the data was read. So the result is
     /// outdated.

@@ -4,6 +4,8 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
+use zajil_model::id::{InstanceId, SHARD_BITS, Tick};
+use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 use zajil_tasks::SpawnBoxed as _;
 
@@ -23,6 +25,10 @@ pub(super) struct OpenShard {
     pub(super) projection: Arc<ShardProjection>,
     /// What the index of people lacks.
     pub(super) unindexed: Mutex<Backlog>,
+    /// Time of the last record that former owners have written.
+    inherited_until: Timestamp,
+    /// Instances of which they have left an attempt without an outcome.
+    were_sending: Vec<InstanceId>,
 }
 
 impl OpenShard {
@@ -38,11 +44,21 @@ impl OpenShard {
             0 => 0..0,
             _ => projection.first_chunk()..projection.position().0 + 1,
         };
+        let mut queues = projection.backlogs();
+        queues.retain(|queue| matches!(queue.counts, [_, _, processing] if processing > 0));
         Ok(Arc::new(Self {
+            inherited_until: Tick(projection.position().0 >> SHARD_BITS).time(),
+            were_sending: queues.iter().map(|queue| queue.instance).collect(),
             context,
             projection: Arc::new(projection),
             unindexed: Mutex::new(Backlog::new(with_messages)),
         }))
+    }
+
+    /// See [`MessageLog::silent_since`](zajil_storage::MessageLog::silent_since). A message is sent
+    /// between the records of its attempt and of its outcome.
+    pub(super) fn silent_since(&self, instance: InstanceId) -> Option<Timestamp> {
+        (!self.were_sending.contains(&instance)).then_some(self.inherited_until)
     }
 
     /// Whether the next owner has to load the shard at once.

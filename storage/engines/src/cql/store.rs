@@ -249,6 +249,10 @@ impl MessageLog for CqlStore {
         CLAIM_DELAY
     }
 
+    fn silent_since(&self, instance: InstanceId) -> Option<Timestamp> {
+        self.shared.loaded(instance.shard())?.silent_since(instance)
+    }
+
     async fn queued_chunks(
         &self,
         instance: InstanceId,

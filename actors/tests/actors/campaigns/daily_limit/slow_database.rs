@@ -40,6 +40,8 @@ impl Campaign {
         let mut new = like_meta().await.offer_batch();
         let data: Arc<dyn Store> = Arc::new(MemoryStore::new());
         let faults = Arc::new(FaultyStore::over(data.clone()));
+        // As with a database, whose claims are recorded this much earlier.
+        faults.delay_claims(RESPONSE_TIME);
         let cluster = TestCluster::on(faults.clone(), 3).await;
         cluster.whatsapp.set_script(json!({ "idempotent": false }));
         cluster.whatsapp.has_windows();
@@ -143,15 +145,17 @@ async fn cap_that_hangs_leaves_the_daily_limit_to_login_codes() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn slow_numbers_make_no_more_calls_to_a_slow_database() {
-    let campaign = Campaign::start(SLOW_RATE, 3_000).await;
+async fn slow_database_gets_no_more_calls_for_a_message() {
+    for (rate, count) in [(SLOW_RATE, 240), (5.0, 1_000)] {
+        let campaign = Campaign::start(rate, 3_000).await;
 
-    let quick = campaign.calls_for(240).await;
-    campaign.slow_down();
-    let slow = campaign.calls_for(240).await;
+        let quick = campaign.calls_for(count).await;
+        campaign.slow_down();
+        let slow = campaign.calls_for(count).await;
 
-    // Which numbers happen to share a write changes the count by a few percent.
-    assert!(slow <= quick + quick / 20, "{slow} instead of {quick}");
+        // Which numbers happen to share a write changes the count by a few percent.
+        assert!(slow <= quick + quick / 20, "{slow} instead of {quick}");
+    }
 }
 
 #[tokio::test(start_paused = true)]

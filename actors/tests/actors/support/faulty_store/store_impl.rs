@@ -223,6 +223,10 @@ impl MessageLog for FaultyStore {
         self.append_claim(append, done);
     }
 
+    fn silent_since(&self, _: InstanceId) -> Option<Timestamp> {
+        *self.silent_since.lock()
+    }
+
     fn claim_delay(&self) -> Duration {
         Duration::from_millis(self.claim_ms.load(Ordering::Relaxed))
     }

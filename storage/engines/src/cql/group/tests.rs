@@ -43,6 +43,7 @@ fn groups_and_singles_move_without_loss() {
             flush_timestamps_stay_current(&keyspace, &stores[0], group(7)).await;
             slow_clock_overwrites_rows(&keyspace, &stores[0], group(8)).await;
         }
+        silence_begins_with_the_last_outcome(&keyspace, whole(9)).await;
         late_chunk_revives_nothing(&stores, whole(10)).await;
         only_shards_with_work_are_loaded(&stores, whole(11)).await;
     });
@@ -181,6 +182,25 @@ async fn late_chunk_revives_nothing([old, new]: &[CqlStore; 2], group: ShardGrou
     open(old, group).await;
 
     assert!(has(old, in_time).await && !has(old, late.first).await);
+}
+
+async fn silence_begins_with_the_last_outcome(keyspace: &TestKeyspace, group: ShardGroup) {
+    let (mut owner, shard) = (keyspace.store().await, group.first());
+    open(&owner, group).await;
+    let (id, instance) = (accept(&owner, shard, 0).await, chunk_in(shard, 0).instance);
+    for event in [MessageEvent::Attempt(1), MessageEvent::Acked] {
+        keyspace.clock.later(Duration::from_secs(600));
+        let at = keyspace.db.clock.now();
+        let outcome = vec![Entry::Outcomes(vec![Outcome { id, at, event }])];
+        append(&owner, shard, outcome).await.unwrap();
+        keyspace.clock.later(Duration::from_secs(7));
+
+        owner = keyspace.store().await;
+        open(&owner, group).await;
+
+        let expected = (event == MessageEvent::Acked).then_some(at);
+        assert_eq!(owner.silent_since(instance), expected);
+    }
 }
 
 async fn only_shards_with_work_are_loaded([old, new]: &[CqlStore; 2], group: ShardGroup) {

@@ -172,8 +172,15 @@ async fn ensure_stops_have_held(journey: &Journey, last: u32, stopping: &[u32]) 
         "people got the campaign after their STOP: {reached:?}"
     );
     // The list shows only opt-outs that are in the database.
-    let listed = journey.cluster().customer.get("/suppressions?per_page=100");
-    let listed = listed.await.text();
+    let mut listed = String::new();
+    for number in 1.. {
+        let path = format!("/suppressions?per_page=100&page={number}");
+        let page = journey.cluster().customer.must_get(&path).await;
+        listed += &page["data"].to_string();
+        if page["next_page_url"].is_null() {
+            break;
+        }
+    }
     let is_missing = |person: &&u32| !listed.contains(&phone_number(**person)[1..]);
     let missing = Vec::from_iter(stopping.iter().filter(is_missing));
     ensure!(

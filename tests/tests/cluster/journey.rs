@@ -38,12 +38,13 @@ use setup::Journey;
 use traffic::Traffic;
 
 /// The short form. It drains and kills a node only with a slow database, which is the harder case.
-const SHORT: [Phase; 6] = [
+const SHORT: [Phase; 7] = [
     Phase::Calm,
     Phase::Slow,
     Phase::SlowKill,
     Phase::Freeze,
     Phase::Cut,
+    Phase::CutMessage,
     Phase::Hang,
 ];
 
@@ -72,7 +73,7 @@ async fn cluster_keeps_its_guarantees_through_every_fault() -> Result<()> {
         return travel(Program::UnderTest, &SHORT, Some(Ending::Purge), rng).await;
     };
     let find = |name: &str| {
-        let mut all = SHORT.into_iter().chain(FAULTS).chain(EARLY_FAULTS);
+        let mut all = SHORT.into_iter().chain(FAULTS);
         let found = all.find(|phase| format!("{phase:?}") == name);
         found.with_context(|| format!("ZAJIL_TEST_PHASES: there is no phase {name}"))
     };

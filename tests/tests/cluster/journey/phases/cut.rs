@@ -8,7 +8,8 @@
 //!   the webhook would never get the reply.
 //! - The *seal*. The first new owner has read the log before the append arrives, and after its first
 //!   flush nobody reads that part again. So the phase drops its flushes and kills it, and the next
-//!   owner finds the append.
+//!   owner finds the append. It takes a late message to show that, because a replay writes only the
+//!   rows of the last commit.
 
 use anyhow::{Context, Result, ensure};
 use tokio::task::JoinSet;

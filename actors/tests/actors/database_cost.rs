@@ -1,4 +1,4 @@
-//! What a message costs the database when ten nodes send 2,300 a second through 5,000 numbers.
+//! Database cost of a message when ten nodes send 2,300 a second through 5,000 numbers.
 //!
 //! The real engine runs the share of one node in virtual time, and [`bill`] counts the requests
 //! that the CQL store would make for its calls. There is no daily limit, marketing cap or webhook.

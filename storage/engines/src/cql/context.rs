@@ -1,4 +1,4 @@
-//! What the requests of a node, a group and a shard need.
+//! Contexts for database requests: the connection and other resources of a node, group or shard.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;

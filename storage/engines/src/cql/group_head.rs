@@ -78,7 +78,7 @@ pub(super) async fn read_by(
 pub(super) struct AcquiredHead {
     /// Head as the last owner left it.
     pub(super) previous: GroupHead,
-    /// Current head.
+    /// Head as this node has stored it.
     pub(super) stored: StoredHead,
 }
 

@@ -115,8 +115,8 @@ impl CqlInner {
     }
 }
 
-/// Deletes the flushed hours of the log of a group, and the hours of its shards without a message
-/// that is kept.
+/// Deletes the flushed hours of the log of a group, and the hours in the log of each shard that
+/// come before its oldest remaining message.
 async fn drop_logs(open: &OpenGroup) -> Result<(), StoreError> {
     let (group, head) = (open.context.group, open.head_writer.current().await);
     let (flushed, mut floors) = (hour(head.flushed_to), Vec::new());

@@ -46,7 +46,7 @@ impl OpenGroup {
         Box::pin(Self::open(node, context, acquired)).await
     }
 
-    /// Continues after the first step.
+    /// Reads, seals and replays the log of a group whose head this node has acquired.
     pub(super) async fn open(
         node: &OpenContext,
         context: GroupContext,
@@ -101,7 +101,7 @@ impl OpenGroup {
 }
 
 impl OpenContext {
-    /// The first step. `change` is stored with the same write.
+    /// Writes the new epoch to the head. `change` is stored with the same write.
     pub(super) async fn acquire_head(
         &self,
         context: &GroupContext,
@@ -153,7 +153,7 @@ impl OpenContext {
         LogClock::new(group.first(), last, last, Arc::clone(&self.seen_tick))
     }
 
-    /// The last step.
+    /// Loads the shards that have work, and replays the log. The other shards load on first use.
     async fn load_shards(
         &self,
         context: &GroupContext,

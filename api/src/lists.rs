@@ -4,9 +4,10 @@ use std::cmp::Reverse;
 
 use zajil_actors::batch::{RefusalCounts, RefusedRow};
 use zajil_contract::causes::Cause;
-use zajil_contract::lists::{EqualRefusals, RefusedRowBody};
+use zajil_contract::lists::{Conditions, EqualRefusals, RefusedRowBody};
 use zajil_contract::validate::sentences_by_field;
 use zajil_lists::ListOptions;
+use zajil_model::column::{DateOrder, Filter};
 
 pub(crate) mod block;
 pub(crate) mod columns;
@@ -14,7 +15,6 @@ pub(crate) mod consent;
 pub(crate) mod csv_text;
 pub(crate) mod import;
 mod media_type;
-mod only;
 mod recipient;
 pub(crate) mod rows;
 pub(crate) mod source;
@@ -44,6 +44,11 @@ pub(crate) fn show_refusals(counts: RefusalCounts) -> Vec<EqualRefusals> {
     }));
     refusals.sort_by_key(|equal| Reverse(equal.rows));
     refusals
+}
+
+/// Returns the filter that the parameters `only` and `date_order` stand for.
+pub(crate) fn filter(only: Option<&Conditions>, order: Option<DateOrder>) -> Filter {
+    Filter::new(only.map_or(&[], |only| &only.0[..]), order)
 }
 
 /// Returns the options that the parameters of an upload stand for.

@@ -49,6 +49,7 @@ impl Advice {
             Reason::AlreadySent => (Never, problem::see_other_attempt()),
             Reason::ContactDeleted
             | Reason::LeftGroup
+            | Reason::NotInFilter
             | Reason::Excluded
             | Reason::OutcomeChanged => (Never, problem::keep_fixed_list()),
             Reason::NoConsent => (Never, problem::respect_no()),

@@ -4,19 +4,29 @@ use std::cmp::Reverse;
 use std::sync::LazyLock;
 
 mod answers;
+mod columns;
 mod condition;
 mod consent;
 mod consent_words;
 mod contact;
 mod date;
+mod filter;
+mod language;
+mod names;
+mod values;
 
-pub use answers::{ColumnValues, is_question};
-pub use condition::Condition;
+pub use answers::is_question;
+pub use columns::Columns;
+pub use condition::{Condition, Operator};
 pub use consent::{
-    Consent, ConsentColumn, Medium, declines_offers, is_date_of_consent, names_offers, says_no,
-    says_stop, says_yes,
+    Consent, ConsentColumn, Medium, declines_offers, forbids, is_date_of_consent, names_offers,
+    says_no, says_stop, says_yes,
 };
 pub use contact::{ContactColumn, person_name};
+pub use filter::{DateOrder, Filter, Uncompared};
+pub use language::choose_language;
+pub use names::{Admission, ColumnNames};
+pub use values::{ColumnValues, CountedColumn, ValueCounts};
 
 /// Returns whether two names differ only in details, such as `Phone_Number` and `phone number`, or
 /// `الهاتف` with and without vowel signs.

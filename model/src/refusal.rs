@@ -81,8 +81,10 @@ crate::listed_enum! {
         /// The template was edited while the message waited, and its values no longer fit. Stored
         /// from format 6 on.
         TemplateEdited = 21 => "template_edited",
-        /// A later row of the batch's list says no for the person. Stored from format 6 on.
+        /// A later row of the list, or the person's contact, says no. Stored from format 6 on.
         NoConsent = 22 => "no_consent",
+        /// The contact no longer meets the filter of the batch. Stored from format 6 on.
+        NotInFilter = 23 => "not_in_filter",
     }
 }
 
@@ -128,7 +130,10 @@ impl Reason {
                 "Skipped: another attempt of the campaign has sent this row, may have sent it, or is going to."
             }
             Self::ContactDeleted => "Skipped: the contact was deleted, or has another number now.",
-            Self::NoConsent => "Skipped: a row of the list says that the person wants no messages.",
+            Self::NoConsent => {
+                "Skipped: a row of the list or a contact says that the person wants no messages."
+            }
+            Self::NotInFilter => "Skipped: the contact is no longer in the filter.",
             Self::LeftGroup => "Skipped: the person has left the group.",
             Self::Excluded => "Skipped: the person is now among those whom the batch excludes.",
             Self::OutcomeChanged => {
@@ -147,6 +152,7 @@ impl Reason {
                 | Self::AlreadySent
                 | Self::ContactDeleted
                 | Self::LeftGroup
+                | Self::NotInFilter
                 | Self::Excluded
                 | Self::NoConsent
                 | Self::OutcomeChanged

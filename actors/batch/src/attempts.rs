@@ -97,6 +97,7 @@ impl Batches {
                     replaces: vec![rows.clone()],
                     audience: source.checked_audience(),
                     exclude: source.checked_exclusions(),
+                    parts: source.checked_parts(),
                 });
             }
         }

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::slice;
 
 use rustc_hash::FxHashMap;
-use zajil_actors_records::directory::{Contact, GroupMembers};
 use zajil_model::batch::attempts::Standing;
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome, SourceKind};
 use zajil_model::id::{AccountId, BatchId};
@@ -18,6 +17,9 @@ use super::{
     BLOCK_BYTES, BLOCK_ROWS, BatchError, BatchRecord, Batches, Campaign, CellReader, KeptRows,
     ListOrder, NewRow, RowSource, UploadRow, store,
 };
+use contacts::{ContactHeader, ContactTest, GroupSource};
+
+pub(super) mod contacts;
 
 /// A person who is in several sources comes several times.
 #[derive(Debug)]
@@ -51,7 +53,7 @@ pub struct Gaps {
 #[derive(Debug)]
 enum Source<'a> {
     Batch(Box<BatchSource<'a>>),
-    Group(Box<GroupMembers<'a>>),
+    Group(Box<GroupSource<'a>>),
     Kept(Box<KeptRows>),
 }
 
@@ -98,13 +100,18 @@ impl Batches {
 impl<'a> AudienceReader<'a> {
     /// Returns rows of one source, or `None` after the last source.
     pub async fn next_block(&mut self) -> Result<Option<Vec<UploadRow>>, BatchError> {
+        self.next_block_with(&mut |_, _| true).await
+    }
+
+    /// Like [`Self::next_block`], but a contact that fails the test becomes a blank row.
+    pub async fn next_block_with(
+        &mut self,
+        takes: &mut ContactTest<'_>,
+    ) -> Result<Option<Vec<UploadRow>>, BatchError> {
         loop {
             let mut block = match &mut self.source {
                 Some(Source::Batch(batch)) => batch.next_block(&mut self.gaps).await?,
-                Some(Source::Group(members)) => {
-                    let contacts = members.next_page(BLOCK_ROWS).await?;
-                    contacts.into_iter().map(contact_row).collect()
-                }
+                Some(Source::Group(group)) => group.next_block(takes).await?,
                 Some(Source::Kept(kept)) => kept.next_block(&mut self.gaps).await?,
                 None => Vec::new(),
             };
@@ -201,7 +208,19 @@ impl<'a> AudienceReader<'a> {
             .directory
             .group_members(account, *group)
             .await?;
-        Ok(Some(Source::Group(Box::new(members))))
+        let mut header = ContactHeader::default();
+        if !self.is_exclusion {
+            let defaults = self
+                .target
+                .as_ref()
+                .map(|target| &target.text.variables[..]);
+            header = batches
+                .contact_header(account, defaults.unwrap_or_default())
+                .await?;
+        }
+        Ok(Some(Source::Group(Box::new(GroupSource::new(
+            members, header,
+        )))))
     }
 }
 
@@ -232,7 +251,8 @@ impl BatchSource<'_> {
             if !self.wanted.selects(&judged.state) {
                 continue;
             }
-            if !is_free {
+            // A follow-up is meant for people who have got the campaign.
+            if !is_free && !self.wanted.outcome.is_reaction() {
                 *gaps.repeated.entry(batch).or_default() += 1;
             }
             let (message, mut variables) = (record.message(), Vec::new());
@@ -278,19 +298,6 @@ impl BatchSource<'_> {
         }
         Ok(self.ahead.pop_front())
     }
-}
-
-fn contact_row(contact: Contact) -> UploadRow {
-    let cells = [("name", contact.name), ("label", contact.label)];
-    let row = NewRow {
-        recipient: contact.phone.into(),
-        variables: cells
-            .map(|(name, text)| (name.to_owned(), text.unwrap_or_default()))
-            .into(),
-        content: None,
-        client_ref: None,
-    };
-    copied(row, contact.created_at, Some(SourceKind::Group))
 }
 
 pub(super) fn copied(row: NewRow, origin_at: Timestamp, from: Option<SourceKind>) -> UploadRow {

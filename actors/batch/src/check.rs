@@ -16,7 +16,7 @@ use zajil_actors_runtime::retry::{retry, wait_until};
 use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::backoff::Backoff;
 use zajil_model::batch::BatchState;
-use zajil_model::batch::audience::{Audience, AudienceMode, SourceKind};
+use zajil_model::batch::audience::{Audience, AudienceMode, FilteredAudience, SourceKind};
 use zajil_model::batch::check::{Checked, CountedStart, TooManyPeople};
 use zajil_model::id::{AccountId, BatchId, Epoch};
 use zajil_model::problem::{self, Problem};
@@ -29,6 +29,7 @@ use super::{BatchError, BatchRecord, BatchShared, BatchView, Batches};
 
 mod apply;
 mod findings;
+mod members;
 
 /// Maximum number of checks that run on a node at a time. Each needs about 70 bytes for every row
 /// of its batch. There are several, so that a long check does not delay the start of small batches.
@@ -106,6 +107,21 @@ impl BatchRecord {
         let mut audience = self.own_audience();
         audience.add(&self.inherited.audience);
         audience
+    }
+
+    /// Returns the same sources with their filters, the batch's own first. Its filter applies to
+    /// the inherited ones, too.
+    pub(super) fn checked_parts(&self) -> Vec<FilteredAudience> {
+        let mut parts = self.inherited.all_parts();
+        parts.retain(|part| !part.audience.is_empty());
+        parts.insert(0, self.own_audience().into());
+        let own = (self.text.only.clone(), self.text.date_order);
+        for part in &mut parts {
+            if !self.text.only.is_empty() && !part.filters.contains(&own) {
+                part.filters.push(own.clone());
+            }
+        }
+        parts
     }
 
     pub(super) fn checked_exclusions(&self) -> Audience {

@@ -34,7 +34,8 @@ pub struct Receipt {
 
 impl Receipt {
     pub(super) fn new(rows: &[UploadRow], declined: Vec<DeclinedRow>) -> Self {
-        let digests = rows.iter().map(digest).collect();
+        let filled = rows.iter().take_while(|row| !row.is_blank());
+        let digests = filled.map(digest).collect();
         Self { digests, declined }
     }
 

@@ -8,11 +8,13 @@ use zajil_model::advice::Advice;
 pub use zajil_model::batch::Duplicates;
 use zajil_model::batch::audience::{Audience, Inherited};
 use zajil_model::batch::auto_pause::PauseCause;
+use zajil_model::batch::cohort::UsedLanguages;
+use zajil_model::batch::languages::Languages;
 use zajil_model::batch::retry::RetryOf;
 use zajil_model::batch::review::Review;
 use zajil_model::batch::{Batch, BatchRules, BatchState};
 use zajil_model::channel_template::ChannelTemplate;
-use zajil_model::column::Condition;
+use zajil_model::column::{Condition, DateOrder, Filter};
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, TemplateId};
 use zajil_model::instance::{Instance, TransportKind};
 use zajil_model::message::{MediaMessage, OnAmbiguous, Payload, Purpose};
@@ -52,6 +54,9 @@ pub struct BatchText {
     /// The rows that lists and audiences may add, by their cells. Stored from format 5 on.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub only: Vec<Condition>,
+    /// Stored from format 6 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub date_order: Option<DateOrder>,
     /// Whether a batch that keeps duplicates skips those whose message is the same as an earlier one
     /// of their person. Stored from format 5 on.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -59,6 +64,10 @@ pub struct BatchText {
 }
 
 impl BatchText {
+    pub fn filter(&self) -> Filter {
+        Filter::new(&self.only, self.date_order)
+    }
+
     /// Returns the purpose of the messages. The category of a channel template overrides the
     /// purpose that the client specified.
     pub fn purpose(&self) -> Purpose {
@@ -109,6 +118,9 @@ pub struct ChosenTemplate {
     pub replaces_line_breaks: bool,
     #[serde(default)]
     pub review: Review,
+    /// Set if a column chooses the translation of each row. `template` is then the fallback.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub languages: Option<Languages>,
 }
 
 /// An instance that sends rows of a batch.
@@ -275,6 +287,9 @@ pub struct Progress {
     pub duplicates: u64,
     /// Rows whose recipient opted out.
     pub suppressed: u64,
+    /// Those of `suppressed` that do not meet the filter. Stored from format 6 on.
+    #[serde(default)]
+    pub not_in_filter: u64,
     /// Those of `suppressed` for whose person another row says no.
     #[serde(default)]
     pub overruled: u64,
@@ -286,6 +301,8 @@ pub struct Progress {
     /// In a retry: the last message of the other batch that was copied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub copied: Option<MessageId>,
+    #[serde(default, skip_serializing_if = "UsedLanguages::is_empty")]
+    pub languages: UsedLanguages,
 }
 
 impl Progress {

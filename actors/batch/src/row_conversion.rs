@@ -6,8 +6,10 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use serde::{Deserialize, Serialize};
 use zajil_actors_limits::opt_outs::SuppressionSet;
 use zajil_model::address::Address;
+use zajil_model::batch::cohort::Cohort;
 use zajil_model::batch::pick_instance;
 use zajil_model::channel_template::TemplateSlots;
+use zajil_model::column::is_among;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::TransportKind;
 use zajil_model::message::limits::{check_client_ref, check_media, check_text};
@@ -23,8 +25,7 @@ use super::record::{BatchRecord, Duplicates, Progress, RefusedRow};
 use super::refused::names;
 use super::source::{RowSource, UploadRow};
 use super::types::BatchError;
-use super::wording::{self, Filler, Wording};
-use super::zones::RowZones;
+use super::wording::{self, Filler, LANGUAGE_FIELD, Wording};
 
 /// Maximum number of columns that an error names.
 const SHOWN_COLUMNS: usize = 30;
@@ -43,6 +44,9 @@ pub struct NewRow {
 
 /// Why a row is refused. Each problem has its field.
 pub type RowErrors = Vec<Problem>;
+
+/// Cohorts by the numbers of their rows. Rows without a cohort are missing.
+pub(super) type RowCohorts = FxHashMap<u64, Cohort>;
 
 #[derive(Debug)]
 pub(super) struct RowConverter<'a> {
@@ -64,7 +68,9 @@ pub(super) struct ConvertedRows {
     pub(super) refused: Vec<RefusedRow>,
     /// The messages that skipped duplicates would have been.
     pub(super) duplicates: Vec<Message>,
-    pub(super) zones: RowZones,
+    pub(super) cohorts: RowCohorts,
+    /// The language cells of the messages that get the fallback.
+    pub(super) unmatched_languages: Vec<String>,
     pub(super) cells: CellWriter,
     pub(super) receipt: Option<RowWrite>,
 }
@@ -111,6 +117,13 @@ impl RowConverter<'_> {
             .flat_map(|row| &row.variables);
         let names = cells.map(|(name, _)| name.as_str());
         let mut columns: Vec<&str> = names.filter(|name| unique.insert(*name)).collect();
+        if let Some(column) = self.record.text.language_column()
+            && !is_among(column, &columns)
+        {
+            let error =
+                problem::followed_by(problem::language_column_missing(column), listed(&columns));
+            return Err(BatchError::Field(error.at(LANGUAGE_FIELD)));
+        }
         let defaults = self.record.text.variables.iter();
         let defaults = defaults.map(|(name, _)| name.as_str());
         let defaults: Vec<&str> = defaults.filter(|name| unique.insert(*name)).collect();
@@ -155,6 +168,7 @@ impl RowConverter<'_> {
             }
             Ok(row) => self.message(row, number, &source, filler),
             Err(_) if source.is_left_out => {
+                converted.progress.not_in_filter += u64::from(source.is_not_in_filter);
                 converted.progress.suppressed += 1;
                 return;
             }
@@ -171,7 +185,10 @@ impl RowConverter<'_> {
             let zone = row
                 .as_ref()
                 .map_or(Ok(None), |row| self.record.zone_of(row))?;
-            converted.zones.extend(zone.map(|zone| (number, zone)));
+            let cohort = Cohort::new(zone, self.record.text.language_of(&message.payload));
+            converted
+                .cohorts
+                .extend(cohort.map(|cohort| (number, cohort)));
             Ok((instance, message))
         });
         match assigned {
@@ -189,6 +206,12 @@ impl RowConverter<'_> {
                     return converted.progress.overrule();
                 }
                 converted.progress.accepted += 1;
+                if let Some(language) = self.record.text.language_of(&message.payload) {
+                    converted.progress.languages.add(language);
+                    converted
+                        .unmatched_languages
+                        .extend(filler.unmatched_language.take());
+                }
                 if let Ok(row) = row {
                     converted.cells.add(number, &row.recipient, row.variables);
                 }
@@ -283,6 +306,7 @@ impl RowConverter<'_> {
                 copy_of: source.copy_of,
                 extra_fields: None,
                 is_login_code: false,
+                last_seen: None,
             }),
             _ => Err(errors),
         }
@@ -301,13 +325,16 @@ fn unfilled(wording: &Wording, error: &BindError, columns: &[&str]) -> Problem {
         }
         _ => error.problem(),
     };
+    problem::cannot_be_filled(error, listed(columns)).in_field(wording.field())
+}
+
+fn listed(columns: &[&str]) -> Problem {
     let listed = columns[..columns.len().min(SHOWN_COLUMNS)].join(", ");
-    let columns = match columns.len() {
+    match columns.len() {
         0 => problem::no_columns(),
         1..=SHOWN_COLUMNS => problem::listed_columns(listed),
         all => problem::first_columns(all, listed),
-    };
-    problem::cannot_be_filled(error, columns).in_field(wording.field())
+    }
 }
 
 /// Returns why placeholders of a channel template have no value. A placeholder that the client

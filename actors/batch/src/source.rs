@@ -43,6 +43,9 @@ pub struct RowSource {
     /// It also has an error, which says why it is left out.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_left_out: bool,
+    /// Whether the row is left out because it does not meet the filter of the batch.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_not_in_filter: bool,
     /// The person for whom the row says no, and to what. That need not cover this batch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub says_no: Option<(Address, OptOutScope)>,
@@ -64,6 +67,25 @@ impl From<Result<NewRow, RowErrors>> for UploadRow {
             row,
             source: RowSource::default(),
         }
+    }
+}
+
+impl UploadRow {
+    /// Stands for a contact that is not in the filter. It is counted, but nothing of it is stored.
+    pub(super) fn blank() -> Self {
+        let source = RowSource {
+            is_left_out: true,
+            is_not_in_filter: true,
+            ..RowSource::default()
+        };
+        Self {
+            row: Err(RowErrors::new()),
+            source,
+        }
+    }
+
+    pub(super) fn is_blank(&self) -> bool {
+        self.row.as_ref().is_err_and(Vec::is_empty)
     }
 }
 

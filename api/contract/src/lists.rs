@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
-use zajil_model::column::Condition;
+pub use zajil_model::column::{Condition, DateOrder, Operator};
+use zajil_model::column::{CountedColumn, Uncompared};
 use zajil_model::problem::{self, Problem};
 
 use crate::causes::Cause;
@@ -14,6 +15,7 @@ use crate::json::JsonValue;
 use crate::validate::field;
 use crate::validate::typed::FromValue;
 use crate::validate::values::{Text, Whole, choice};
+use crate::words;
 
 /// Maximum number of conditions in `only`. Each is compared with every row.
 const MAX_CONDITIONS: usize = 50;
@@ -40,8 +42,11 @@ pub struct UploadResult {
     /// Rows whose recipient the batch excludes.
     #[serde(default)]
     pub excluded: u64,
-    /// Rows whose recipient opted out, or has not consented according to the list.
+    /// Rows whose recipient opted out, has not consented, or is not in the filter.
     pub suppressed: u64,
+    /// Those of `suppressed` that do not meet `only`. That is no opt-out.
+    #[serde(default)]
+    pub not_in_filter: u64,
     /// Rows that were refused because of errors.
     pub refused: u64,
     /// Hidden or filtered rows that this upload left out. They are not among `rows_received`.
@@ -54,6 +59,9 @@ pub struct UploadResult {
     /// Columns that were read as consent.
     #[serde(default)]
     pub consent_columns: Vec<String>,
+    /// The cells that `only` could not compare, by column. Their rows are not in the filter.
+    #[serde(default)]
+    pub uncompared: Vec<UncomparedCells>,
     /// Rows of this upload in which a placeholder gets an empty value, by column.
     #[schema(required = false)]
     pub empty_values: BTreeMap<String, u64>,
@@ -62,6 +70,63 @@ pub struct UploadResult {
     /// All rows that this upload refused, counted by their cause. The most frequent comes first.
     #[serde(default)]
     pub refusals: Vec<EqualRefusals>,
+}
+
+/// The filled cells of a column that are not the date or number which `only` asks for.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct UncomparedCells {
+    /// Name of the column.
+    pub column: String,
+    /// Number of such cells.
+    pub cells: u64,
+    /// The first different ones, at most 5.
+    pub examples: Vec<String>,
+}
+
+impl From<&Uncompared> for UncomparedCells {
+    fn from(found: &Uncompared) -> Self {
+        Self {
+            column: found.column.clone(),
+            cells: found.cells,
+            examples: found.examples.clone(),
+        }
+    }
+}
+
+/// The values of a column, from which you can build `only`.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct ColumnSummary {
+    /// Name of the column.
+    pub column: String,
+    /// Its first different values, at most 200. The most frequent comes first.
+    pub values: Vec<ValueCount>,
+    /// Rows in which the cell is empty or missing.
+    pub empty: u64,
+    /// Whether the column has further values.
+    pub has_more: bool,
+}
+
+/// A value of a column, and how often it occurs.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct ValueCount {
+    /// The text of the cells.
+    pub value: String,
+    /// Rows with this value.
+    pub rows: u64,
+}
+
+impl From<CountedColumn> for ColumnSummary {
+    fn from(counted: CountedColumn) -> Self {
+        let values = counted.values.into_iter();
+        Self {
+            column: counted.name,
+            values: values
+                .map(|(value, rows)| ValueCount { value, rows })
+                .collect(),
+            empty: counted.empty,
+            has_more: counted.has_more,
+        }
+    }
 }
 
 /// A row that was refused.
@@ -137,8 +202,9 @@ pub type RowNumber = Whole<u64, 0, { i64::MAX }>;
 pub struct IncludesHiddenRows(pub bool);
 
 choice!(IncludesHiddenRows, "HiddenRows", HIDDEN_ROWS);
+choice!(DateOrder, "DateOrder", words::DateOrder::CHOICES);
 
-/// The field or parameter `only`: texts of the form `COLUMN=VALUE`.
+/// The field or parameter `only`: texts such as `City=Jeddah` and `Total>=500`.
 #[derive(Clone, Debug, Default)]
 pub struct Conditions(pub Vec<Condition>);
 

@@ -7,7 +7,7 @@ use zajil_model::address::Address;
 use zajil_model::phone::Country;
 use zajil_model::suppression::OptOutScope;
 
-use crate::lists::{Conditions, Imported, IncludesHiddenRows, ListName};
+use crate::lists::{Conditions, DateOrder, Imported, IncludesHiddenRows, ListName};
 use crate::page::Paged;
 use crate::route::Access::{KeyOrUser, User};
 use crate::route::{Content, File, Grant, Nothing, about, routes};
@@ -101,6 +101,7 @@ routes! {
             country: Country = (about::COUNTRY),
             hidden_rows: IncludesHiddenRows = "What happens to hidden and filtered rows of \
                 a workbook. Default: include",
+            date_order: DateOrder = (about::DATE_ORDER),
         ],
         upload: [
             Content::file("application/x-ndjson").example(r#"{"recipient": "+966507654321"}"#),
@@ -132,6 +133,7 @@ routes! {
             hidden_rows: IncludesHiddenRows = "What happens to hidden and filtered rows of \
                 a workbook. Default: include",
             reason: Text<0, MAX_REASON> = "Reason for the opt-outs. A preview does not store it",
+            date_order: DateOrder = (about::DATE_ORDER),
         ],
         upload: [
             Content::file("application/x-ndjson").example(r#"{"recipient": "+966507654321"}"#),

@@ -4,6 +4,7 @@ use futures_util::future::join;
 use zajil_actors::batch::{
     AudienceReader, BatchError, BatchRecord, Duplicates, KeptRows, NewBatch, Upload, UploadRow,
 };
+use zajil_actors::directory::Contact;
 use zajil_contract::batches::{self as contract, AddBatchAudience, Preview, PreviewBatchAudience};
 use zajil_contract::lists::UploadResult;
 use zajil_contract::words::ListFormat;
@@ -60,6 +61,7 @@ pub(super) async fn try_audience(
     let mut rows = AudienceRows::open(caller, preview.record(), &audience)?;
     let (mut columns, mut is_partial) = (ListColumns::default(), false);
     loop {
+        rows.cells.consent.survey.counts_all = true;
         let Some(block) = rows.next_block().await? else {
             if !preview.begins_again() {
                 break;
@@ -79,6 +81,7 @@ pub(super) async fn try_audience(
             .await
             .map_err(|error| rows.explained(error))?;
     }
+    columns.add(rows.cells.column_names().iter());
     warnings.extend(rows.warnings());
     let list = PreviewedList {
         format: ListFormat::Audience,
@@ -92,7 +95,7 @@ pub(super) async fn try_audience(
     };
     Ok(Trial {
         list,
-        consent: rows.cells.consent,
+        reader: rows.cells,
         preview,
         warnings,
         is_partial,
@@ -200,7 +203,9 @@ impl<'a> AudienceRows<'a> {
     }
 
     async fn next_block(&mut self) -> Result<Option<Vec<UploadRow>>, BatchError> {
-        let mut block = self.reader.next_block().await?;
+        let mut takes =
+            |contact: &Contact, columns: &[String]| self.cells.takes_contact(contact, columns);
+        let mut block = self.reader.next_block_with(&mut takes).await?;
         for row in block.iter_mut().flatten() {
             self.cells.check_copy(row);
         }

@@ -9,6 +9,7 @@ use zajil_contract::validate::ValidationReport;
 use zajil_contract::validate::values::IdOrName;
 use zajil_model::batch::audience::Audience;
 use zajil_model::batch::{BatchRules, Duplicates, MAX_BATCH_AGE, START_TOLERANCE};
+use zajil_model::column::Operator;
 use zajil_model::id::{BatchId, TemplateId};
 use zajil_model::instance::Instance;
 use zajil_model::problem::{self, Problem};
@@ -147,6 +148,8 @@ pub(super) async fn complete_batch(
     text.variables = body.template_variables.unwrap_or_default().0;
     text.purpose = body.purpose;
     text.only = body.only.unwrap_or_default().0;
+    text.date_order = body.date_order;
+    check_filter(caller, &text).await?;
     text.skips_identical =
         body.skip_identical == Some(true) && body.duplicates == Some(Duplicates::Keep);
     text.list_language = body
@@ -168,6 +171,18 @@ pub(super) async fn complete_batch(
         exclude,
     };
     Ok((new, warnings))
+}
+
+/// A node of version 0.5 would read every operator as `=`, and send to the wrong people.
+pub(super) async fn check_filter(caller: &Caller, text: &BatchText) -> Answer<()> {
+    let is_new = text
+        .only
+        .iter()
+        .any(|condition| condition.operator != Operator::Is);
+    if is_new && !caller.is_upgraded().await {
+        return Err(problem::filter_awaits_upgrade().into());
+    }
+    Ok(text.filter().check()?)
 }
 
 pub(super) async fn find_senders(

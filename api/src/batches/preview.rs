@@ -13,7 +13,7 @@ use zajil_contract::words::ListFormat;
 use zajil_lists::{Language, ListOptions, Row, Summary};
 use zajil_model::batch::Forecast;
 use zajil_model::message::Message;
-use zajil_model::problem::{self, Problem};
+use zajil_model::problem::{self, Problem, code};
 use zajil_model::time::Timestamp;
 
 use super::clocks;
@@ -29,19 +29,21 @@ use crate::channel_templates::stop_buttons;
 use crate::error::{Answer, ApiError};
 use crate::limits::reads::ReadPermit;
 use crate::lists::block::RowBlock;
-use crate::lists::consent::ConsentCheck;
 use crate::lists::rows::{ListOrigin, RowReader, refused_list};
 use crate::lists::{show_refusals, show_refused_row};
 use form::PreviewForm;
-use sample::show_sample;
+use sample::{show_languages, show_sample};
 
 mod form;
 mod sample;
 
+/// Rows that a quick preview reads in search of a message. A page of the console waits for it.
+const QUICK_ROWS: u64 = 5_000;
+
 /// Rows that were converted to messages, and not stored.
 pub(super) struct Trial {
     pub(super) list: PreviewedList,
-    pub(super) consent: ConsentCheck,
+    pub(super) reader: RowReader,
     pub(super) preview: BatchPreview,
     pub(super) warnings: Vec<Problem>,
     pub(super) is_partial: bool,
@@ -61,11 +63,14 @@ pub(super) enum Extent {
     All,
     /// Up to the first block that has a message.
     Samples,
+    /// The same, but at most [`QUICK_ROWS`].
+    Quick,
 }
 
 impl Extent {
     pub(super) fn is_reached(self, preview: &BatchPreview) -> bool {
-        self == Self::Samples && !preview.samples.is_empty()
+        (self != Self::All && !preview.samples.is_empty())
+            || (self == Self::Quick && preview.progress.rows_received >= QUICK_ROWS)
     }
 }
 
@@ -98,25 +103,28 @@ impl From<Summary> for PreviewedList {
 
 fn show_preview(
     list: PreviewedList,
-    consent: ConsentCheck,
+    reader: RowReader,
     preview: BatchPreview,
     cost: Cost,
     stop_buttons: Option<Vec<StopButton>>,
     forecast: Option<Forecast>,
     now: Timestamp,
 ) -> Preview {
+    let RowReader { consent, only, .. } = reader;
     let Progress {
         rows_received,
         accepted,
         excluded,
         duplicates,
         suppressed,
+        not_in_filter,
         refused,
         ..
     } = preview.progress;
-    let template = preview.record().text.channel_template.as_deref();
-    let sample = |(row, message): &(u64, Message)| show_sample(*row, message, template);
+    let text = &preview.record().text;
+    let sample = |(row, message): &(u64, Message)| show_sample(*row, message, text);
     Preview {
+        languages: show_languages(&preview),
         time_zones: preview.zones(now).iter().map(show_time_zone_rows).collect(),
         eta: forecast.map(|forecast| ApiTime(forecast.ends_at)),
         expires_at: preview.record().rows_expire_at(now).map(ApiTime),
@@ -134,13 +142,16 @@ fn show_preview(
         hidden: list.hidden,
         left_out: consent.left_out + preview.progress.overruled,
         capped: preview.capped,
-        answer_columns: consent.answer_columns(),
+        answer_columns: consent.answer_columns(&only),
+        column_values: Vec::from_iter(consent.survey.counts.columns().into_iter().map(Into::into)),
+        uncompared: only.uncompared().map(Into::into).collect(),
         consent_columns: consent.columns,
         counts: PreviewCounts {
             taken: accepted,
             excluded,
             duplicates,
             suppressed,
+            not_in_filter,
             refused,
         },
         samples: preview.samples.iter().map(sample).collect(),
@@ -189,6 +200,8 @@ impl Trial {
     /// Returns the preview, and adds its warnings to the response.
     pub(super) async fn show(self, call: &Context) -> Answer<Preview> {
         let (preview, mut warnings) = (self.preview, self.warnings);
+        let of_all_rows = [code::CONDITION_UNMET, code::CONDITION_WITHOUT_EFFECT];
+        warnings.retain(|warning| !self.is_partial || !of_all_rows.contains(&warning.code()));
         let (people, rows) = (&preview.people, preview.progress.accepted);
         warnings.extend(closed_windows(call, preview.record(), people, rows).await);
         warnings.extend(preview.notes().warnings());
@@ -209,11 +222,12 @@ impl Trial {
         let charges = preview.record().charges(&preview.countries);
         warnings.extend(united_states(&charges));
         let cost = estimate_cost(call, preview.record().account, charges).await;
-        let buttons = stop_buttons::of_batch(call, preview.record(), &mut warnings).await?;
+        let used = preview.progress.languages;
+        let buttons = stop_buttons::of_batch(call, preview.record(), used, &mut warnings).await?;
         call.warn(warnings);
         Ok(show_preview(
             self.list,
-            self.consent,
+            self.reader,
             preview,
             cost,
             buttons,
@@ -238,6 +252,7 @@ async fn try_out(
             let (mut block, batch) = (RowBlock::default(), preview.record());
             let mut reader = RowReader::for_batch(batch.country, &batch.text);
             reader.origin = reading.origin.take();
+            reader.consent.survey.counts_all = true;
             let mut add = |rows: Vec<Row>| {
                 let rows = rows.into_iter().map(|row| reader.read(row)).collect();
                 reader.check_only().map_err(BatchError::from)?;
@@ -268,7 +283,7 @@ async fn try_out(
                 .extend(list.language_warning(batch.text.list_language.as_deref(), batch.country));
             return Ok(Trial {
                 list: list.into(),
-                consent: reader.consent,
+                reader,
                 preview,
                 warnings,
                 is_partial,

@@ -1,4 +1,4 @@
-//! Route that gives a draft another text, audience or exclusion, by replacing it with a new batch.
+//! Route that gives a draft another text, audience, filter or exclusion, by replacing it.
 
 use zajil_actors::batch::{BatchError, BatchRecord, BatchText, BatchUpdate, BatchView, Revision};
 use zajil_contract::batches::{
@@ -12,7 +12,7 @@ use zajil_model::message::Purpose;
 use zajil_model::problem;
 
 use super::audience::copy_rows;
-use super::create::{complete_batch, note_author};
+use super::create::{check_filter, complete_batch, note_author};
 use super::find_record;
 use super::sources::{SourceLookup, require_contacts};
 use super::start::warnings_of_audience;
@@ -25,7 +25,7 @@ use crate::error::{Answer, ApiError};
 enum People {
     /// Only the text changes, so nobody who has joined a group since is added.
     Same,
-    /// The exclusions change. The groups are read again, for those who are no longer excluded.
+    /// The exclusions or the filter change. The groups are read again, for those who now belong.
     SameLists,
     NewAudience,
 }
@@ -98,11 +98,27 @@ async fn revise(
     if people == People::SameLists && audience.is_empty() && !old.exclude.is_empty() {
         call.warn([problem::excluded_rows_stay_out()]);
     }
-    let text = if body.has_text() {
+    let only = body
+        .only
+        .take()
+        .map_or_else(|| old.text.only.clone(), |only| only.0);
+    let date_order = body.date_order.or(old.text.date_order);
+    if people != People::NewAudience && (only != old.text.only || date_order != old.text.date_order)
+    {
+        people = People::SameLists;
+        let uploads = call.batches().uploads_of(old).await?;
+        let has_lost_rows = uploads
+            .iter()
+            .any(|(_, progress)| progress.not_in_filter > 0);
+        call.warn((audience.is_empty() && has_lost_rows).then(problem::filtered_rows_stay_out));
+    }
+    let mut text = if body.has_text() {
         Box::pin(find_text(call, old, body)).await?
     } else {
         old.text.clone()
     };
+    (text.only, text.date_order) = (only, date_order);
+    check_filter(call, &text).await?;
     let revision = Revision {
         text,
         audience,
@@ -163,6 +179,11 @@ async fn find_text(call: &Context, old: &BatchRecord, body: BatchReplacement) ->
     text.media = found.text.media.or(text.media.filter(|_| stays_text));
     (text.content, text.template) = (found.text.content, found.text.template);
     text.channel_template = found.text.channel_template;
+    let dropped = old
+        .text
+        .language_column()
+        .filter(|_| text.language_column().is_none());
+    call.warn(dropped.map(problem::language_column_dropped));
     Ok(text)
 }
 
@@ -190,7 +211,7 @@ async fn fill(
         let uploads = call.batches().uploads_of(&old.record).await?;
         let rows: u64 = uploads
             .iter()
-            .map(|(_, progress)| progress.without_withdrawn().suppressed)
+            .map(|(_, progress)| progress.without_withdrawn().suppressed - progress.not_in_filter)
             .sum();
         call.warn((rows > 0).then(|| problem::marketing_rows_stay_out(rows)));
     }

@@ -47,6 +47,8 @@ pub(super) fn show_upload_result(
         excluded: progress.excluded,
         duplicates: progress.duplicates,
         suppressed: progress.suppressed,
+        not_in_filter: progress.not_in_filter,
+        uncompared: reader.only.uncompared().map(Into::into).collect(),
         refused: progress.refused,
         hidden,
         left_out: reader.consent.left_out + overruled,
@@ -120,6 +122,8 @@ pub(super) async fn store_rows(
         // JSON rows may leave out an empty cell, so a later part of a list can lack a column.
         if from_row == 0 {
             reader.check_only()?;
+        } else {
+            reader.only.check()?;
         }
         Box::pin(upload.append_rows(block))
             .await

@@ -14,7 +14,7 @@ use zajil_model::lifecycle::Status;
 use zajil_model::problem::Problem;
 use zajil_model::results::MessageResult;
 
-use super::results::ButtonLabels;
+use super::results::{ButtonLabels, show_language_results};
 use super::troubles::{show_batch_pause, show_batch_wait, show_failed_rows};
 use crate::cost::cost_of;
 use crate::state::ApiState;
@@ -40,6 +40,7 @@ pub(crate) fn show_batch_summary(record: &BatchRecord) -> BatchSummary {
         country: record.country.map(String::from),
         recipient_column: record.recipient_column.clone(),
         list_language: record.text.list_language.clone(),
+        date_order: record.text.date_order.map(Into::into),
         only: record.text.only.iter().map(ToString::to_string).collect(),
         start_at: optional_time(record.start_at),
         deadline: optional_time(record.deadline),
@@ -93,12 +94,14 @@ pub(crate) async fn show_batch_detail(
         let skipped = view.skipped.get(id).copied().unwrap_or_default();
         show_instance_stats(name_of(*id), counts, skipped, draft)
     };
+    let labels = ButtonLabels::of(&view.record.text);
     BatchDetail {
         batch: show_batch_summary(&view.record),
         rows_received: view.progress.rows_received,
         taken: view.progress.without_withdrawn().accepted,
         excluded: view.progress.excluded,
         duplicate_rows: view.progress.duplicates,
+        not_in_filter: view.progress.not_in_filter,
         suppressed: view.progress.without_withdrawn().suppressed,
         refused: view.progress.refused,
         by_status: counts(&view.counts),
@@ -122,8 +125,9 @@ pub(crate) async fn show_batch_detail(
         held_back: view.held_back,
         time_zones: view.zones.iter().map(show_time_zone_rows).collect(),
         replies: view.results.of(MessageResult::Replied),
-        button_taps: ButtonLabels::of(&view.record.text).taps(&view.results),
-        last_button_taps: ButtonLabels::of(&view.record.text).last_taps(&view.results),
+        button_taps: labels.taps(view),
+        last_button_taps: labels.last_taps(view),
+        languages: show_language_results(view, &labels),
         opt_outs: view.results.of(MessageResult::OptedOut),
         cost: Some(cost),
         retries: view.retries.iter().map(|id| id.get()).collect(),

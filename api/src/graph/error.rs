@@ -137,6 +137,7 @@ pub(super) fn code_of(reason: Reason, channel_code: u32) -> u32 {
         | Reason::ContactDeleted
         | Reason::NoConsent
         | Reason::LeftGroup
+        | Reason::NotInFilter
         | Reason::Excluded
         | Reason::OutcomeChanged => UNDELIVERABLE,
         Reason::InvalidContent | Reason::TemplateEdited => INVALID_PARAMETER,

@@ -5,12 +5,11 @@ use std::collections::BTreeSet;
 use zajil_actors::batch::Wording;
 use zajil_lists::limits::MAX_COLUMNS;
 use zajil_lists::{CallingCodeName, RowContent};
-use zajil_model::column::{ConsentColumn, ContactColumn, are_same};
+use zajil_model::column::{ConsentColumn, Filter, are_same};
 use zajil_model::phone::Phone;
 use zajil_model::problem::{self, Problem};
 use zajil_model::template::ColumnUse;
 
-use super::only::Only;
 use super::recipient::CodeCell;
 
 /// The column of an export that has the names of a contact's groups. Other programs use the plain
@@ -27,29 +26,26 @@ pub(super) struct Column {
     pub(super) calling_code: Option<CallingCodeName>,
     /// `None` if the column has another purpose, so that its cells say nothing about consent.
     pub(super) consent: Option<ConsentColumn>,
-    /// The place of its conditions in [`Only`].
-    pub(super) conditions: Option<usize>,
+    pub(super) has_conditions: bool,
 }
 
 impl Column {
     fn new(name: &str, usage: ColumnUse) -> Self {
         let calling_code = CallingCodeName::of(name);
-        let unknown = || {
-            let is_name_or_group = are_same(name, CONTACT_GROUPS)
-                || ContactColumn::named(name).is_some_and(|column| column != ContactColumn::Label);
-            (calling_code.is_none() && !is_name_or_group).then(|| ConsentColumn::unknown(name))
-        };
-        // A `status` that the message shows is its subject.
-        let consent = ConsentColumn::named(name)
-            .or_else(unknown)
-            .filter(|consent| consent.is_certain() || usage == ColumnUse::Unused);
+        let has_other_use = calling_code.is_some() || are_same(name, CONTACT_GROUPS);
+        let consent = ConsentColumn::in_list(name, has_other_use, usage != ColumnUse::Unused);
         Self {
             name: name.to_owned(),
             usage,
             calling_code,
             consent,
-            conditions: None,
+            has_conditions: false,
         }
+    }
+
+    /// Returns whether the sender has said what a cell means, so that it is not read as consent.
+    pub(super) fn is_decided(&self, text: &str, only: &Filter) -> bool {
+        self.has_conditions && only.decides(&self.name, text)
     }
 
     /// Returns a cell of this column, if it may have a calling code.
@@ -90,7 +86,7 @@ pub(crate) struct Columns {
 
 impl Columns {
     /// An import has no `wording`.
-    pub(super) fn adopt(&mut self, row: &RowContent, wording: Option<&Wording>, only: &mut Only) {
+    pub(super) fn adopt(&mut self, row: &RowContent, wording: Option<&Wording>, only: &mut Filter) {
         let names = || cells(row).map(|(name, _)| name.as_str());
         self.has_rows = true;
         if self.names().eq(names()) {
@@ -111,7 +107,12 @@ impl Columns {
             // A contact with the label `Blocked` must come back from an export, too.
             column.consent.take_if(|_| are_same(&column.name, "label"));
         }
-        only.mark(&names, &mut self.columns);
+        only.note_columns(&names);
+        for name in only.columns() {
+            if let Some(column) = self.columns.iter_mut().find(|column| column.name == name) {
+                column.has_conditions = true;
+            }
+        }
         if let Some(wording) = wording.filter(|_| !self.unfilled.is_empty()) {
             self.unfilled = &self.unfilled & &wording.defaults_without_column(&names);
         }
@@ -135,7 +136,7 @@ impl Columns {
         self.columns.iter().zip(texts)
     }
 
-    fn names(&self) -> impl Iterator<Item = &str> {
+    pub(super) fn names(&self) -> impl Iterator<Item = &str> {
         self.columns.iter().map(|column| column.name.as_str())
     }
 }

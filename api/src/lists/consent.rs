@@ -8,7 +8,7 @@ use zajil_contract::batches::AnswerColumn;
 use zajil_lists::{CellFault, left_out_warning};
 use zajil_model::address::Address;
 use zajil_model::column::{
-    Consent, ConsentColumn, Medium, is_date_of_consent, is_question, names_offers, says_no,
+    Consent, ConsentColumn, Filter, Medium, is_date_of_consent, is_question, names_offers, says_no,
     says_stop, says_yes,
 };
 use zajil_model::problem::{self, Problem};
@@ -16,7 +16,6 @@ use zajil_model::suppression::OptOutScope;
 use zajil_model::template::ColumnUse;
 
 use super::columns::{Column, note_name};
-use super::only::Only;
 use super::survey::{Survey, SurveyedColumn};
 
 /// Number of people whom a request remembers for its warning about `only`: about 5 MB.
@@ -63,9 +62,11 @@ impl Objection {
 pub(crate) struct ConsentCheck {
     pub(super) wanted: Wanted,
     pub(crate) left_out: u64,
+    /// Those of `left_out` that a batch shows as not in its filter.
+    not_in_filter: u64,
     /// Columns in which a cell was obeyed.
     pub(crate) columns: Vec<String>,
-    pub(super) survey: Survey,
+    pub(crate) survey: Survey,
     /// Whether the last row of an import of contacts says yes.
     pub(crate) has_agreed: bool,
     selected: HashSet<Address>,
@@ -79,28 +80,29 @@ impl ConsentCheck {
     pub(super) fn check<'r>(
         &mut self,
         mut cells: impl Iterator<Item = (&'r Column, &'r str)> + Clone,
-        only: &mut Only,
+        only: &Filter,
+        is_in_filter: bool,
         recipient: Option<&Address>,
     ) -> (Option<Objection>, Option<OptOutScope>) {
-        let unmet = only.unmet(&cells);
         for name in only.columns() {
-            note_name(&mut self.columns, name);
+            if !self.is_for_batch() {
+                note_name(&mut self.columns, name);
+            }
         }
-        let only = &*only;
         let undecided = cells
             .clone()
-            .filter(|(column, text)| !only.decides(column, text));
+            .filter(|(column, text)| !column.is_decided(text, only));
         let ignores_sms = undecided.clone().any(is_answer_for_whatsapp);
         let answers =
             undecided.filter(|(column, _)| !ignores_sms || medium(column) != Some(Medium::Sms));
         let has_other_answer = || {
             cells.clone().any(|(column, text)| {
                 suggests_opt_out((column, text))
-                    || (only.decides(column, text)
+                    || (column.is_decided(text, only)
                         && (says_no(text) || refusal((column, text)).is_some()))
             })
         };
-        let mut objection = self.check_answers(answers.clone(), unmet.is_none(), &has_other_answer);
+        let mut objection = self.check_answers(answers.clone(), is_in_filter, &has_other_answer);
         // Most rows of a list for marketing have no objection, and need not be read twice.
         let may_say_no = objection.is_some() || self.wanted == Wanted::ForService;
         let mut no = answers.filter(|_| may_say_no).filter_map(refusal).max();
@@ -108,54 +110,75 @@ impl ConsentCheck {
         let is_import = self.wanted == Wanted::Contacts;
         self.has_agreed = is_import && cells.clone().any(|cell| is_agreement(cell, only));
         self.has_widened_scope |= self.wanted == Wanted::OptedOut(OptOutScope::All)
-            && unmet.is_none()
+            && is_in_filter
             && cells.clone().any(|(column, text)| {
-                only.decides(column, text) && column.consent.is_some_and(ConsentColumn::is_certain)
+                column.is_decided(text, only)
+                    && column.consent.is_some_and(ConsentColumn::is_certain)
             })
             && cells.clone().filter_map(refusal).max() == Some(OptOutScope::Marketing);
         let is_declined = |(column, text): (&Column, &str)| {
-            only.is_declined(column, text) && (!is_import || names_offers(&column.name))
+            only.is_declined(&column.name, text) && (!is_import || names_offers(&column.name))
         };
-        if unmet.is_some() && cells.any(is_declined) {
+        if !is_in_filter && cells.any(is_declined) {
             no = no.or(Some(OptOutScope::Marketing));
         }
         if let Some(recipient) = recipient
-            && only.columns().next().is_some()
+            && !only.is_empty()
             && objection.is_none()
             && (no.is_none() || self.wanted == Wanted::ForService)
             && !self.wants_opt_outs()
         {
-            self.note_selection(recipient, unmet.is_none());
+            self.note_selection(recipient, is_in_filter);
         }
-        if let Some(name) = unmet
-            && !objection.as_ref().is_some_and(Objection::is_left_out)
-        {
-            let problem = problem::consent_refused(&name);
-            objection = Some(Objection::new(Ground::Condition, problem, &name));
+        if is_in_filter {
+            self.left_out += u64::from(objection.as_ref().is_some_and(Objection::is_left_out));
+        } else {
+            self.count_not_in_filter();
+            objection = Some(Objection {
+                errors: vec![problem::row_not_in_filter()],
+                ground: Ground::Condition,
+            });
         }
-        self.left_out += u64::from(objection.as_ref().is_some_and(Objection::is_left_out));
         (objection, no)
     }
 
+    pub(super) fn count_not_in_filter(&mut self) {
+        self.left_out += 1;
+        self.not_in_filter += u64::from(self.is_for_batch());
+    }
+
     /// Returns the columns about which the sender may want to decide with `only`.
-    pub(crate) fn answer_columns(&self) -> Vec<AnswerColumn> {
+    pub(crate) fn answer_columns(&self, only: &Filter) -> Vec<AnswerColumn> {
         let is_open = |column: &&SurveyedColumn| {
-            let is_certain = column.consent.is_some_and(ConsentColumn::is_certain);
+            let is_certain = column.consent.is_certain();
             self.is_ignored(column) || (!is_certain && self.columns.contains(&column.name))
         };
         let show = |column: &SurveyedColumn| AnswerColumn {
             column: column.name.clone(),
             values: column.values.first().to_vec(),
         };
-        self.survey.0.iter().filter(is_open).map(show).collect()
+        let decided = only
+            .columns()
+            .filter(|name| only.choices(name).next().is_some());
+        let decided = decided.map(|name| AnswerColumn {
+            column: name.to_owned(),
+            values: self.survey.values_of(name).to_vec(),
+        });
+        decided
+            .chain(self.survey.columns.iter().filter(is_open).map(show))
+            .collect()
     }
 
     pub(super) fn warnings(&self) -> impl Iterator<Item = Problem> {
-        let ignored = self.survey.0.iter().filter(|it| self.is_ignored(it));
+        let ignored = self.survey.columns.iter().filter(|it| self.is_ignored(it));
         // The names are not shortened, because the sender copies them into `only`.
         let ignored = Vec::from_iter(ignored.map(|column| format!("`{}`", column.name)));
         let all = [
-            left_out_warning(self.left_out, &self.columns, self.wants_opt_outs()),
+            left_out_warning(
+                self.left_out - self.not_in_filter,
+                &self.columns,
+                self.wants_opt_outs(),
+            ),
             (!ignored.is_empty()).then(|| problem::answers_ignored(ignored.join(", "))),
             self.unmet_late.as_ref().map(problem::condition_unmet_late),
             self.has_widened_scope.then(problem::opt_outs_too_wide),
@@ -248,6 +271,10 @@ impl ConsentCheck {
         column.is_ignored(|kind, text| self.effect(kind, text))
     }
 
+    const fn is_for_batch(&self) -> bool {
+        matches!(self.wanted, Wanted::ForMarketing | Wanted::ForService)
+    }
+
     pub(super) const fn wants_opt_outs(&self) -> bool {
         matches!(self.wanted, Wanted::OptedOut(_))
     }
@@ -255,18 +282,13 @@ impl ConsentCheck {
 
 /// Returns the messages to which a cell says no.
 fn refusal((column, text): (&Column, &str)) -> Option<OptOutScope> {
-    let kind = column.consent?;
-    match kind.read(text)? {
-        Consent::Denied if !kind.is_for_marketing => Some(OptOutScope::All),
-        Consent::Denied | Consent::Stopped => Some(OptOutScope::Marketing),
-        _ => None,
-    }
+    column.consent?.refusal(text)
 }
 
 /// A yes also counts in any column in which `only` makes a no count.
-fn is_agreement((column, text): (&Column, &str), only: &Only) -> bool {
+fn is_agreement((column, text): (&Column, &str), only: &Filter) -> bool {
     column.consent.is_some_and(|kind| kind.is_agreement(text))
-        || (only.is_declined(column, "no") && names_offers(&column.name) && says_yes(text))
+        || (only.is_declined(&column.name, "no") && names_offers(&column.name) && says_yes(text))
 }
 
 fn medium(column: &Column) -> Option<Medium> {
@@ -274,12 +296,9 @@ fn medium(column: &Column) -> Option<Medium> {
 }
 
 fn is_answer_for_whatsapp((column, text): (&Column, &str)) -> bool {
-    medium(column) == Some(Medium::WhatsApp)
-        && !text.is_empty()
-        && matches!(
-            column.consent.and_then(|kind| kind.read(text)),
-            Some(Consent::Dated | Consent::Given | Consent::Denied)
-        )
+    column
+        .consent
+        .is_some_and(|kind| kind.answers_for_whatsapp(text))
 }
 
 fn suggests_opt_out((column, text): (&Column, &str)) -> bool {

@@ -4,21 +4,23 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use zajil_actors::batch::{BatchText, NewRow, RowErrors, RowSource, UploadRow, Wording};
+use zajil_actors::directory::Contact;
 use zajil_actors::opt_outs::SuppressionSet;
 use zajil_contract::validate::field;
 use zajil_lists::limits::MAX_COLUMNS;
-use zajil_lists::{CellFault, FIELD_COLUMNS, ListError, Row, RowContent, is_time_of_sending};
+use zajil_lists::{
+    CellFault, FIELD_COLUMNS, ListError, Row, RowContent, is_time_of_sending, quoted,
+};
 use zajil_model::address::Address;
-use zajil_model::column::{Condition, ConsentColumn};
+use zajil_model::column::{ConsentColumn, Filter};
 use zajil_model::message::Purpose;
 use zajil_model::phone::{Country, Phone};
 use zajil_model::problem::{self, Problem};
 use zajil_model::template::ColumnUse;
 use zajil_model::time::Timestamp;
 
-use super::columns::{Columns, note_name};
+use super::columns::{Column, Columns, note_name};
 use super::consent::{ConsentCheck, Objection, Wanted};
-use super::only::Only;
 use super::recipient;
 use crate::error::ApiError;
 
@@ -48,7 +50,11 @@ pub(crate) struct RowReader {
     /// `None` in an import, which sends no messages.
     wording: Option<Wording>,
     columns: Columns,
-    only: Only,
+    pub(crate) only: Filter,
+    /// Whether the columns of contacts have been adopted.
+    has_contacts: bool,
+    /// The phone number of the last row, also if that was left out.
+    pub(super) last_phone: Option<Phone>,
     /// A column that may name the countries of numbers which were read as those of `country`.
     ignored_countries: Option<String>,
     /// The first recipient whose digits are also a mobile number abroad, and that number.
@@ -63,16 +69,16 @@ pub(crate) struct RowReader {
 }
 
 impl RowReader {
-    pub(super) fn new(country: Option<Country>, only: &[Condition]) -> Self {
+    pub(super) fn new(country: Option<Country>, only: Filter) -> Self {
         Self {
             country,
-            only: Only::new(only),
+            only,
             ..Self::default()
         }
     }
 
     pub(crate) fn for_batch(country: Option<Country>, text: &BatchText) -> Self {
-        let (mut reader, wording) = (Self::new(country, &text.only), Wording::parse(text));
+        let (mut reader, wording) = (Self::new(country, text.filter()), Wording::parse(text));
         let variables = Vec::from_iter(text.variables.iter().map(|(name, _)| name.as_str()));
         reader.columns.unfilled = wording.defaults_without_column(&variables);
         reader.wording = Some(wording);
@@ -111,6 +117,7 @@ impl RowReader {
 
     /// Fails if `only` names a column that none of the rows so far has. Call it before the first
     /// rows are stored: with a misspelt name, a condition on empty cells would take everybody.
+    /// Also fails at a date that needs `date_order`.
     pub(crate) fn check_only(&self) -> Result<(), Problem> {
         match self.only.missing_column().filter(|_| self.columns.has_rows) {
             Some(name) => {
@@ -119,7 +126,7 @@ impl RowReader {
                     .listed_after(problem::condition_column_unknown(name));
                 Err(unknown.in_field("only"))
             }
-            None => Ok(()),
+            None => self.only.check(),
         }
     }
 
@@ -137,6 +144,7 @@ impl RowReader {
             .chain(empty.map(|(column, rows)| problem::empty_cells(column, rows)))
             .chain(abroad)
             .chain(self.consent.warnings())
+            .chain(self.only.warnings())
             .chain(self.unmatched_names())
     }
 
@@ -147,7 +155,7 @@ impl RowReader {
         }
         let mut warnings = self
             .only
-            .warnings(|name| self.consent.survey.values_of(name));
+            .unmet_conditions(&|name| quoted(self.consent.survey.values_of(name)));
         let unfilled = self
             .columns
             .unfilled
@@ -162,6 +170,7 @@ impl RowReader {
         self.columns
             .adopt(row, self.wording.as_ref(), &mut self.only);
         let (mut errors, recipient) = (self.faulty_cells(row), self.recipient(row));
+        self.last_phone = recipient.as_ref().ok().and_then(Address::phone);
         if let Some(objection) = self.check_consent(row, recipient.as_ref().ok(), source) {
             errors.extend(objection.errors);
         }
@@ -186,14 +195,24 @@ impl RowReader {
         recipient: Option<&Address>,
         source: &mut RowSource,
     ) -> Option<Objection> {
-        // A preview shows the surveyed values, so those of an erased person stay out.
-        if !recipient.is_some_and(|recipient| self.is_erased(recipient)) {
-            self.consent.survey.add(self.columns.with_cells(row));
-        }
         let cells = self.columns.with_cells(row);
-        let (objection, no) = self.consent.check(cells, &mut self.only, recipient);
+        let named = cells
+            .clone()
+            .map(|(column, text)| (column.name.as_str(), text));
+        // A preview shows values, so those of an erased person stay out.
+        let is_in_filter = if recipient.is_some_and(|recipient| self.is_erased(recipient)) {
+            self.only.clone().takes(named)
+        } else {
+            self.consent.survey.add(cells.clone());
+            self.consent.survey.count(named.clone(), &self.only);
+            self.only.takes(named)
+        };
+        source.is_not_in_filter = !is_in_filter;
+        let (objection, no) = self
+            .consent
+            .check(cells, &self.only, is_in_filter, recipient);
         // A row of an earlier batch brings the no of its person's other rows, unless `only` takes a no.
-        let takes_no = |(column, _)| self.only.decides(column, "no");
+        let takes_no = |(column, _): (&Column, _)| column.is_decided("no", &self.only);
         let earlier = source
             .says_no
             .take()
@@ -285,6 +304,30 @@ impl RowReader {
             problem::column_without_effect(name)
         };
         Some(problem.at(name))
+    }
+
+    /// Applies the filter to a contact before it becomes a row, for which [`Self::check_copy`] does
+    /// the rest. `columns` are those of all contacts.
+    pub(crate) fn takes_contact(&mut self, contact: &Contact, columns: &[String]) -> bool {
+        if !std::mem::replace(&mut self.has_contacts, true) {
+            let header = RowContent {
+                variables: Vec::from_iter(columns.iter().map(|name| (name.clone(), String::new()))),
+                ..RowContent::default()
+            };
+            self.columns
+                .adopt(&header, self.wording.as_ref(), &mut self.only);
+        }
+        let is_in_filter = self.only.takes(contact.cells());
+        if !is_in_filter {
+            self.consent.survey.count(contact.cells(), &self.only);
+            self.consent.count_not_in_filter();
+        }
+        is_in_filter
+    }
+
+    /// Returns the columns of the last row, also if that was left out.
+    pub(crate) fn column_names(&self) -> Vec<String> {
+        self.columns.names().map(str::to_owned).collect()
     }
 
     /// Checks a row of an audience, whose recipient is read already. Its consent may have been enough

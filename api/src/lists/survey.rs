@@ -1,29 +1,33 @@
-//! Collects the values of the columns that nothing uses, to find those that look like yes and no.
+//! Collects the values of columns, to find those that look like yes and no, and to offer them
+//! for a filter.
 
 use zajil_lists::limits::MAX_COLUMNS;
-use zajil_lists::quoted;
-use zajil_model::column::{ColumnValues, Consent, ConsentColumn};
+use zajil_model::column::{ColumnValues, Consent, ConsentColumn, Filter, ValueCounts};
 use zajil_model::template::ColumnUse;
 
 use super::columns::Column;
 
 /// Has at most [`MAX_COLUMNS`] columns, because each JSON row can have new ones.
 #[derive(Debug, Default)]
-pub(super) struct Survey(pub(super) Vec<SurveyedColumn>);
+pub(crate) struct Survey {
+    /// The columns that may be about consent.
+    pub(super) columns: Vec<SurveyedColumn>,
+    /// The columns of the filter, or with `counts_all` every column.
+    pub(crate) counts: ValueCounts,
+    pub(crate) counts_all: bool,
+}
 
 #[derive(Debug)]
 pub(super) struct SurveyedColumn {
     pub(super) name: String,
     pub(super) values: ColumnValues,
-    /// `None` if the option `only` says what the column means.
-    pub(super) consent: Option<ConsentColumn>,
+    pub(super) consent: ConsentColumn,
 }
 
 impl Survey {
     pub(super) fn add<'r>(&mut self, cells: impl Iterator<Item = (&'r Column, &'r str)>) {
         let is_surveyed = |(column, _): &(&Column, &str)| {
-            column.conditions.is_some()
-                || (column.consent.is_some() && column.usage == ColumnUse::Unused)
+            !column.has_conditions && column.consent.is_some() && column.usage == ColumnUse::Unused
         };
         for (usual_place, (column, text)) in cells.filter(is_surveyed).enumerate() {
             if let Some(surveyed) = self.find(usual_place, column) {
@@ -32,28 +36,39 @@ impl Survey {
         }
     }
 
-    /// Lists the first values of a column, for a sentence.
-    pub(super) fn values_of(&self, name: &str) -> String {
-        let column = self.0.iter().find(|column| column.name == name);
-        quoted(column.map_or(&[], |column| column.values.first()))
+    pub(super) fn count<'r>(
+        &mut self,
+        cells: impl Iterator<Item = (&'r str, &'r str)>,
+        only: &Filter,
+    ) {
+        let is_counted = |name: &str| self.counts_all || only.columns().any(|own| own == name);
+        self.counts.add(cells.filter(|(name, _)| is_counted(name)));
+    }
+
+    /// Returns the first values of a counted column.
+    pub(super) fn values_of(&self, name: &str) -> &[String] {
+        self.counts.get(name).map_or(&[], ColumnValues::first)
     }
 
     /// Nearly all rows have the columns of the first, so `usual_place` saves the search.
     fn find(&mut self, usual_place: usize, column: &Column) -> Option<&mut SurveyedColumn> {
         let is_it = |known: &SurveyedColumn| known.name == column.name;
-        let place = if self.0.get(usual_place).is_some_and(is_it) {
+        let place = if self.columns.get(usual_place).is_some_and(is_it) {
             usual_place
         } else {
-            self.0.iter().position(is_it).unwrap_or(self.0.len())
+            self.columns
+                .iter()
+                .position(is_it)
+                .unwrap_or(self.columns.len())
         };
-        if place == self.0.len() && place < MAX_COLUMNS {
-            self.0.push(SurveyedColumn {
+        if place == self.columns.len() && place < MAX_COLUMNS {
+            self.columns.push(SurveyedColumn {
                 name: column.name.clone(),
                 values: ColumnValues::default(),
-                consent: column.consent.filter(|_| column.conditions.is_none()),
+                consent: column.consent?,
             });
         }
-        self.0.get_mut(place)
+        self.columns.get_mut(place)
     }
 }
 
@@ -64,9 +79,7 @@ impl SurveyedColumn {
         &self,
         effect: impl Fn(ConsentColumn, &str) -> Option<Consent>,
     ) -> bool {
-        let Some(kind) = self.consent else {
-            return false;
-        };
+        let kind = self.consent;
         let mut values = self.values.first().iter();
         let has_unread = values.any(|value| !value.is_empty() && effect(kind, value).is_none());
         // A tag that leaves its row out does not turn the other tags into answers.

@@ -5,9 +5,10 @@ use std::collections::HashSet;
 use http::StatusCode;
 use zajil_actors::batch::NewRow;
 use zajil_actors::opt_outs::Suppression;
-use zajil_contract::lists::{Conditions, Imported};
+use zajil_contract::lists::Imported;
 use zajil_contract::opt_outs::{ImportSuppressions, PreviewSuppressionImport};
 use zajil_lists::ListOptions;
+use zajil_model::column::Filter;
 use zajil_model::column::are_same;
 use zajil_model::phone::Country;
 use zajil_model::suppression::OptOutScope;
@@ -19,8 +20,8 @@ use crate::auth::Caller;
 use crate::call::{Call, Context};
 use crate::error::Answer;
 use crate::lists::import::{Import, Mode, Subject};
-use crate::lists::list_options;
 use crate::lists::source::ListSource;
+use crate::lists::{filter, list_options};
 
 /// Number of opt-outs that are stored together, and share a barrier: about 500 kB for each node.
 const GROUP: usize = 5_000;
@@ -37,7 +38,7 @@ pub(super) async fn import_suppressions(call: &Call<ImportSuppressions>) -> Answ
         call,
         options,
         query.country,
-        query.only.as_ref(),
+        filter(query.only.as_ref(), query.date_order),
         query.scope,
         query.reason.as_deref(),
         Mode::Store,
@@ -62,7 +63,7 @@ pub(super) async fn preview_suppression_import(
         call,
         options,
         query.country,
-        query.only.as_ref(),
+        filter(query.only.as_ref(), query.date_order),
         query.scope,
         query.reason.as_deref(),
         Mode::Preview,
@@ -74,7 +75,7 @@ async fn run(
     call: &Context,
     options: ListOptions,
     country: Option<Country>,
-    only: Option<&Conditions>,
+    only: Filter,
     scope: Option<OptOutScope>,
     reason: Option<&str>,
     mode: Mode,

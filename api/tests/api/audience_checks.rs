@@ -72,7 +72,7 @@ pub(crate) async fn change_group(server: &TestServer, group: i64, change: &str, 
     assert_eq!(changed.status, 200, "{}", changed.text);
 }
 
-async fn contact_path(server: &TestServer, person: u8) -> String {
+pub(crate) async fn contact_path(server: &TestServer, person: u8) -> String {
     let phones = vec![number(person).parse().unwrap()];
     let directory = server.engine.directory();
     let found = directory

@@ -10,7 +10,7 @@ use crate::audiences::{batch, create, filled, join_group, messages, rows_of, tak
 use crate::batches::upload;
 use crate::support::TestServer;
 
-async fn replace(server: &TestServer, id: BatchId, body: Value) -> BatchId {
+pub(crate) async fn replace(server: &TestServer, id: BatchId, body: Value) -> BatchId {
     let replaced = post(server, id, "replace", body).await;
     assert_eq!(replaced.status, 201, "{}", replaced.text);
     BatchId::new(replaced.data()["id"].as_u64().unwrap()).unwrap()

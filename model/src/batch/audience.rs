@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::column::{Condition, DateOrder};
 use crate::id::BatchId;
 use crate::lifecycle::{MessageState, Status};
 use crate::refusal::{Failure, Reason};
@@ -33,6 +34,16 @@ pub struct Inherited {
     pub replaces: Vec<EarlierRows>,
     pub audience: Audience,
     pub exclude: Audience,
+    /// The parts of `audience`, each with the filters of its batches. Stored from format 6 on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub parts: Vec<FilteredAudience>,
+}
+
+/// The people of an audience who meet all of some filters.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FilteredAudience {
+    pub audience: Audience,
+    pub filters: Vec<(Vec<Condition>, Option<DateOrder>)>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,6 +53,9 @@ pub struct EarlierRows {
     /// Only the rows whose first tap, or with `LastTapped` whose last tap, was on the button with
     /// this label.
     pub button: Option<String>,
+    /// The same button in the other languages of the batch. Stored from format 6 on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub translated_buttons: Vec<ButtonKey>,
     /// Whether each row has the best outcome among its [attempts](super::attempts).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub with_attempts: bool,
@@ -127,6 +141,27 @@ impl Inherited {
         add_missing(&mut self.replaces, &other.replaces);
         self.audience.add(&other.audience);
         self.exclude.add(&other.exclude);
+        add_missing(&mut self.parts, &other.parts);
+    }
+
+    /// Also returns the sources that version 0.5 has stored, which have no filter.
+    pub fn all_parts(&self) -> Vec<FilteredAudience> {
+        let (mut parts, mut rest) = (self.parts.clone(), self.audience.clone());
+        for FilteredAudience { audience, .. } in &parts {
+            rest.groups.retain(|group| !audience.groups.contains(group));
+            rest.batches.retain(|rows| !audience.batches.contains(rows));
+        }
+        parts.extend((!rest.is_empty()).then(|| rest.into()));
+        parts
+    }
+}
+
+impl From<Audience> for FilteredAudience {
+    fn from(audience: Audience) -> Self {
+        Self {
+            audience,
+            filters: Vec::new(),
+        }
     }
 }
 
@@ -136,6 +171,7 @@ impl EarlierRows {
             batch,
             outcome,
             button: None,
+            translated_buttons: Vec::new(),
             with_attempts: false,
             again: false,
         }
@@ -146,7 +182,11 @@ impl EarlierRows {
             RowOutcome::LastTapped => state.results.last_button(),
             _ => state.results.button,
         };
-        let is_tapped = |label| tapped == Some(ButtonKey::of(label));
+        let is_tapped = |label| {
+            tapped.is_some_and(|key| {
+                key == ButtonKey::of(label) || self.translated_buttons.contains(&key)
+            })
+        };
         self.outcome.is_that_of(state) && self.button.as_deref().is_none_or(is_tapped)
     }
 }
@@ -160,7 +200,7 @@ impl RowOutcome {
 
     /// Whether the outcome depends on what the person does with the message. The other outcomes say
     /// that a row was not sent, and a check of the audience does not judge them.
-    const fn is_reaction(self) -> bool {
+    pub const fn is_reaction(self) -> bool {
         matches!(
             self,
             Self::Delivered

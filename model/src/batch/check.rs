@@ -53,10 +53,14 @@ pub struct Checked {
 pub enum Standing {
     /// The person has a row, and has not been found in a source of the audience.
     Absent,
+    /// The person is in a group of the audience, but their contact does not meet the filter.
+    NotInFilter,
     /// The person is in a source of the audience.
     Member,
     /// The person is in a group of the audience, and has no row yet.
     NewMember,
+    /// A column of the person's contact says no.
+    Declined,
     Excluded,
 }
 
@@ -67,7 +71,11 @@ impl Standing {
         match (self, source) {
             (Self::Excluded, _) => Some(Reason::Excluded),
             (Self::Absent, Some(SourceKind::Group)) => Some(Reason::LeftGroup),
-            (Self::Absent, Some(SourceKind::Batch)) => Some(Reason::OutcomeChanged),
+            (Self::Declined, _) => Some(Reason::NoConsent),
+            (Self::NotInFilter, Some(SourceKind::Group)) => Some(Reason::NotInFilter),
+            (Self::Absent | Self::NotInFilter, Some(SourceKind::Batch)) => {
+                Some(Reason::OutcomeChanged)
+            }
             _ => None,
         }
     }

@@ -12,47 +12,16 @@
 
 use super::consent::{says_stop, yes_or_no};
 use super::consent_words::{ACTIVE, AGREEMENT, DECLINED, NEGATIONS, NO, TOPICS, UNDECIDED, YES};
-use super::{items, key};
-
-/// Number of different values that are kept. Answers and statuses have fewer, even with some
-/// spellings of each.
-const MAX_VALUES: usize = 12;
-
-/// The label of a checkbox can be a long sentence, but a longer cell is no answer.
-const MAX_VALUE_BYTES: usize = 1_000;
+use super::{ColumnValues, items, key};
 
 /// Number of words from which a cell can be the label of a checkbox, such as "Keep me posted".
 const LABEL_WORDS: usize = 3;
 
-/// The first different values of a column. Adding a cell takes only a few comparisons, and the
-/// values are judged once, at the end of the list.
-#[derive(Debug, Default)]
-pub struct ColumnValues {
-    values: Vec<String>,
-    has_more: bool,
-}
-
 impl ColumnValues {
-    pub fn add(&mut self, cell: &str) {
-        let is_same = |known: &String| known.eq_ignore_ascii_case(cell);
-        if self.has_more || self.values.iter().any(is_same) {
-            return;
-        }
-        self.has_more = self.values.len() == MAX_VALUES || cell.len() > MAX_VALUE_BYTES;
-        if !self.has_more {
-            self.values.push(cell.to_owned());
-        }
-    }
-
-    /// Returns the values in the order of their first rows.
-    pub fn first(&self) -> &[String] {
-        &self.values
-    }
-
     /// Returns whether the column with this name looks like yes and no. Only the values for which
     /// `counts` is true are judged.
     pub fn look_like_answers(&self, name: &str, counts: impl Fn(&str) -> bool) -> bool {
-        let values = self.values.iter().map(String::as_str);
+        let values = self.first().iter().map(String::as_str);
         let values = Vec::from_iter(values.filter(|value| !value.is_empty() && counts(value)));
         let count = |fits: fn(&str) -> bool| values.iter().filter(|value| fits(value)).count();
         if self.has_more {
@@ -61,7 +30,7 @@ impl ColumnValues {
         }
         // One answer among many values is chance, as `ON` is among the provinces of Canada. Signs
         // need a majority, because `F` is also a gender, and `1` a quantity.
-        let has_blanks = self.values.iter().any(String::is_empty);
+        let has_blanks = self.first().iter().any(String::is_empty);
         let is_mostly_signs = count(is_sign) * 2 > values.len()
             && (values.len() > 1 || has_blanks || values == ["0"])
             && count(is_other_number) == 0;
@@ -179,6 +148,6 @@ mod tests {
 
         (0..1_000).for_each(|number| values.add(&number.to_string()));
 
-        assert_eq!(values.first().len(), MAX_VALUES);
+        assert_eq!(values.first().len(), 12);
     }
 }

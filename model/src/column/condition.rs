@@ -1,9 +1,11 @@
-//! The conditions of the option `only`, with which a sender says what a column means.
+//! The conditions of the option `only`, with which a sender selects rows.
 
+use std::cmp::Ordering;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::filter::bound::Bound;
 use super::{are_same, items, plain, says_yes};
 use crate::invisible::is_invisible;
 use crate::problem::{self, Problem};
@@ -11,31 +13,94 @@ use crate::problem::{self, Problem};
 /// The value that takes every row.
 const ANY: &str = "*";
 
-/// Selects the rows that have a value in a column. It is written `COLUMN=VALUE`.
+/// The characters of the operators.
+const SIGNS: [char; 4] = ['!', '<', '>', '='];
+
+/// Selects rows by their cell in a column, as `City=Jeddah` and `Total>=500` do.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Condition {
     pub column: String,
     /// Empty for rows with an empty cell.
-    value: String,
+    pub value: String,
+    /// Stored from format 6 on. Version 0.5 would take any operator for `=`.
+    #[serde(default)]
+    pub operator: Operator,
+}
+
+crate::listed_enum! {
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+    pub enum Operator {
+        #[default]
+        Is => "=",
+        IsNot => "!=",
+        Less => "<",
+        AtMost => "<=",
+        Greater => ">",
+        AtLeast => ">=",
+    }
+}
+
+impl Operator {
+    pub(super) const fn holds(self, order: Ordering) -> bool {
+        match self {
+            Self::Is => order.is_eq(),
+            Self::IsNot => order.is_ne(),
+            Self::Less => order.is_lt(),
+            Self::AtMost => order.is_le(),
+            Self::Greater => order.is_gt(),
+            Self::AtLeast => order.is_ge(),
+        }
+    }
 }
 
 impl Condition {
-    /// The last `=` separates the two parts, because the question of a form may contain one.
+    /// Returns a condition whose text reads back with the same meaning.
     ///
     /// # Errors
-    /// The text names no column, or has another operator than `=`.
+    /// The value does not fit the operator, or contains one.
+    pub fn new(column: &str, operator: Operator, value: &str) -> Result<Self, Problem> {
+        // Punctuation in a name is ignored, so it can be left out.
+        let column = match operator {
+            Operator::Is => column
+                .trim_end_matches(|it: char| SIGNS.contains(&it) || it.is_whitespace())
+                .to_owned(),
+            Operator::Less | Operator::Greater => column.replace(SIGNS, " "),
+            _ => column.to_owned(),
+        };
+        let condition = Self::parse(&format!("{column}{}{value}", operator.label()))?;
+        let is_same = condition.operator == operator && condition.value == value.trim();
+        is_same
+            .then_some(condition)
+            .ok_or_else(problem::condition_with_operator)
+    }
+
+    /// The last `=` ends the operator, because the question of a form may contain one. Only a text
+    /// without any is split at `<` or `>`.
+    ///
+    /// # Errors
+    /// The text names no column, has an unknown operator, or compares with no date or number.
     pub fn parse(text: &str) -> Result<Self, Problem> {
-        let parts = text.rsplit_once('=');
-        let parts = parts.filter(|(column, _)| !column.trim().is_empty());
-        let (column, value) = parts.ok_or(problem::not_a_condition())?;
-        // Punctuation in a name is ignored, so `Status!=stopped` would take just those rows.
-        if column.trim_end().ends_with(['!', '<', '>', '=']) {
+        let end = text.rfind('=').or_else(|| text.rfind(['<', '>']));
+        let (front, value) = text.split_at(end.map_or(0, |end| end + 1));
+        let split =
+            |operator: Operator| Some((front.strip_suffix(operator.label())?.trim(), operator));
+        // `=` is tried last, because other operators end with it.
+        let parts = Operator::ALL.into_iter().rev().find_map(split);
+        let parts = parts.filter(|(column, _)| !column.is_empty());
+        let (column, operator) = parts.ok_or_else(problem::not_a_condition)?;
+        let value = value.trim();
+        // Punctuation in a name is ignored, so `Age<>18` would be read as `Age>18`.
+        let is_unknown = operator.label().len() == 1 && column.ends_with(SIGNS);
+        if is_unknown || (operator, value) == (Operator::IsNot, ANY) {
             return Err(problem::condition_with_operator());
         }
-        Ok(Self {
-            column: column.trim().to_owned(),
-            value: value.trim().to_owned(),
-        })
+        let condition = Self {
+            column: column.to_owned(),
+            value: value.to_owned(),
+            operator,
+        };
+        condition.bound().transpose()?;
+        Ok(condition)
     }
 
     /// Returns the position of the condition's column. An exact name wins over a similar one.
@@ -49,35 +114,51 @@ impl Condition {
         column == self.column || (are_same(column, &self.column) && !are_same(column, ""))
     }
 
-    pub fn asks_for_yes(&self) -> bool {
+    /// Returns `None` unless the condition is a comparison.
+    pub(super) fn bound(&self) -> Option<Result<Bound, Problem>> {
+        let compares = !matches!(self.operator, Operator::Is | Operator::IsNot);
+        compares.then(|| Bound::parse(&self.value))
+    }
+
+    /// Returns whether the operator may have taken the end of the column's name. With the column
+    /// `Sign me up!`, the text `Sign me up!=Yes` would select just those who have not signed up.
+    pub(super) fn has_operator_from(&self, column: &str) -> bool {
+        let sign = self.operator.label().strip_suffix('=').unwrap_or_default();
+        let signs = |name: &str| name.len() - name.trim_end_matches(SIGNS).len();
+        !sign.is_empty() && column.ends_with(sign) && signs(column) > signs(&self.column)
+    }
+
+    pub(super) fn asks_for_yes(&self) -> bool {
         says_yes(&self.value)
     }
 
     /// Returns whether a cell has the value, alone or as one of several tags.
-    pub fn takes(&self, cell: &str) -> bool {
+    pub(super) fn has_value(&self, cell: &str) -> bool {
         let is_tag = |item| !self.value.is_empty() && is_same_value(item, &self.value);
-        self.decides(cell) || items(cell).any(is_tag)
+        self.covers(cell) || items(cell).any(is_tag)
     }
 
     /// Returns whether the condition covers the whole cell, so that Zajil need not read it as
     /// consent. `Tags=VIP` takes the cell `VIP, Unsubscribed`, but does not decide what its second
     /// tag means.
-    pub fn decides(&self, cell: &str) -> bool {
+    pub(super) fn covers(&self, cell: &str) -> bool {
         self.value == ANY || is_same_value(cell, &self.value)
     }
 }
 
 impl fmt::Display for Condition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}={}", self.column, self.value)
+        write!(f, "{}{}{}", self.column, self.operator.label(), self.value)
     }
 }
 
 /// Case, accents and spaces do not count. Punctuation does, because `A+` is not `A-`.
+pub(super) fn comparable(value: &str) -> impl Iterator<Item = char> {
+    plain(value).filter(|it| !it.is_whitespace() && !is_invisible(*it))
+}
+
 fn is_same_value(one: &str, other: &str) -> bool {
-    let is_visible = |it: &char| !it.is_whitespace() && !is_invisible(*it);
-    let visible = |text| plain(text).filter(is_visible);
-    visible(one).eq(visible(other))
+    one == other || comparable(one).eq(comparable(other))
 }
 
 #[cfg(test)]
@@ -109,10 +190,10 @@ mod tests {
     #[test]
     fn other_operators_are_refused() {
         for text in [
-            "Status!=stopped",
-            "Status != stopped",
-            "Age>=18",
-            "Age<=9",
+            "Status! =stopped",
+            "Status!==stopped",
+            "Age<>18",
+            "City!=*",
             "A==b",
         ] {
             let refused = Err(problem::condition_with_operator());
@@ -132,7 +213,7 @@ mod tests {
             ("*", "Stopped", true, true),
         ] {
             let condition = condition(&format!("Column={value}"));
-            let found = (condition.takes(cell), condition.decides(cell));
+            let found = (condition.has_value(cell), condition.covers(cell));
             assert_eq!(found, (takes, decides), "{value} {cell}");
         }
     }

@@ -5,7 +5,9 @@ use super::consent_words::{
     QUALIFIERS, STATUS, STOP_MARKS, SUBSCRIBED, TIMES, WHATSAPP, YES,
 };
 use super::date::{is_date, is_null};
-use super::{is_question, items, key};
+use super::{ContactColumn, is_question, items, key};
+use crate::message::Purpose;
+use crate::suppression::OptOutScope;
 
 /// A longer name is no label or question of a form. Each JSON row can have new names to search.
 const MAX_NAME_BYTES: usize = 512;
@@ -107,6 +109,36 @@ impl ConsentColumn {
         }
     }
 
+    /// Returns `None` if a column of a list has another purpose, so that its cells say nothing about
+    /// consent. A `status` that the message shows, for example, is its subject.
+    pub fn in_list(name: &str, has_other_use: bool, is_shown: bool) -> Option<Self> {
+        let unknown = || {
+            let is_name = ContactColumn::named(name).is_some_and(|it| it != ContactColumn::Label);
+            (!has_other_use && !is_name).then(|| Self::unknown(name))
+        };
+        let column = Self::named(name).or_else(unknown)?;
+        (column.is_certain() || !is_shown).then_some(column)
+    }
+
+    /// Whether a cell answers for WhatsApp itself, so that answers about SMS do not count.
+    pub fn answers_for_whatsapp(self, cell: &str) -> bool {
+        self.medium == Some(Medium::WhatsApp)
+            && !cell.is_empty()
+            && matches!(
+                self.read(cell),
+                Some(Consent::Dated | Consent::Given | Consent::Denied)
+            )
+    }
+
+    /// Returns the messages to which a cell says no.
+    pub fn refusal(self, cell: &str) -> Option<OptOutScope> {
+        match self.read(cell)? {
+            Consent::Denied if !self.is_for_marketing => Some(OptOutScope::All),
+            Consent::Denied | Consent::Stopped => Some(OptOutScope::Marketing),
+            _ => None,
+        }
+    }
+
     /// Whether the name alone shows that the column is about consent.
     pub const fn is_certain(self) -> bool {
         matches!(self.kind, Kind::OptIn | Kind::OptOut | Kind::OptOutTime)
@@ -153,6 +185,18 @@ impl ConsentColumn {
             _ => Consent::Unclear,
         })
     }
+}
+
+/// Returns whether the cells of a row say no to messages with this purpose.
+pub fn forbids(cells: &[(ConsentColumn, &str)], purpose: Purpose) -> bool {
+    let ignores_sms = cells
+        .iter()
+        .any(|(column, cell)| column.answers_for_whatsapp(cell));
+    cells
+        .iter()
+        .filter(|(column, _)| !ignores_sms || column.medium != Some(Medium::Sms))
+        .filter_map(|(column, cell)| column.refusal(cell))
+        .any(|scope| scope.suppresses(purpose))
 }
 
 /// Returns whether a cell of any column, such as `Reason`, points to an opt-out.

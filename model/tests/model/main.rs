@@ -9,6 +9,8 @@ mod callbacks;
 mod claims;
 mod consent;
 mod day_cap;
+mod filter;
+mod languages;
 mod lifecycle;
 mod limits;
 mod opt_out_memory;

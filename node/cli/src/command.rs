@@ -21,6 +21,7 @@ pub mod batch;
 pub mod cluster;
 pub mod contact;
 mod download;
+pub mod filter;
 pub mod instance;
 pub mod key;
 pub mod list_file;

@@ -186,10 +186,29 @@ fn warnings_are_about_the_whole_list_and_not_about_its_pieces() {
     assert_eq!(counts(&json(&output.stdout)), [2_501, 1, 0, 0]);
     let warnings = stderr(&output);
     let named = problem::answers_ignored("`Member`").to_string();
-    let left_out = problem::rows_without_consent("`Wants offers`", 2_500).to_string();
-    assert!(warnings.contains(&named) && warnings.contains(&left_out));
+    assert!(warnings.contains(&named));
+    assert_eq!(json(&output.stdout)["not_in_filter"], 2_500);
     let unmet = problem::condition_unmet("wants offers=yes", "`No`").to_string();
     assert!(!warnings.contains(&unmet), "{warnings}");
+}
+
+#[test]
+fn late_ambiguous_date_stops_a_script_until_it_answers() {
+    let folder = tempfile::tempdir().unwrap();
+    let _node = Running::start(folder.path());
+    let filler = format!("+966501110002,{},soon\n", "x".repeat(20_000)).repeat(120);
+    let list = format!("phone,name,At\n{filler}+966501110001,Sara,03/04/2027\n");
+    let send = |more: &[&str]| {
+        let arguments = [&SEND[..], &["-", "--only", "At>=2027-04-01"], more].concat();
+        run_with(folder.path(), &arguments, list.clone())
+    };
+
+    let (asked, answered) = (send(&[]), send(&["--date-order", "day-first"]));
+
+    assert!(!asked.status.success() && stderr(&asked).contains("--date-order"));
+    assert_eq!(counts(&json(&answered.stdout)), [121, 1, 0, 0]);
+    let counted = problem::cells_not_compared(120, "At", "`soon`").to_string();
+    assert!(stderr(&answered).contains(&counted));
 }
 
 #[test]

@@ -103,6 +103,7 @@ const WORDS_AFTER_0_5: &[&str] = &[
     "callbacks_missing",
     "token_ends",
     "no_consent",
+    "not_in_filter",
     "contact_import",
 ];
 

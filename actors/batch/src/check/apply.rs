@@ -1,5 +1,6 @@
 //! The writing half of a check: skips the rows of people who have left, and adds new members.
 
+use zajil_actors_records::directory::Contact;
 use zajil_model::batch::audience::Audience;
 use zajil_model::batch::check::Standing;
 use zajil_model::refusal::Reason;
@@ -50,13 +51,15 @@ impl Check {
             groups: self.record.audience.groups.clone(),
             batches: Vec::new(),
         };
-        let mut reader = self.batches.read_audience(account, &groups);
+        let reader = self.batches.read_audience(account, &groups);
+        let (mut reader, mut rules) = (reader.for_batch(&self.record), self.member_rules().await?);
+        let mut takes = |contact: &Contact, _: &[String]| rules.takes(contact);
         let mut upload = self
             .batches
             .begin_upload_by(Uploader::Check, account, id)
             .await?;
         while missing > 0
-            && let Some(block) = self.next_people(&mut reader).await?
+            && let Some(block) = self.next_people(&mut reader, &mut takes).await?
         {
             let mut rows = Vec::new();
             for (row, person) in block {

@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 
 use rustc_hash::FxHashMap;
-use zajil_actors_limits::opt_outs::SuppressionSet;
 use zajil_model::batch::audience::{Audience, SourceKind};
 use zajil_model::batch::check::Standing;
+use zajil_model::column::Filter;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::phone::Phone;
 use zajil_model::refusal::Reason;
@@ -16,7 +16,7 @@ use zajil_storage::{ListFilter, ListRequest, MessageQueries};
 
 use super::Check;
 use crate::people::Person;
-use crate::{AudienceReader, BLOCK_ROWS, BatchError, UploadRow, Wording};
+use crate::{AudienceReader, BLOCK_ROWS, BatchError, ContactTest, UploadRow};
 
 #[derive(Debug, Default)]
 pub(super) struct Findings {
@@ -66,7 +66,7 @@ impl Findings {
     }
 
     /// Records a finding about a person who is known already. Returns whether they are.
-    fn note(&mut self, person: &Person, found: Standing) -> bool {
+    pub(super) fn note(&mut self, person: &Person, found: Standing) -> bool {
         let mut is_known = false;
         for key in person.keys() {
             if let Some(standing) = self.people.get_mut(&key) {
@@ -81,10 +81,19 @@ impl Check {
     pub(super) async fn read_findings(&self) -> Result<Findings, BatchError> {
         let mut findings = self.read_waiting_rows().await?;
         if self.seeks_new_members() || findings.all_rows().any(|row| row.source.is_some()) {
-            let (own, inherited) = (self.record.own_audience(), &self.record.inherited.audience);
-            self.read_sources(&own, self.seeks_new_members(), &mut findings)
-                .await?;
-            self.read_sources(inherited, false, &mut findings).await?;
+            for (index, mut part) in self.record.checked_parts().into_iter().enumerate() {
+                let seeks = index == 0 && self.seeks_new_members();
+                let mut filters = Vec::from_iter(
+                    part.filters
+                        .iter()
+                        .map(|(only, order)| Filter::new(only, *order)),
+                );
+                let groups = std::mem::take(&mut part.audience.groups);
+                self.read_batches(&part.audience, &mut filters, seeks, &mut findings)
+                    .await?;
+                self.read_members(&groups, &mut filters, seeks, &mut findings)
+                    .await?;
+            }
         }
         if self.record.is_checked() && !findings.people.is_empty() {
             self.read_exclusions(&mut findings).await?;
@@ -96,13 +105,15 @@ impl Check {
     pub(super) async fn next_people(
         &self,
         reader: &mut AudienceReader<'_>,
+        takes: &mut ContactTest<'_>,
     ) -> Result<Option<Vec<(UploadRow, Person)>>, BatchError> {
-        let Some(rows) = reader.next_block().await? else {
+        let Some(rows) = reader.next_block_with(takes).await? else {
             return Ok(None);
         };
         let people = self.batches.people_of(self.record.account, &rows).await?;
         self.note_progress(rows.len());
-        Ok(Some(rows.into_iter().zip(people).collect()))
+        let taken = rows.into_iter().filter(|row| row.row.is_ok());
+        Ok(Some(taken.zip(people).collect()))
     }
 
     fn seeks_new_members(&self) -> bool {
@@ -159,21 +170,30 @@ impl Check {
         }
     }
 
-    async fn read_sources(
+    /// A person whom an earlier batch brings is never new, even if they are in a group, too: the
+    /// copy has left them out, perhaps for a column of consent.
+    async fn read_batches(
         &self,
         audience: &Audience,
+        filters: &mut [Filter],
         seeks_new_members: bool,
         findings: &mut Findings,
     ) -> Result<(), BatchError> {
-        let (account, wording) = (self.record.account, Wording::parse(&self.record.text));
-        let opt_outs = self.batches.0.ports.opt_outs.suppressions(account).await?;
-        let reader = self.batches.read_audience(account, audience);
-        let mut reader = reader.for_exclusion();
-        while let Some(block) = self.next_people(&mut reader).await? {
-            for (row, person) in block {
-                if !findings.note(&person, Standing::Member) && seeks_new_members {
-                    let standing = self.standing_without_row(&row, &wording, &opt_outs);
-                    findings.people.insert(person.key(), standing);
+        let mut reader = self.batches.read_audience(self.record.account, audience);
+        if filters.is_empty() {
+            reader = reader.for_exclusion();
+        }
+        while let Some(block) = self.next_people(&mut reader, &mut |_, _| true).await? {
+            for (copy, person) in block {
+                let stored = copy.row.map(|row| row.variables).unwrap_or_default();
+                let cells = stored
+                    .iter()
+                    .map(|(name, text)| (name.as_str(), text.as_str()));
+                // Retention may have deleted the cells since they were judged.
+                let is_member = stored.is_empty()
+                    || filters.iter_mut().all(|filter| filter.takes(cells.clone()));
+                if is_member && !findings.note(&person, Standing::Member) && seeks_new_members {
+                    findings.people.insert(person.key(), Standing::Member);
                 }
             }
         }
@@ -186,34 +206,11 @@ impl Check {
         Ok(())
     }
 
-    /// A person of an earlier batch is never new, even if they are in a group, too: the copy has
-    /// left them out, perhaps for a column of consent. Nor is a contact whose row would not be
-    /// taken.
-    fn standing_without_row(
-        &self,
-        copy: &UploadRow,
-        wording: &Wording,
-        opt_outs: &SuppressionSet,
-    ) -> Standing {
-        let text = &self.record.text;
-        let is_new = copy.source.copied_from == Some(SourceKind::Group)
-            && copy.row.as_ref().is_ok_and(|row| {
-                !opt_outs.suppresses(&row.recipient, text.purpose())
-                    && (text.is_file_alone()
-                        || wording.payload(&row.variables, &text.variables).is_ok())
-            });
-        if is_new {
-            Standing::NewMember
-        } else {
-            Standing::Member
-        }
-    }
-
     async fn read_exclusions(&self, findings: &mut Findings) -> Result<(), BatchError> {
         let exclude = self.record.checked_exclusions();
         let reader = self.batches.read_audience(self.record.account, &exclude);
         let mut reader = reader.for_exclusion();
-        while let Some(block) = self.next_people(&mut reader).await? {
+        while let Some(block) = self.next_people(&mut reader, &mut |_, _| true).await? {
             for (_, person) in block {
                 findings.note(&person, Standing::Excluded);
             }

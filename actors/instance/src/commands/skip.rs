@@ -48,7 +48,10 @@ impl Instances {
     ) -> Result<(), Problem> {
         // Version 0.5 cannot read the more exact reason.
         if !self.node.is_upgraded().await {
-            for (_, reason) in rows.iter_mut().filter(|row| row.1 == Reason::NoConsent) {
+            for (_, reason) in rows
+                .iter_mut()
+                .filter(|row| matches!(row.1, Reason::NoConsent | Reason::NotInFilter))
+            {
                 *reason = Reason::Excluded;
             }
         }

@@ -196,7 +196,9 @@ impl SimulatedBatch {
             }
         }
         let progress = Progress {
+            languages: Default::default(),
             overruled: 0,
+            not_in_filter: 0,
             withdrawn: 0,
             rows_received: rows,
             accepted: accepted.len() as u64,

@@ -13,7 +13,7 @@ use super::audience::means_exclude;
 use super::{Audience, AutoPauseRules, MaxPeople, SendingHoursFields};
 use crate::channel_templates::BatchTemplate;
 use crate::instances::RateFields;
-use crate::lists::Conditions;
+use crate::lists::{Conditions, DateOrder};
 use crate::media::MediaChoice;
 use crate::sends::{Parameters, Ttl};
 use crate::validate::ObjectReader;
@@ -77,10 +77,14 @@ request_body! {
         /// `phone`, or the only column with a usual name.
         #[schema(example = "Mobile")]
         recipient_column: Option<Text<1, MAX_NAME>>,
-        /// Takes only the rows that have a value in a column, in all lists and audiences of the
-        /// batch. Each item is `COLUMN=VALUE`. A row needs one of the values of each column.
-        /// `COLUMN=*` takes every row, whatever the column says about consent.
+        /// Takes only the rows that meet these conditions, in all lists and audiences of the batch:
+        /// `City=Jeddah`, `City!=Riyadh`, `City=` (is empty), or `<`, `<=`, `>` and `>=` with a
+        /// date or a number. In one column, the conditions with `=` are alternatives. `COLUMN=*`
+        /// takes every row, whatever the column says about consent.
         only: Option<Conditions>,
+        /// How `only` reads a date such as 03/04/2027. Without it, rows with such a date are
+        /// answered with the error `date_order_needed`.
+        date_order: Option<DateOrder>,
         /// Language of amounts and dates in workbooks whose formats name none.
         /// Default: the account's, or else English.
         list_language: Option<Language>,

@@ -3,9 +3,9 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Cost, NewBatch, TimeZoneRows};
+use super::{Cost, NewBatch, PreviewLanguage, TimeZoneRows};
 use crate::channel_templates::StopButton;
-use crate::lists::{EqualRefusals, RefusedRowBody};
+use crate::lists::{ColumnSummary, EqualRefusals, RefusedRowBody, UncomparedCells};
 use crate::time::ApiTime;
 use crate::words::ListFormat;
 
@@ -41,6 +41,12 @@ pub struct Preview {
     /// meaning Zajil has guessed, and those that `only` names already.
     #[serde(default)]
     pub answer_columns: Vec<AnswerColumn>,
+    /// The values of each column, counted in all rows before `only` is applied.
+    #[serde(default)]
+    pub column_values: Vec<ColumnSummary>,
+    /// The cells that `only` could not compare, by column. Their rows are not in the filter.
+    #[serde(default)]
+    pub uncompared: Vec<UncomparedCells>,
     /// Rows that the marketing cap would skip. They are among `counts.taken`, but not in `cost`.
     #[serde(default)]
     pub capped: u64,
@@ -56,6 +62,9 @@ pub struct Preview {
     /// Messages by time zone, if the batch has sending hours.
     #[schema(required = false)]
     pub time_zones: Vec<TimeZoneRows>,
+    /// Messages by language, if the batch has a `language_column`. The most frequent comes first.
+    #[serde(default)]
+    pub languages: Vec<PreviewLanguage>,
     /// The quick replies that opt a person out, if the batch sends a channel template.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stop_buttons: Option<Vec<StopButton>>,
@@ -89,8 +98,11 @@ pub struct PreviewCounts {
     /// Rows whose recipient the batch excludes.
     #[serde(default)]
     pub excluded: u64,
-    /// Rows whose recipient opted out, or has not consented according to the list.
+    /// Rows whose recipient opted out, has not consented, or is not in the filter.
     pub suppressed: u64,
+    /// Those of `suppressed` that do not meet `only`. That is no opt-out.
+    #[serde(default)]
+    pub not_in_filter: u64,
     /// Rows that would be refused.
     pub refused: u64,
 }

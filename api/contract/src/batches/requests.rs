@@ -13,6 +13,7 @@ use super::{Audience, AutoPauseRules, InstanceList, MAX_NAME, MaxPeople, Sending
 use crate::channel_templates::BatchTemplate;
 use crate::instances::RateFields;
 use crate::json::JsonValue;
+use crate::lists::{Conditions, DateOrder};
 use crate::media::MediaChoice;
 use crate::validate::typed::{FromMember, FromValue, Setting, read_strictly, read_values};
 use crate::validate::values::{Text, Whole};
@@ -74,7 +75,8 @@ request_body! {
         /// 1 to 5 phone numbers.
         #[schema(max_items = 5)]
         recipients: Recipients,
-        /// Number of the row, from 0 to 9,999. Default: the first that became a message.
+        /// Number of the row, from 0 to 9,999. Default: the first that became a message. With a
+        /// `language_column`, the first of each language among the first 1,000 messages.
         row: Option<Whole<u32, 0, MAX_ROW>>,
     }
 }
@@ -159,6 +161,11 @@ request_body! {
         audience: Setting<Audience>,
         /// The people to exclude, in place of the present ones. `null` excludes nobody.
         exclude: Setting<Audience>,
+        /// The filter, in place of the present one. An empty list removes it. Groups and earlier
+        /// batches are read again, but an uploaded list can only lose rows.
+        only: Option<Conditions>,
+        /// How `only` reads a date such as 03/04/2027.
+        date_order: Option<DateOrder>,
     }
 }
 

@@ -4,15 +4,15 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{
-    AudienceCheck, AutoPauseRules, BatchPause, BatchWait, ButtonTaps, Cost, Exclusion, FailedRows,
-    SendingHours, TemplateChange,
+    AudienceCheck, AutoPauseRules, BatchPause, BatchTranslation, BatchWait, ButtonTaps, Cost,
+    Exclusion, FailedRows, LanguageResults, SendingHours, TemplateChange,
 };
 use crate::causes::Cause;
 use crate::channel_templates::TemplateComponents;
 use crate::instances::{InstanceName, Rate};
 use crate::stats::{Counts, InstanceStats};
 use crate::time::ApiTime;
-use crate::words::{AudienceMode, BatchState, Duplicates, OnAmbiguous};
+use crate::words::{AudienceMode, BatchState, DateOrder, Duplicates, OnAmbiguous};
 
 /// What a batch sends, before its placeholders are filled.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
@@ -23,6 +23,11 @@ pub struct BatchContent {
     pub template: Option<Box<str>>,
     /// Language code of the channel template, such as `en_US`.
     pub language: Option<Box<str>>,
+    /// The column that chooses the translation of each row. `language` is then the fallback.
+    pub language_column: Option<String>,
+    /// The other languages that this column can choose.
+    #[serde(default)]
+    pub translations: Vec<BatchTranslation>,
     /// The values of its variables.
     #[serde(default)]
     pub parameters: std::collections::BTreeMap<String, String>,
@@ -76,9 +81,11 @@ pub struct BatchSummary {
     pub recipient_column: Option<String>,
     /// Language of amounts and dates in workbooks whose formats name none.
     pub list_language: Option<String>,
-    /// The rows that it takes, as conditions of the form `COLUMN=VALUE`.
+    /// The rows that it takes, as conditions such as `City=Jeddah`.
     #[serde(default)]
     pub only: Vec<String>,
+    /// How `only` reads a date such as 03/04/2027.
+    pub date_order: Option<DateOrder>,
     /// Time at which the batch starts automatically.
     pub start_at: Option<ApiTime>,
     /// Target completion time.
@@ -147,8 +154,11 @@ pub struct BatchDetail {
     /// Rows whose recipient the batch excludes.
     #[serde(default)]
     pub excluded: u64,
-    /// Rows whose recipient opted out.
+    /// Rows whose recipient opted out, has not consented, or is not in the filter.
     pub suppressed: u64,
+    /// Those of `suppressed` that do not meet `only`. That is no opt-out.
+    #[serde(default)]
+    pub not_in_filter: u64,
     /// Rows that were refused because of errors.
     pub refused: u64,
     /// Number of messages with each status.
@@ -216,6 +226,9 @@ pub struct BatchDetail {
     /// Rows whose recipient then opted out.
     #[schema(required = false)]
     pub opt_outs: u64,
+    /// Results by language, if the batch has a `language_column`. The most frequent comes first.
+    #[serde(default)]
+    pub languages: Vec<LanguageResults>,
     /// What Meta charges for the rows that are delivered so far.
     pub cost: Option<Cost>,
     /// With status 202: the instances that have not confirmed the change yet.

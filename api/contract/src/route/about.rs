@@ -15,8 +15,11 @@ pub(crate) const LIST: &str = "Rows as JSON objects (one per line), as CSV with 
 pub(crate) const LIST_COLUMN: &str =
     "Column with the phone numbers. Default: the only one with a usual name";
 pub(crate) const ONE_INSTANCE: &str = "Id or name of an instance. Default: all instances";
-pub(crate) const ONLY: &str = "Takes only the rows that have a value in a column, written as \
-    `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says";
+pub(crate) const ONLY: &str = "Takes only the rows that meet a condition, such as `City=Jeddah`, \
+    `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, \
+    whatever the column says";
+pub(crate) const DATE_ORDER: &str =
+    "How `only` reads a date such as 03/04/2027. Required if it meets such a date";
 pub(crate) const PAGE: &str = "Page number, from 1";
 pub(crate) const PER_PAGE: &str = "Entries on a page: 50 by default, at most 200";
 pub(crate) const REAL_ONLY: &str = "Leaves out the messages of simulated instances";

@@ -1,8 +1,8 @@
 //! The enums of responses.
 
 use zajil_model::{
-    access, batch, channel_template, channel_warning, fault, hold, instance, lifecycle, message,
-    pace, pairing, problem, refusal, results, suppression, wait, webhook,
+    access, batch, channel_template, channel_warning, column, fault, hold, instance, lifecycle,
+    message, pace, pairing, problem, refusal, results, suppression, wait, webhook,
 };
 
 use super::declare::words;
@@ -16,6 +16,8 @@ words! {
         Disconnected, Offline, Replaced, LoggedOut, Banned, Quarantined, Unpaired,
         TemporarilyBanned, ClientOutdated, LoginRefused,
     }
+    /// How a filter reads a date such as 03/04/2027.
+    DateOrder: column::DateOrder { DayFirst, MonthFirst }
     /// Why a webhook is disabled.
     DisabledReason: webhook::DisabledReason { Requested, Gone, Failing }
     /// What a batch does with a recipient who occurs twice.
@@ -39,7 +41,7 @@ words! {
         Throttled, Temporary, NoSuchRecipient, InvalidContent, NotAllowed, Session,
         AttemptsExhausted, Poison, NoOpenWindow, TemplateUnavailable, Restricted, InvalidToken,
         MissingPermission, PaymentRequired, Dropped, MarketingCap, AlreadySent, ContactDeleted,
-        LeftGroup, Excluded, OutcomeChanged, TemplateEdited, NoConsent,
+        LeftGroup, Excluded, OutcomeChanged, TemplateEdited, NoConsent, NotInFilter,
     }
     /// What is wrong with the delivery of an instance.
     FaultCause: fault::FaultCause { Outage, TemplateHeld, CallbacksStopped, NoCallbacks, Failing }

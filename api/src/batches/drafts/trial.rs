@@ -54,13 +54,17 @@ pub(super) async fn test_draft(call: &Call<TestDraft>) -> Answer<Reply<Vec<TestM
     let Some(((_, message), sender)) = preview.samples.first().zip(record.senders.first()) else {
         return Err(problem::audience_empty().into());
     };
+    let mut rows = Vec::from_iter(preview.languages.values().map(|rows| &rows.sample.1));
+    if rows.is_empty() {
+        rows.push(message);
+    }
     Box::pin(send_test(
         call,
         ticket,
         record,
         &recipients,
         sender.instance,
-        message,
+        &rows,
     ))
     .await
 }
@@ -74,10 +78,10 @@ async fn try_draft(
     let last_attempt = body.recipients.map(|_| caller.now() + MAX_BATCH_AGE);
     let new = complete_batch(caller, body.batch.unwrap_or_default(), report, last_attempt);
     let (new, warnings) = Box::pin(new).await?;
-    let extent = if body.quick == Some(true) {
-        Extent::Samples
-    } else {
-        Extent::All
+    let extent = match body.quick {
+        Some(true) if last_attempt.is_some() => Extent::Samples,
+        Some(true) => Extent::Quick,
+        _ => Extent::All,
     };
     if let Some(audience) = body.audience {
         return Box::pin(try_audience(caller, new, warnings, audience, extent)).await;

@@ -9,6 +9,7 @@ use zajil_contract::opt_outs::{
 use zajil_contract::words::OptOutScope;
 use zajil_tasks::boxed;
 
+use super::filter::FilterArgs;
 use super::list_file::HiddenRows;
 use super::list_file::import::ImportFile;
 use super::{SharedArgs, connect_with_key, examples};
@@ -118,12 +119,16 @@ pub async fn run(settings: &Settings, args: SharedArgs<SuppressionAction>) -> Re
         } => add(&client, input::lines(recipients)?, &options, json).await?,
         SuppressionAction::Import { mut list, options } => {
             let call = ImportSuppressions::call()
-                .only(&list.only)
                 .scope(options.scope)
                 .reason(options.reason)
                 .country(options.country);
             // A filter that somebody forgot must not lose opt-outs.
             list.hidden_rows.get_or_insert(HiddenRows::Include);
+            let call = |filter: &FilterArgs| {
+                call.clone()
+                    .only(&filter.only)
+                    .date_order(&filter.date_order)
+            };
             list.import(&client, call, json).await?;
         }
         SuppressionAction::Possible(action) => possible::run(&client, action, json).await?,

@@ -94,12 +94,12 @@ pub(super) async fn run(settings: &Settings, args: CarryOverArgs) -> Result<()> 
             recipient_column: None,
             worksheet: None,
             hidden_rows: Some(HiddenRows::Include),
-            only: Vec::new(),
+            filter: Default::default(),
         };
         let call = ImportSuppressions::call()
             .reason("carried over after a restore")
             .country(&args.country);
-        list.import(&client, call, json).await?;
+        list.import(&client, |_| call.clone(), json).await?;
         note("opt-outs", true).await?;
     }
     if let Some(file) = args.erasures {

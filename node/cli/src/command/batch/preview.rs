@@ -6,7 +6,8 @@ use std::path::Path;
 use anyhow::{Context, Result, ensure};
 use zajil_client::Reply;
 use zajil_contract::batches::{
-    AudiencePreviewRequest, NewBatch, Preview, PreviewBatch, PreviewBatchAudience, Sample,
+    AudiencePreviewRequest, NewBatch, Preview, PreviewBatch, PreviewBatchAudience, PreviewLanguage,
+    Sample,
 };
 use zajil_contract::route::Fields;
 use zajil_contract::words;
@@ -37,8 +38,18 @@ const LIST: &[Column<Preview>] = &[
     ("because", |preview| shown(&preview.recipient_column_reason)),
     ("rows", |preview| shown(&preview.rows)),
     ("hidden", |preview| shown(&preview.hidden)),
-    ("counts", |preview| shown(&preview.counts)),
-    ("left out", |preview| shown(&preview.left_out)),
+    ("counts", |preview| {
+        let mut counts = preview.counts.clone();
+        counts.suppressed -= counts.not_in_filter;
+        shown(&counts)
+    }),
+    ("left out", |preview| {
+        shown(
+            &preview
+                .left_out
+                .saturating_sub(preview.counts.not_in_filter),
+        )
+    }),
     ("answers", |preview| {
         let columns = preview.answer_columns.iter();
         let columns = columns.map(|it| format!("{} ({})", shown(&it.column), shown(&it.values)));
@@ -120,9 +131,31 @@ pub(super) fn text(preview: &Preview) -> String {
     let refused = Refusals::of(&preview.refusals, &preview.refused);
     let list = output::record(preview, LIST) + &rows(&preview.samples, refused);
     let mut paragraphs = vec![list];
+    paragraphs.extend(preview.languages.iter().map(language));
     paragraphs.extend(results::zones(&preview.time_zones, false));
     paragraphs.extend(preview.cost.as_ref().and_then(results::cost));
     paragraphs.join("\n")
+}
+
+fn language(language: &PreviewLanguage) -> String {
+    let mut text = format!(
+        "Messages in {}: {}\n",
+        shown(&language.language),
+        language.rows
+    );
+    if language.fallback_rows > 0 {
+        let values = language
+            .fallback_values
+            .iter()
+            .map(|one| match one.value.as_str() {
+                "" => format!("{} empty", one.rows),
+                _ => format!("{} \"{}\"", one.rows, shown(&one.value)),
+            });
+        let values = Vec::from_iter(values).join(", ");
+        text += &format!("  As the fallback: {} ({values})\n", language.fallback_rows);
+    }
+    let sample = message(&language.sample).replace('\n', "\n    ");
+    format!("{text}  For example:\n    {sample}\n")
 }
 
 fn form(boundary: &str, fields: &[(&str, &[u8])]) -> Vec<u8> {

@@ -39,8 +39,14 @@ const COLUMNS: &[Column<BatchDetail>] = &[
         shown(&detail.batch.exclude.as_ref().map(|_| detail.excluded))
     }),
     ("duplicates", |detail| shown(&detail.duplicate_rows)),
-    ("suppressed", |detail| shown(&detail.suppressed)),
+    ("suppressed", |detail| {
+        shown(&(detail.suppressed - detail.not_in_filter))
+    }),
     ("only", |detail| shown(&detail.batch.only)),
+    ("date order", |detail| shown(&detail.batch.date_order)),
+    ("not in filter", |detail| {
+        shown(&detail.batch.only.first().map(|_| detail.not_in_filter))
+    }),
     ("refused", |detail| shown(&detail.refused)),
     ("messages", |detail| shown(&detail.shown_counts())),
     ("rate now", |detail| {
@@ -106,6 +112,7 @@ pub fn text(detail: &BatchDetail) -> String {
     let is_running = batch.state == BatchState::Running;
     paragraphs.extend(results::zones(&detail.time_zones, is_running));
     paragraphs.extend(results::replies(detail));
+    paragraphs.extend(results::languages(detail));
     paragraphs.extend(detail.cost.as_ref().and_then(results::cost));
     let has_steps = |steps: &String| !steps.is_empty() && detail.template_change.is_none();
     paragraphs.extend(Some(steps::text(detail)).filter(has_steps));
@@ -150,8 +157,9 @@ fn template_change(id: u64, change: &TemplateChange) -> String {
     } else {
         shown(&change.cause.message)
     };
+    let language = in_language(change.language.as_deref());
     format!(
-        "The template was changed, so the campaign sends nothing.\n  \
+        "The template{language} was changed, so the campaign sends nothing.\n  \
          Previous text:\n    {before}\n  New text:\n    {after}\n{step}\n"
     )
 }
@@ -173,7 +181,12 @@ fn waiting(waiting: &BatchWait) -> String {
     ]);
     let (name, message) = (shown(&instance.name), shown(&wait.message));
     let code = code(hold.map(|hold| hold.channel_code));
-    format!("{rows} rows of {name} wait: {message}{code}\n{details}")
+    let language = in_language(waiting.language.as_deref());
+    format!("{rows} rows of {name}{language} wait: {message}{code}\n{details}")
+}
+
+fn in_language(language: Option<&str>) -> String {
+    language.map_or_else(String::new, |code| format!(" in {}", shown(&code)))
 }
 
 /// Returns the faults of an instance that the wait of its rows does not name.

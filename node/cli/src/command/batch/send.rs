@@ -19,6 +19,7 @@ use super::rules::{RuleOptions, TimeOptions};
 use super::upload::ListUpload;
 use super::{audience, confirm, preview, progress, screen};
 use crate::client::{Client, NodeClient};
+use crate::command::filter::{FilterArgs, date_question};
 use crate::command::instance::pair;
 use crate::command::list_file::HiddenRows;
 use crate::command::media::choice::{Choice, KINDS};
@@ -47,11 +48,9 @@ pub struct SendArgs {
     /// value as in the first command.
     #[arg(long, value_name = "CHOICE", default_value = "skip")]
     pub hidden_rows: HiddenRows,
-    /// Use only the rows that have this value in this column, such as Consent=yes. Can be repeated.
-    /// Zajil normally skips a row if a column says that the person has not consented. To make Zajil
-    /// ignore such a column, give `COLUMN=*`.
-    #[arg(long, value_name = "COLUMN=VALUE", conflicts_with = "resume")]
-    pub only: Vec<String>,
+    /// The filter.
+    #[command(flatten)]
+    pub filter: FilterArgs,
     /// Names or ids of the numbers that send the campaign. If you give several, Zajil divides the
     /// recipients among them, and a given recipient always hears from the same one.
     #[arg(long = "number", alias = "instance", value_name = "NAME")]
@@ -76,6 +75,10 @@ pub struct SendArgs {
     /// languages.
     #[arg(long, requires = "any_template")]
     pub language: Option<String>,
+    /// Column that chooses the template's translation for each row, with values such as ar, Arabic
+    /// or en-GB. Rows without a translation get --language.
+    #[arg(long, value_name = "COLUMN", requires = "any_template")]
+    pub language_column: Option<String>,
     /// Value for a variable of the template, such as 1=Monday, or 1={{name}} to use a column of the
     /// list. Can be repeated.
     #[arg(long = "parameter", value_name = "KEY=VALUE", requires = "any_template",
@@ -136,7 +139,7 @@ pub struct SendArgs {
     #[arg(long, short)]
     pub yes: bool,
     /// Continue the interrupted upload of the campaign with this id.
-    #[arg(long, value_name = "ID", conflicts_with_all = ["instance", "content", "media", "template", "channel_template", "ttl", "country", "RuleOptions", "end_at", "no_account_rules", "exclude_group", "exclude_batch", "audience_mode", "max_people"])]
+    #[arg(long, value_name = "ID", conflicts_with_all = ["instance", "content", "media", "template", "channel_template", "ttl", "country", "RuleOptions", "end_at", "no_account_rules", "exclude_group", "exclude_batch", "only", "date_order", "audience_mode", "max_people"])]
     pub resume: Option<u64>,
     /// Show how Zajil reads the file and what it would send, without sending anything.
     #[arg(long, conflicts_with = "resume")]
@@ -150,6 +153,7 @@ pub struct SendArgs {
 pub(super) async fn send(client: &NodeClient, mut args: SendArgs, json: bool) -> Result<()> {
     args.template.refuse_for_saved_text(&[
         ("--language", args.language.is_some()),
+        ("--language-column", args.language_column.is_some()),
         ("--parameter", !args.parameters.is_empty()),
         ("--components", args.components.is_some()),
         ("--replace-line-breaks", args.replace_line_breaks),
@@ -166,9 +170,17 @@ pub(super) async fn send(client: &NodeClient, mut args: SendArgs, json: bool) ->
         UsageError("to send without the rules of the account, use --no-account-rules".to_owned())
     );
     if args.dry_run {
-        return preview::show(client, &args, json).await;
+        while let Err(error) = preview::show(client, &args, json).await {
+            args.filter.ask_date_order(error)?;
+        }
+        return Ok(());
     }
-    let (id, request) = Box::pin(fill(client, &args)).await?;
+    let (id, request) = loop {
+        match Box::pin(fill(client, &args)).await {
+            Err(error) if args.resume.is_none() => args.filter.ask_date_order(error)?,
+            filled => break filled?,
+        }
+    };
     let detail = client.call(GetBatch::call(id)).await?.data;
     ensure!(
         detail.taken > 0,
@@ -243,6 +255,9 @@ async fn fill(client: &NodeClient, args: &SendArgs) -> Result<(u64, Option<Field
     if is_refused && request.is_some() && read(id).await?.rows_received == 0 {
         client.call(CancelBatch::call(id)).await?;
         eprintln!("cancelled the empty campaign {id}");
+    } else if request.is_some() && added.as_ref().err().and_then(date_question).is_some() {
+        client.call(CancelBatch::call(id)).await?;
+        eprintln!("cancelled the incomplete campaign {id}");
     }
     added?.warn(&read(id).await?);
     Ok((id, request))
@@ -293,6 +308,9 @@ pub(super) fn request(
         BatchTemplate::fields()
             .name(name)
             .language(&args.language)
+            .given(args.language_column.as_ref(), |body, column| {
+                body.language_column(column)
+            })
             .parameters(parameters)
             .components(&args.components)
             .replace_line_breaks(args.replace_line_breaks.then_some(true))
@@ -320,7 +338,10 @@ pub(super) fn request(
             body.skip_identical(skip)
         })
         .given(args.purpose.as_ref(), |body, purpose| body.purpose(purpose))
-        .only((!args.only.is_empty()).then_some(&args.only))
+        .only((!args.filter.only.is_empty()).then_some(&args.filter.only))
+        .given(args.filter.date_order.as_ref(), |body, order| {
+            body.date_order(order)
+        })
         .given(excluded, |body, people| body.exclude(people))
         .given(args.audience.max_people.as_ref(), |body, max| {
             body.max_people(max)
@@ -357,7 +378,7 @@ async fn create(client: &NodeClient, args: &SendArgs, body: Fields<NewBatch>) ->
     }
     // A node before 0.5 ignores the field.
     ensure!(
-        created.data.batch.only.len() == args.only.len(),
+        created.data.batch.only.len() == args.filter.only.len(),
         "this node does not know --only: upgrade it, and cancel the empty campaign {id}"
     );
     // Without these options, the rows would have other numbers, or be sent at once.

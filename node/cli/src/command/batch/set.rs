@@ -13,6 +13,7 @@ use super::audience::AudienceOptions;
 use super::rules::{RuleOptions, TimeOptions};
 use super::screen;
 use crate::client::{Client, NodeClient};
+use crate::command::filter::FilterArgs;
 use crate::command::instance::pair;
 use crate::command::lookup;
 use crate::command::media::choice::Choice;
@@ -40,6 +41,10 @@ pub struct SetArgs {
     /// languages.
     #[arg(long, requires = "any_template")]
     pub language: Option<String>,
+    /// Column that chooses the template's translation for each row, with values such as ar, Arabic
+    /// or en-GB. Rows without a translation get --language.
+    #[arg(long, value_name = "COLUMN", requires = "any_template")]
+    pub language_column: Option<String>,
     /// Value for a variable of the template, such as 1={{name}}. Repeat the option for every
     /// variable.
     #[arg(long = "parameter", value_name = "KEY=VALUE", requires = "any_template",
@@ -61,6 +66,12 @@ pub struct SetArgs {
     /// Remove the exclusions of a draft.
     #[arg(long, conflicts_with_all = ["exclude_group", "exclude_batch"])]
     pub no_exclusions: bool,
+    /// New filter of a draft, which replaces the one that it has.
+    #[command(flatten)]
+    pub filter: FilterArgs,
+    /// Remove the filter of a draft.
+    #[arg(long, conflicts_with = "only")]
+    pub no_filter: bool,
     /// New start and end.
     #[command(flatten)]
     pub times: TimeOptions,
@@ -69,9 +80,10 @@ pub struct SetArgs {
     pub rules: RuleOptions,
 }
 
-pub(super) async fn run(client: &NodeClient, args: SetArgs, json: bool) -> Result<()> {
+pub(super) async fn run(client: &NodeClient, mut args: SetArgs, json: bool) -> Result<()> {
     args.template.refuse_for_saved_text(&[
         ("--language", args.language.is_some()),
+        ("--language-column", args.language_column.is_some()),
         ("--parameter", !args.parameters.is_empty()),
         ("--components", args.components.is_some()),
         ("--replace-line-breaks", args.replace_line_breaks),
@@ -86,9 +98,16 @@ pub(super) async fn run(client: &NodeClient, args: SetArgs, json: bool) -> Resul
         return super::show(client, UpdateBatch::call(campaign, change), json).await;
     }
     // The replacement comes first: an earlier start time must not send the old text.
-    let replaced = client
-        .call(ReplaceBatch::call(campaign, replacement))
-        .await?;
+    let replaced = loop {
+        let order = args.filter.date_order.as_ref();
+        let body = replacement
+            .clone()
+            .given(order, |body, order| body.date_order(order));
+        match client.call(ReplaceBatch::call(campaign, body)).await {
+            Ok(replaced) => break replaced,
+            Err(error) => args.filter.ask_date_order(error.into())?,
+        }
+    };
     let id = replaced.data.batch.id;
     eprintln!("campaign {id} replaces campaign {campaign}");
     output::warnings(&replaced);
@@ -125,6 +144,9 @@ async fn replacement(client: &NodeClient, args: &SetArgs) -> Result<Fields<Batch
         BatchTemplate::fields()
             .name(name)
             .language(&args.language)
+            .given(args.language_column.as_ref(), |body, column| {
+                body.language_column(column)
+            })
             .parameters(BTreeMap::from_iter(args.parameters.clone()))
             .components(&args.components)
             .replace_line_breaks(args.replace_line_breaks)
@@ -140,6 +162,8 @@ async fn replacement(client: &NodeClient, args: &SetArgs) -> Result<Fields<Batch
         .media(media)
         .audience(args.audience.taken(client).await?)
         .exclude(args.audience.excluded(client).await?)
+        .only((args.no_filter || !args.filter.only.is_empty()).then_some(&args.filter.only))
+        .date_order(&args.filter.date_order)
         .without_nulls();
     Ok(
         body.given(args.no_exclusions.then_some(Value::Null), |body, null| {

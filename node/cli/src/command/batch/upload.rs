@@ -60,7 +60,7 @@ impl ListUpload {
         let (mut refusals, mut empty_values) =
             (Refusals::default(), BTreeMap::<String, u64>::new());
         let mut warnings = BlockWarnings::default();
-        let (mut left_out, mut consent_columns) = (0, Vec::new());
+        let (mut left_out, mut not_in_filter, mut consent_columns) = (0_u64, 0, Vec::new());
         let mut progress = Progress::new(None, "rows uploaded");
         while let Some(block) = self.rows.block().await? {
             let uploaded = upload_block(client, &call.clone().from_row(block.first), &block).await;
@@ -69,6 +69,7 @@ impl ListUpload {
             refusals.add(&uploaded.data.refusals, &uploaded.data.first_refusals);
             warnings.add(&uploaded.causes);
             left_out += uploaded.data.left_out;
+            not_in_filter = uploaded.data.not_in_filter;
             add_names(&mut consent_columns, uploaded.data.consent_columns);
             for (column, count) in uploaded.data.empty_values {
                 *empty_values.entry(column).or_default() += count;
@@ -82,7 +83,11 @@ impl ListUpload {
             "the file has fewer rows than the campaign: use the same file as before"
         );
         self.rows.print_warnings();
-        let left_out = left_out_warning(left_out, &consent_columns, false);
+        let left_out = left_out_warning(
+            left_out.saturating_sub(not_in_filter),
+            &consent_columns,
+            false,
+        );
         let language = self.rows.summary.as_ref().and_then(|summary| {
             let country = batch.country.as_deref()?.parse().ok();
             summary.language_warning(batch.list_language.as_deref(), country)

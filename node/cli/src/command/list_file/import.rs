@@ -14,6 +14,7 @@ use super::upload::upload_block;
 use super::warnings::BlockWarnings;
 use super::{HiddenRows, RecipientFile, add_names};
 use crate::client::NodeClient;
+use crate::command::filter::FilterArgs;
 use crate::output::{self, Column, shown};
 use crate::progress::Progress;
 
@@ -22,14 +23,20 @@ const COLUMNS: &[Column<Imported>] = &[
     ("added", |total| shown(&total.added)),
     ("existed already", |total| shown(&total.existing)),
     ("joined a group", |total| {
-        shown(&total.contacts.map(|contacts| contacts.joined))
+        shown(&total.contacts.as_ref().map(|contacts| contacts.joined))
     }),
     ("renamed", |total| {
-        shown(&total.contacts.map(|contacts| contacts.renamed))
+        shown(&total.contacts.as_ref().map(|contacts| contacts.renamed))
+    }),
+    ("updated", |total| {
+        shown(&total.contacts.as_ref().map(|contacts| contacts.updated))
     }),
     ("refused", |total| shown(&total.refused)),
     ("hidden", |total| shown(&total.hidden)),
     ("left out", |total| shown(&total.left_out)),
+    ("kept columns", |total| {
+        shown(&total.contacts.as_ref().map(|contacts| &contacts.columns))
+    }),
     ("ignored columns", |total| shown(&total.ignored_columns)),
     ("not confirmed", |total| shown(&total.missing)),
 ];
@@ -58,20 +65,18 @@ pub struct ImportFile {
     /// skip for contacts].
     #[arg(long, value_name = "CHOICE")]
     pub hidden_rows: Option<HiddenRows>,
-    /// Use only the rows that have this value in this column, such as Consent=yes. Can be repeated.
-    /// Zajil normally skips a row if a column says that the person has not consented. To make Zajil
-    /// ignore such a column, give `COLUMN=*`.
-    #[arg(long, value_name = "COLUMN=VALUE")]
-    pub only: Vec<String>,
+    /// The filter.
+    #[command(flatten)]
+    pub filter: FilterArgs,
 }
 
 impl ImportFile {
     /// Uploads the file with `call`, and prints the result. Fails if rows were refused; the others
     /// are imported all the same.
     pub async fn import<R: JsonRoute<Data = Imported>>(
-        self,
+        mut self,
         client: &NodeClient,
-        call: Call<R>,
+        call: impl Fn(&FilterArgs) -> Call<R>,
         json: bool,
     ) -> Result<()> {
         let options = ListOptions {
@@ -84,7 +89,16 @@ impl ImportFile {
         let (mut total, mut progress) = (Imported::default(), Progress::new(None, "rows read"));
         let mut warnings = BlockWarnings::default();
         while let Some(block) = rows.block().await? {
-            let reply = upload_block(client, &call, &block).await;
+            let reply = loop {
+                match upload_block(client, &call(&self.filter), &block).await {
+                    Ok(reply) => break Ok(reply),
+                    Err(error) => {
+                        if let Err(error) = self.filter.ask_date_order(error.into()) {
+                            break Err(error);
+                        }
+                    }
+                }
+            };
             let stopped = || format!("stopped after {} rows: run the command again", block.first);
             let reply = reply.with_context(stopped)?;
             warnings.add(&reply.causes);
@@ -99,7 +113,7 @@ impl ImportFile {
             total.contacts.is_none(),
         );
         warnings.print();
-        let of_contacts = total.contacts.unwrap_or_default();
+        let of_contacts = total.contacts.clone().unwrap_or_default();
         for warning in left_out.into_iter().chain(of_contacts.warnings()) {
             output::warning(&warning.to_string());
         }

@@ -1,11 +1,16 @@
 //! Combines the warnings that the node gives for each block of a list into those of the whole list.
 
+use std::collections::BTreeMap;
+
 use zajil_contract::causes::{Cause, code};
+use zajil_model::problem;
 
 use crate::output;
 
 /// Warnings that hold for the list if any block has them. They name the first case.
-const OF_ANY_BLOCK: [&str; 7] = [
+const OF_ANY_BLOCK: [&str; 9] = [
+    code::DECIMAL_MARK_ASSUMED,
+    code::CONTACT_COLUMNS_AWAIT_UPGRADE,
     code::COUNTRY_COLUMN_IGNORED,
     code::NUMBERS_ALSO_ABROAD,
     code::CONSENT_DOUBTED,
@@ -16,7 +21,11 @@ const OF_ANY_BLOCK: [&str; 7] = [
 ];
 
 /// Warnings that no row has something. They hold only if every block has them.
-const OF_EVERY_BLOCK: [&str; 2] = [code::CONDITION_UNMET, code::DEFAULT_HIDES_COLUMN];
+const OF_EVERY_BLOCK: [&str; 3] = [
+    code::CONDITION_WITHOUT_EFFECT,
+    code::CONDITION_UNMET,
+    code::DEFAULT_HIDES_COLUMN,
+];
 
 /// Warnings that count the rows of earlier blocks, too.
 const OF_LAST_BLOCK: [&str; 3] = [
@@ -32,6 +41,8 @@ const SUBJECTS: [&str; 3] = ["columns", "condition", "name"];
 #[derive(Debug, Default)]
 pub(in crate::command) struct BlockWarnings {
     kept: Vec<Cause>,
+    /// The number of cells that were not compared, and the first examples, by column.
+    uncompared: BTreeMap<String, (u64, String)>,
     has_blocks: bool,
 }
 
@@ -46,6 +57,14 @@ impl BlockWarnings {
             }
         });
         for cause in block {
+            if cause.code == code::CELLS_NOT_COMPARED {
+                let value = |name: &str| cause.values.get(name).cloned().unwrap_or_default();
+                let (cells, _) = self
+                    .uncompared
+                    .entry(value("column"))
+                    .or_insert_with(|| (0, value("examples")));
+                *cells += value("cells").parse::<u64>().unwrap_or_default();
+            }
             let counts = is_among(&OF_ANY_BLOCK, cause)
                 || is_among(&OF_LAST_BLOCK, cause)
                 || (is_among(&OF_EVERY_BLOCK, cause) && !self.has_blocks);
@@ -57,6 +76,9 @@ impl BlockWarnings {
     }
 
     pub(crate) fn print(&self) {
+        for (column, (cells, examples)) in &self.uncompared {
+            output::warning(&problem::cells_not_compared(cells, column, examples).to_string());
+        }
         for cause in &self.kept {
             output::warning(&cause.message);
         }
@@ -70,8 +92,6 @@ fn is_same(one: &Cause, other: &Cause) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use zajil_model::problem;
-
     use super::*;
 
     #[test]

@@ -1,0 +1,119 @@
+//! Judges the members of an audience's groups by the columns that their contacts have now.
+
+use std::sync::Arc;
+
+use rustc_hash::FxHashMap;
+use zajil_actors_limits::opt_outs::SuppressionSet;
+use zajil_actors_records::directory::Contact;
+use zajil_model::batch::check::Standing;
+use zajil_model::column::{ConsentColumn, Filter, forbids};
+
+use super::Check;
+use super::findings::Findings;
+use crate::audience::contacts::ContactHeader;
+use crate::{BLOCK_ROWS, BatchError, BatchRecord, Wording};
+
+/// The rules by which a batch takes a contact that is in its filter.
+pub(super) struct MemberRules<'a> {
+    record: &'a BatchRecord,
+    header: ContactHeader,
+    wording: Wording,
+    filter: Filter,
+    consent: FxHashMap<String, ConsentColumn>,
+    opt_outs: Arc<SuppressionSet>,
+}
+
+impl Check {
+    pub(super) async fn member_rules(&self) -> Result<MemberRules<'_>, BatchError> {
+        let (account, text) = (self.record.account, &self.record.text);
+        let opt_outs = self.batches.0.ports.opt_outs.suppressions(account).await?;
+        let header = self
+            .batches
+            .contact_header(account, &text.variables)
+            .await?;
+        let (wording, mut filter) = (Wording::parse(text), text.filter());
+        let names = Vec::from_iter(header.names.iter().map(String::as_str));
+        filter.note_columns(&names);
+        let uses = wording
+            .templates()
+            .flat_map(|text| text.column_uses(&names));
+        let shown = Vec::from_iter(uses.map(|(place, _)| names[place]));
+        let consent = names.iter().filter_map(|name| {
+            let column = ConsentColumn::in_list(name, false, shown.contains(name))?;
+            Some(((*name).to_owned(), column))
+        });
+        Ok(MemberRules {
+            record: &self.record,
+            consent: consent.collect(),
+            header,
+            wording,
+            filter,
+            opt_outs,
+        })
+    }
+
+    pub(super) async fn read_members(
+        &self,
+        groups: &[i64],
+        filters: &mut [Filter],
+        seeks_new_members: bool,
+        findings: &mut Findings,
+    ) -> Result<(), BatchError> {
+        let (directory, account) = (&self.batches.0.ports.directory, self.record.account);
+        for group in groups {
+            let rules = self.member_rules().await?;
+            let mut members = directory.group_members(account, *group).await?;
+            while let contacts @ [_, ..] = &members.next_page(BLOCK_ROWS).await?[..] {
+                self.note_progress(contacts.len());
+                let addresses = Vec::from_iter(contacts.iter().map(|contact| contact.phone.into()));
+                let people = self.batches.people(account, &addresses).await?;
+                for (contact, person) in contacts.iter().zip(people) {
+                    let is_known = findings.note(&person, Standing::NotInFilter);
+                    let mut meets = || {
+                        filters
+                            .iter_mut()
+                            .all(|filter| filter.takes(contact.cells()))
+                    };
+                    if is_known && meets() {
+                        findings.note(&person, rules.standing(contact));
+                    } else if !is_known && seeks_new_members && meets() && rules.would_add(contact)
+                    {
+                        findings.people.insert(person.key(), Standing::NewMember);
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+impl MemberRules<'_> {
+    /// Whether a contact is in the batch's own filter, and does not say no.
+    pub(super) fn takes(&mut self, contact: &Contact) -> bool {
+        self.filter.takes(contact.cells()) && self.standing(contact) == Standing::Member
+    }
+
+    fn standing(&self, contact: &Contact) -> Standing {
+        let undecided = contact
+            .cells()
+            .filter(|(name, text)| !self.filter.decides(name, text));
+        let answers = undecided.filter_map(|(name, text)| Some((*self.consent.get(name)?, text)));
+        if forbids(&Vec::from_iter(answers), self.record.text.purpose()) {
+            Standing::Declined
+        } else {
+            Standing::Member
+        }
+    }
+
+    fn would_add(&self, contact: &Contact) -> bool {
+        let (text, row) = (&self.record.text, self.header.row(contact));
+        self.standing(contact) == Standing::Member
+            && !self.opt_outs.suppresses(&row.recipient, text.purpose())
+            && self.record.zone_of(&row).is_ok()
+            && (text.is_file_alone()
+                || self
+                    .wording
+                    .payload(&row.variables, &text.variables)
+                    .is_ok())
+    }
+}

@@ -1,0 +1,99 @@
+//! The date or number with which a condition compares its cells.
+
+use super::{DateOrder, dates, numbers};
+use crate::column::Operator;
+use crate::problem::{self, Problem};
+
+/// A longer cell is no date or number. JavaScript writes the longest, with the name of the zone.
+const MAX_BYTES: usize = 160;
+
+/// What a text means in each of two notations. At least one of them fits it.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::column) struct Readings {
+    values: [Option<i128>; 2],
+    is_ambiguous: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(in crate::column) enum Bound {
+    Date(Readings),
+    Number(Readings),
+}
+
+/// The result of comparing a cell.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Verdict {
+    Certain(bool),
+    /// The result depends on the decimal mark, which was taken from the bound.
+    ByDecimalMark(bool),
+    /// The order of day and month is needed. True if the cell meets the bound in both orders.
+    AmbiguousDate(bool),
+}
+
+impl Readings {
+    pub(super) fn new(values: [Option<i128>; 2]) -> Option<Self> {
+        let is_ambiguous = matches!(values, [Some(one), Some(other)] if one != other);
+        (values != [None; 2]).then_some(Self {
+            values,
+            is_ambiguous,
+        })
+    }
+
+    pub(super) const fn doubted(mut self) -> Self {
+        self.is_ambiguous = true;
+        self
+    }
+
+    /// Returns the value in a notation, or else in the other one.
+    fn preferring(self, notation: usize) -> Option<i128> {
+        self.values[notation].or(self.values[1 - notation])
+    }
+}
+
+impl Bound {
+    pub(in crate::column) fn parse(text: &str) -> Result<Self, Problem> {
+        match numbers::read(text) {
+            Some(number) if number.is_ambiguous => Err(problem::bound_ambiguous(text)),
+            Some(number) => Ok(Self::Number(number)),
+            None => {
+                // Only days are compared, so a time would have no effect.
+                let date = dates::read(text).filter(|_| !text.contains(':'));
+                date.map(Self::Date)
+                    .ok_or_else(|| problem::bound_unreadable(text))
+            }
+        }
+    }
+
+    pub(super) const fn is_ambiguous(self) -> bool {
+        matches!(self, Self::Date(date) if date.is_ambiguous)
+    }
+
+    /// Returns `None` if the cell cannot be compared.
+    pub(super) fn compare(
+        self,
+        cell: &str,
+        operator: Operator,
+        order: Option<DateOrder>,
+    ) -> Option<Verdict> {
+        let (bound, found) = match self {
+            _ if cell.len() > MAX_BYTES => return None,
+            Self::Date(bound) => (bound, dates::read(cell)?),
+            Self::Number(bound) => (bound, numbers::read(cell)?),
+        };
+        let meets = [0, 1].map(|notation| {
+            operator.holds(found.preferring(notation).cmp(&bound.preferring(notation)))
+        });
+        Some(match (self, order) {
+            (Self::Date(_), Some(order)) => {
+                // A date that contradicts the order shows that the column mixes both.
+                found.values[order as usize]?;
+                Verdict::Certain(meets[order as usize])
+            }
+            (Self::Date(_), None) if found.is_ambiguous || bound.is_ambiguous => {
+                Verdict::AmbiguousDate(meets == [true; 2])
+            }
+            _ if meets[0] == meets[1] => Verdict::Certain(meets[0]),
+            _ => Verdict::ByDecimalMark(meets[1 - bound.values.iter().position(Option::is_none)?]),
+        })
+    }
+}

@@ -27,6 +27,7 @@ const STYLES: &str = concat!(
     include_str!("../assets/styles/layout.css"),
     include_str!("../assets/styles/controls.css"),
     include_str!("../assets/styles/content.css"),
+    include_str!("../assets/styles/filter.css"),
     include_str!("../assets/styles/chat.css"),
     include_str!("../assets/styles/replies.css")
 );
@@ -36,6 +37,7 @@ const FILES: &[(&str, &str, &[u8])] = &[
     ("console.css", "text/css", STYLES.as_bytes()),
     asset!("text/javascript", "scripts/console.js"),
     asset!("text/javascript", "scripts/dom.js"),
+    asset!("text/javascript", "scripts/filter.js"),
     asset!("text/javascript", "scripts/forms.js"),
     asset!("text/javascript", "scripts/live.js"),
     asset!("text/javascript", "scripts/request.js"),

@@ -134,6 +134,11 @@ impl Failure {
         self.causes.iter().find(|cause| cause.code == code)
     }
 
+    /// Whether this is the question about dates, which the fields of the filter ask themselves.
+    pub(crate) fn is_date_question(&self) -> bool {
+        self.cause(code::DATE_ORDER_NEEDED).is_some()
+    }
+
     /// Moves the errors of a field of the API, and those of its parts, to a control of another name.
     pub(crate) fn at(mut self, path: &str, control: &str) -> Self {
         for field in self

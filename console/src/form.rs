@@ -99,6 +99,12 @@ impl Form {
             .collect()
     }
 
+    /// The fields whose names begin with `prefix`: the rest of each name, and the value.
+    pub(crate) fn prefixed(&self, prefix: &'static str) -> impl Iterator<Item = (&str, &str)> {
+        let fields = self.fields.iter();
+        fields.filter_map(move |(name, value)| Some((name.strip_prefix(prefix)?, value.as_str())))
+    }
+
     pub(crate) fn lists(&self, name: &str, item: &str) -> bool {
         self.list(name).contains(&item)
     }

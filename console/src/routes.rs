@@ -126,6 +126,7 @@ const ROUTES: &[Route] = routes! {
 
     VIEWER GET  "/contacts" contacts::list;
     SENDER POST "/contacts" contacts::create;
+    VIEWER GET  "/contacts/values" contacts::columns::values;
     SENDER POST "/contacts/selected" contacts::selection::change;
     SENDER GET  "/contacts/export.csv" contacts::export;
     VIEWER GET  "/contacts/groups" contacts::groups::list;

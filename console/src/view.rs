@@ -3,6 +3,7 @@
 pub(crate) mod chart;
 pub(crate) mod counts;
 pub(crate) mod field;
+pub(crate) mod filter;
 pub(crate) mod flow_answers;
 mod formatting;
 pub(crate) mod frame;

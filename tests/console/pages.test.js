@@ -106,7 +106,8 @@ async function populate(site, isArabic) {
   const contact = await site.api("POST", "/contacts", {
     name: "Sara Haddad",
     phone_number: phones(1)[0],
-    label: "Riyadh",
+    label: "Regular",
+    columns: { City: "Riyadh", "Last order": "2026-12-14" },
   });
   const member = await site.api("POST", "/users", {
     name: "Omar",

@@ -15,14 +15,19 @@ scenario("markup stays text, and typing outlasts the node and the session", asyn
   await user.open("/contacts");
   await user.follow("Import");
   await user.upload(`phone,name\n${PERSON},${MARKUP}\n`);
-  await user.fill({ new_group: "Regulars" });
+  await user.fill({ country: " ", new_group: "Regulars" });
   await user.press("Import");
   await user.follow("Close");
   await user.sees(MARKUP, "table");
 
   await user.follow(PERSON);
   await user.sees(MARKUP, ".inbound strong");
+  await user.sees("Regulars", "#groups");
   await user.fill({ content: "Thank you" });
+  await site.graph("POST", "/inbound", { from: PERSON, text: `New address: ${MARKUP}` });
+  await user.sees("New address", ".inbound");
+  await user.press("css=#answer .primary");
+  await user.sees(`New address: ${MARKUP}`, "#answer .result");
   await user.follow("css=#answer .primary");
   await user.sees("Thank you", ".outbound");
 

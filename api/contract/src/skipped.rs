@@ -3,7 +3,7 @@
 //! Programs rely on the status `failed` of these messages, so responses keep it, and count them in
 //! an extra field. The command line and the console treat `skipped` like a status of its own.
 
-use crate::batches::BatchDetail;
+use crate::batches::{BatchDetail, LanguageResults};
 use crate::messages::MessageFailure;
 use crate::overview::{CountedBatch, DayFigures};
 use crate::stats::{Counts, InstanceStats, Stats};
@@ -44,7 +44,14 @@ macro_rules! shown_counts {
     )+};
 }
 
-shown_counts!(BatchDetail, CountedBatch, DayFigures, InstanceStats, Stats);
+shown_counts!(
+    BatchDetail,
+    CountedBatch,
+    DayFigures,
+    InstanceStats,
+    LanguageResults,
+    Stats
+);
 
 fn set_apart(mut counts: Counts, skipped: u64) -> Counts {
     if skipped > 0 {

@@ -1,6 +1,7 @@
 // Starts the scripts of a page, and handles dialogs, menus, copying and keys.
 
 import { all, on } from "./dom.js";
+import { enhanceFilter } from "./filter.js";
 import { enhanceForms } from "./forms.js";
 import { keepLive } from "./live.js";
 import { enhanceSelections } from "./selection.js";
@@ -62,6 +63,7 @@ function closeMenus() {
   }
 }
 
+enhanceFilter();
 enhanceForms();
 enhanceSelections();
 enhanceSession();

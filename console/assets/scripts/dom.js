@@ -51,7 +51,7 @@ function morph(present, fresh) {
     if (present.nodeValue !== fresh.nodeValue) present.nodeValue = fresh.nodeValue;
     return;
   }
-  if (present.matches(".result, output, [name=key], .field:has(.error)")) return;
+  if (present.matches(".result, output, [name=key], [data-counted], .field:has(.error)")) return;
   for (const name of new Set([...present.getAttributeNames(), ...fresh.getAttributeNames()])) {
     const value = fresh.getAttribute(name);
     if (OWN.includes(name) || value === present.getAttribute(name)) continue;

@@ -43,12 +43,13 @@ export function enhanceForms() {
     clearTimeout(typing);
     if (!(target instanceof Element) || target.matches("select, [type=file], [type=checkbox]"))
       return void refresh(scope);
-    changed.set(scope, changed.get(scope) ?? true);
+    // A value of the filter changes who gets the message, so all rows are counted again.
+    changed.set(scope, !target.closest("#filter") && (changed.get(scope) ?? true));
     typing = setTimeout(flush, TYPING_PAUSE_MS);
   });
   on("change", "[data-remembered]", (field) => {
     const { name, value } = /** @type {HTMLSelectElement} */ (field);
-    document.cookie = `zajil_last_${name}=${encodeURIComponent(value)}; SameSite=Lax; Path=/console; Max-Age=${REMEMBERED_S}`;
+    document.cookie = `zajil_last_${name}=${encodeURIComponent(value.trim())}; SameSite=Lax; Path=/console; Max-Age=${REMEMBERED_S}`;
   });
   on("change", ".dates input:last-of-type", (last) => {
     if (last instanceof HTMLInputElement && last.value)
@@ -62,7 +63,11 @@ export function enhanceForms() {
   addEventListener("keydown", () => {
     isPointing = false;
   });
-  on("change", "form.filters select", (field) => isPointing && field.closest("form")?.submit());
+  on(
+    "change",
+    "form.filters select:not(#filter *)",
+    (field) => isPointing && field.closest("form")?.submit(),
+  );
   for (const form of all("form[data-at-once]")) submit(form);
 }
 
@@ -165,6 +170,18 @@ async function post(url, scope, submitter, { pause, isTyped }) {
   }
   if (file) fields.set("filename", file.name);
   const body = new Blob(file ? [`${fields}\n`, file] : [`${fields}`]);
+  return send(url, form, body, pause);
+}
+
+/**
+ * Shows the answer to a form. A long change answers with its progress and its next step.
+ * @param {string} url
+ * @param {HTMLFormElement} form
+ * @param {Blob} body
+ * @param {Promise<unknown>} [pause]
+ * @returns {Promise<number>}
+ */
+async function send(url, form, body, pause) {
   let { status, page } = await request(url, body, pause);
   if (status === 401 && (await signInAgain())) ({ status, page } = await request(url, body));
   const result = page?.getElementById("result");
@@ -173,7 +190,8 @@ async function post(url, scope, submitter, { pause, isTyped }) {
   show(form, null);
   if (page) update(all("[data-part]", page));
   show(form, result ?? (status === 200 ? null : fromTemplate("unreachable")));
-  return status;
+  const next = result?.dataset.continues;
+  return next ? send(url, form, new Blob([next])) : status;
 }
 
 /**

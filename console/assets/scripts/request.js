@@ -1,6 +1,7 @@
 // Requests to the console. XMLHttpRequest, because `fetch` does not report the progress of uploads.
 
-import { all } from "./dom.js";
+import { all, fromTemplate } from "./dom.js";
+import { signInAgain } from "./session.js";
 
 /** A poll that hangs must not stop later ones. */
 const POLL_TIMEOUT_MS = 15_000;
@@ -34,6 +35,22 @@ export function request(url, body, pause) {
     });
     call.send(body);
   });
+}
+
+/**
+ * Loads a page that counts, however long that takes. A failure is shown in `place`.
+ * @param {string} url
+ * @param {HTMLElement} place
+ * @returns {Promise<Document | null>}
+ */
+export async function load(url, place) {
+  const response = await fetch(url, { headers: { "X-Console": "poll" } }).catch(() => null);
+  if (response?.status === 401 && (await signInAgain())) return load(url, place);
+  const html = await response?.text().catch(() => "");
+  const page = new DOMParser().parseFromString(html ?? "", "text/html");
+  if (response?.ok && html) return page;
+  place.replaceChildren(page.getElementById("result") ?? fromTemplate("unreachable"));
+  return null;
 }
 
 /** @param {XMLHttpRequest} call */

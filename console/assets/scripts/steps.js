@@ -2,7 +2,7 @@
 
 import { all, on, update } from "./dom.js";
 import { flush, hasUnsent, refresh } from "./forms.js";
-import { request } from "./request.js";
+import { load } from "./request.js";
 
 export function enhanceSteps() {
   on("click", "[data-turns]", (button) => {
@@ -11,6 +11,11 @@ export function enhanceSteps() {
     samples[shown].hidden = true;
     samples.at((shown + Number(button.dataset.turns)) % samples.length)?.removeAttribute("hidden");
   });
+  on("input", "#launch [name=start_at]", (field) => {
+    const time = /** @type {HTMLInputElement} */ (field).value ? "later" : "now";
+    for (const label of all("[data-sends]")) label.hidden = label.dataset.sends !== time;
+  });
+  all("[data-counting]").forEach(addCounts);
   const form = document.getElementById("draft");
   if (!form) return;
   // The first input gives a draft its address, to which Back and reload must lead.
@@ -18,7 +23,6 @@ export function enhanceSteps() {
   new MutationObserver(follow).observe(form, { attributeFilter: ["action"] });
   document.getElementsByName(location.hash.slice(1))[0]?.focus();
   if (location.pathname.includes("/drafts/")) follow();
-  if (all("[data-counts]").length) addCounts();
   on("click", "[data-counts]", () => refresh(form));
   on("click", "[data-leads-to]", (link, event) => {
     event.preventDefault();
@@ -35,9 +39,14 @@ export function enhanceSteps() {
   addEventListener("beforeunload", (event) => hasUnsent() && event.preventDefault());
 }
 
-/** Counts a long list in the background. Any input outdates the result. */
-async function addCounts() {
-  const outdated = new Promise((resolve) => on("input", "#draft", () => resolve({})));
-  const { page } = await Promise.race([request(location.href), outdated]);
-  if (page) update(all("#rows", page));
+/**
+ * Counts a long list in the background. Any input outdates the result.
+ * @param {HTMLElement} place
+ */
+async function addCounts(place) {
+  const outdated = new Promise((resolve) => on("input", "#draft", () => resolve(null)));
+  const page = await Promise.race([load(location.href, place), outdated]);
+  if (!page) return;
+  update(all("#rows, #filter, #date-order, #review, #preview", page));
+  all("#draft .result")[0]?.append(...all("#result", page));
 }

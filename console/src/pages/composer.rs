@@ -19,6 +19,8 @@ const MAX_CHOICES: usize = 250;
 pub(crate) struct Composer {
     pub(crate) numbers: NumberChoice,
     pub(crate) template: Option<ListedChannelTemplate>,
+    /// The template in all its languages, also those that are paused.
+    pub(crate) translations: Vec<ListedChannelTemplate>,
     pub(crate) file: Option<Media>,
     pub(crate) approved: Vec<String>,
 }
@@ -57,6 +59,9 @@ impl Composer {
     pub(crate) async fn read(visit: &Visit, file: Option<Media>) -> Result<Self, Failure> {
         let numbers = NumberChoice::read(visit).await?;
         let mut all = templates::of(visit, &numbers.chosen).await?;
+        let name = visit.form.text("template").split(' ').next();
+        let translations = all.iter().filter(|it| name == Some(&*it.name));
+        let translations = translations.cloned().collect();
         all.retain(templates::can_be_sent);
         let approved = all.iter().map(templates::label).collect();
         let template = all
@@ -65,6 +70,7 @@ impl Composer {
         let mut composer = Self {
             numbers,
             template,
+            translations,
             file: None,
             approved,
         };
@@ -151,6 +157,19 @@ impl Composer {
             .map(String::as_str);
         all.filter(|name| *name != "header" || self.file.is_none())
             .collect()
+    }
+
+    /// The template in one of its languages, with its variables.
+    pub(crate) fn preview_in(&self, language: &str) -> Preview {
+        let found = self
+            .translations
+            .iter()
+            .find(|it| *it.language == *language);
+        let mut preview = found.map(templates::preview).unwrap_or_default();
+        if let Some(file) = &self.file {
+            preview.attach(file);
+        }
+        preview
     }
 
     pub(crate) fn preview(&self, visit: &Visit) -> Preview {

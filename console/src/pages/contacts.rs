@@ -1,23 +1,29 @@
 //! Contacts, and the groups that each is in.
 
+pub(crate) mod columns;
 pub(crate) mod groups;
+mod matches;
 pub(crate) mod selection;
 
 use askama::Template;
 use zajil_client::Client;
 use zajil_contract::contacts::{
     AddToContactGroup, Contact, ContactChange, ContactGroup, ContactSelection, CreateContact,
-    DeleteContact, ExportContacts, GetContact, ListContactGroups, ListContacts, NewContact,
+    DeleteContact, ExportContacts, GetContact, ListContactGroups, NewContact,
     RemoveFromContactGroup, UpdateContact,
 };
-use zajil_contract::page::Paged;
-use zajil_contract::route::Call;
 
-use crate::failure::Outcome;
+use crate::failure::{Failure, Outcome};
+use crate::form::Form;
 use crate::view::OrEmpty;
 use crate::view::counts::Quantity;
-use crate::view::paging::ROWS;
+use crate::view::field::Field;
+use crate::view::filter::{Filter, FilterEditor};
 use crate::visit::Visit;
+use matches::{Matches, Tally};
+
+/// So many columns fit into the table beside the name, the phone number, the groups and the label.
+const SHOWN_COLUMNS: usize = 3;
 
 const LIST: &str = "/console/contacts";
 
@@ -25,7 +31,11 @@ const LIST: &str = "/console/contacts";
 #[template(path = "contacts/list.html")]
 struct ListPage<'a> {
     visit: &'a Visit,
-    page: Paged<Contact>,
+    filter: Filter,
+    names: Vec<String>,
+    found: Matches,
+    /// Why the filter cannot be applied.
+    problem: Option<Failure>,
     groups: Vec<ContactGroup>,
 }
 
@@ -34,23 +44,40 @@ struct ListPage<'a> {
 struct ContactPage<'a> {
     visit: &'a Visit,
     contact: Contact,
+    cells: Vec<(Field, String)>,
     groups: Vec<ContactGroup>,
 }
 
-pub(crate) async fn list(visit: &Visit) -> Outcome {
-    let call = matching(visit).cursor(visit.form.optional("cursor"));
-    let page = visit.api().get(call.per_page(ROWS)).await?;
+pub(crate) async fn list(request: &Visit) -> Outcome {
+    // The links of the page must not pass the tally on.
+    let query = request.form.encoded_without(&["tally"]);
+    let visit = &request.with_form(Form::parse(query.as_bytes()));
+    let filter = Filter::read(&visit.form);
+    let (found, problem) = match Box::pin(Matches::read(visit, &filter, Tally::of(request))).await {
+        Err(failure) if failure.status == http::StatusCode::UNPROCESSABLE_ENTITY => {
+            (Matches::default(), Some(failure))
+        }
+        found => (found?, None),
+    };
+    let names = columns::names(visit).await?;
     let groups = visit.api().get(ListContactGroups::call()).await?;
     visit.render(&ListPage {
         visit,
-        page,
+        filter,
+        names,
+        found,
+        problem,
         groups,
     })
 }
 
 /// Downloads the contacts that match the filters of the list.
 pub(crate) async fn export(visit: &Visit) -> Outcome {
+    let filter = Filter::read(&visit.form);
+    filter.check(visit)?;
     let call = ExportContacts::call()
+        .only(filter.only())
+        .date_order(visit.form.optional("date_order"))
         .search(visit.form.optional("search"))
         .group_id(visit.form.optional("group_id"));
     visit.api().download(call).await
@@ -59,9 +86,11 @@ pub(crate) async fn export(visit: &Visit) -> Outcome {
 pub(crate) async fn form(visit: &Visit) -> Outcome {
     let contact = visit.api().get(GetContact::call(&visit.id)).await?;
     let groups = visit.api().get(ListContactGroups::call()).await?;
+    let cells = columns::fields(&contact, &columns::names(visit).await?);
     visit.render(&ContactPage {
         visit,
         contact,
+        cells,
         groups,
     })
 }
@@ -79,7 +108,9 @@ pub(crate) async fn create(visit: &Visit) -> Outcome {
 
 /// An empty field is sent as `null`, which clears it.
 pub(crate) async fn change(visit: &Visit) -> Outcome {
+    let cells = Some(columns::edited(visit)?).filter(|cells| !cells.0.is_empty());
     let change = ContactChange::fields()
+        .given(cells, |change, cells| change.columns(cells))
         .name(visit.form.optional("name"))
         .phone_number(visit.form.optional("phone_number"))
         .label(visit.form.optional("label"));
@@ -106,10 +137,26 @@ pub(crate) async fn delete(visit: &Visit) -> Outcome {
     visit.submit(call, "delete", LIST).await
 }
 
-fn matching(visit: &Visit) -> Call<ListContacts> {
-    ListContacts::call()
-        .search(visit.form.optional("search"))
-        .group_id(visit.form.optional("group_id"))
+impl ListPage<'_> {
+    /// A script adds the values, so that counting them does not delay the page.
+    fn editor(&self) -> FilterEditor<'_> {
+        FilterEditor {
+            visit: self.visit,
+            filter: &self.filter,
+            columns: &self.names,
+            summaries: &[],
+            is_partial: true,
+            failure: self.problem.as_ref(),
+        }
+    }
+
+    /// The columns of the filter come first.
+    fn shown_columns(&self) -> Vec<&String> {
+        let mut all = Vec::from_iter(self.names.iter().skip(columns::BUILT_IN));
+        all.sort_by_key(|name| !self.filter.has_column(name));
+        all.truncate(SHOWN_COLUMNS);
+        all
+    }
 }
 
 fn group_names(contact: &Contact, groups: &[ContactGroup]) -> String {

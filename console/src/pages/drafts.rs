@@ -217,6 +217,7 @@ async fn store_step(visit: &Visit, step: Step) -> Result<BTreeMap<String, String
             .upload(call, "application/octet-stream", file)
             .await?;
         form.set("worksheet", "");
+        form.set("date_order", "");
         form.set("recipient_column", "");
     } else if form.has("filename")
         && let Some(file) = uploaded_file(visit).await?

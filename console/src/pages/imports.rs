@@ -13,8 +13,8 @@ use zajil_contract::route::{Call, Route};
 use zajil_contract::words::OptOutScope;
 
 use crate::failure::{Failure, Outcome};
-use crate::view::OrEmpty;
 use crate::view::counts::Quantity;
+use crate::view::field::Field;
 use crate::view::notice::Notice;
 use crate::view::trouble::refusals;
 use crate::visit::Visit;
@@ -53,6 +53,7 @@ pub(crate) async fn form(visit: &Visit) -> Outcome {
 pub(crate) async fn preview_contacts(visit: &Visit) -> Outcome {
     let call = reading!(PreviewContactImport, visit)
         .group_id(visit.form.optional("group_id"))
+        .skip_columns(skipped_columns(visit))
         .update_names(visit.form.has("update_names"));
     preview(visit, call).await
 }
@@ -69,6 +70,7 @@ pub(crate) async fn contacts(visit: &Visit) -> Outcome {
     };
     let call = reading!(ImportContacts, visit)
         .group_id(group)
+        .skip_columns(skipped_columns(visit))
         .update_names(visit.form.has("update_names"));
     import(visit, call, "/console/contacts").await
 }
@@ -89,9 +91,42 @@ impl ImportPage<'_> {
 
     fn columns(&self) -> Vec<String> {
         match &self.preview {
-            Some(Ok(reply)) => reply.data.ignored_columns.clone(),
+            Some(Ok(reply)) => [kept_columns(&reply.data), &reply.data.ignored_columns].concat(),
             _ => self.offered("recipient_column_needed", "columns"),
         }
+    }
+
+    /// Without a country of the account, local numbers would be refused, so the form asks first.
+    fn country_field(&self) -> Field {
+        let visit = self.visit;
+        let field = Field::new("country", visit.translate("Country for local numbers"));
+        let field = match &self.country {
+            Some(country) => field.value(country),
+            // A space answers the browser's question, and is read as no country.
+            None => field
+                .required()
+                .option("", visit.translate("Choose country"))
+                .option(
+                    " ",
+                    visit.translate("None: skip numbers without a country code"),
+                ),
+        };
+        field.countries(visit).remembered(visit)
+    }
+
+    /// The columns that contacts can keep, and whether each is ticked. They stay in their order.
+    fn column_choices(&self) -> Vec<(&str, bool)> {
+        let (mut all, skipped) = (offered_columns(self.visit), skipped_columns(self.visit));
+        if let Some(Ok(reply)) = &self.preview {
+            let mut kept = Vec::from_iter(kept_columns(&reply.data).iter().map(String::as_str));
+            let is_unused = |name: &str| reply.data.ignored_columns.iter().any(|it| it == name);
+            all.retain(|name| kept.contains(name) || (skipped.contains(name) && is_unused(name)));
+            kept.retain(|name| !all.contains(name));
+            all.extend(kept);
+        }
+        all.into_iter()
+            .map(|name| (name, !skipped.contains(&name)))
+            .collect()
     }
 
     /// The names among which an error of the list asks to choose.
@@ -155,13 +190,34 @@ fn choice<'v>(visit: &'v Visit, name: &str) -> Option<&'v str> {
     Some(form.text(name)).filter(|chosen| is_current && !chosen.is_empty())
 }
 
+/// The columns for which the form has a checkbox.
+fn offered_columns(visit: &Visit) -> Vec<&str> {
+    choice(visit, "offered").map_or_else(Vec::new, |_| visit.form.all("offered"))
+}
+
+fn skipped_columns(visit: &Visit) -> Vec<&str> {
+    let (mut offered, kept) = (offered_columns(visit), visit.form.all("kept"));
+    offered.retain(|name| !kept.contains(name));
+    offered
+}
+
+fn kept_columns(rows: &Imported) -> &[String] {
+    rows.contacts
+        .as_ref()
+        .map_or(&[], |contacts| &contacts.columns)
+}
+
 /// The new entries, and all other counts that are not zero.
 fn figures(visit: &Visit, rows: &Imported) -> Vec<(&'static str, String)> {
-    let contacts = rows.contacts.unwrap_or_default();
+    let contacts = rows.contacts.clone().unwrap_or_default();
     let others = [
         (visit.translate("Existing"), rows.existing),
         (visit.translate("Existing, added to group"), contacts.joined),
         (visit.translate("Existing, name updated"), contacts.renamed),
+        (
+            visit.translate("Existing, columns updated"),
+            contacts.updated,
+        ),
         (visit.translate("Filtered out"), rows.left_out + rows.hidden),
         (visit.translate("Invalid rows"), rows.refused),
     ];

@@ -30,6 +30,12 @@ impl Field {
 }
 
 impl Visit {
+    /// Takes Meta's code of a template's language.
+    pub(crate) fn language_name<'a>(&self, code: &'a str) -> &'a str {
+        let found = names(self.language, "template").find(|known| known.0 == code);
+        found.map_or(code, |(_, name)| name)
+    }
+
     pub(crate) fn country_name<'a>(&self, code: &'a str) -> &'a str {
         let found = names(self.language, "country").find(|known| known.0 == code);
         found.map_or(code, |(_, name)| name)

@@ -3,6 +3,7 @@
 use zajil_contract::page::{PageOf, PagedRoute};
 use zajil_contract::route::Call;
 
+use super::filter::Filter;
 use crate::failure::Failure;
 use crate::visit::Visit;
 
@@ -52,6 +53,8 @@ impl Visit {
             "actor",
             "action",
         ];
-        self.form.has("cursor") || FILTERS.iter().any(|name| self.form.has(name))
+        self.form.has("cursor")
+            || !Filter::read(&self.form).is_empty()
+            || FILTERS.iter().any(|name| self.form.has(name))
     }
 }

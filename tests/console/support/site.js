@@ -11,6 +11,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
+/** @typedef {{template: {language: {code: string}, components: {parameters: {text: string}[]}[]}}} TemplateRequest */
+
 /** Only a failure waits this long. It covers a takeover on a busy machine. */
 export const PATIENCE_MS = Number(process.env.ZAJIL_TEST_PATIENCE_MS ?? 90_000);
 
@@ -156,7 +158,7 @@ export class Site {
 
   /**
    * The simulator's own record of each message that a person has got today.
-   * @returns {{recipient: string, wamid: string, type: string, template: string | null, billed: string | null}[]}
+   * @returns {{recipient: string, wamid: string, type: string, template: string | null, billed: string | null, body?: TemplateRequest}[]}
    */
   ledger() {
     const lines = this.read("ledger.ndjson").split("\n").slice(0, -1);

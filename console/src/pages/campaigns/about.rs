@@ -125,6 +125,9 @@ async fn read_preview(
         );
     };
     let message = api.get(GetMessage::call(row.id)).await?;
+    let mut translations = content.translations.iter();
+    let translation = translations.find(|it| message.payload["language"] == it.language);
+    let components = translation.map(|it| &it.components).or(components);
     let kind = message.message_type.as_str();
     Ok(Preview::of_message(kind, &message.payload, components).with_file_of(&message))
 }

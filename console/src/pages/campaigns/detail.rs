@@ -7,7 +7,7 @@ use zajil_contract::overview::{CountedBatch, GetCampaign};
 use zajil_contract::route::encoded;
 use zajil_contract::stats::InstanceStats;
 use zajil_contract::time::ApiTime;
-use zajil_contract::words::{BatchState, Status, WaitReason};
+use zajil_contract::words::{BatchState, DateOrder, Status, WaitReason};
 
 use super::about::About;
 use super::people::button_label;
@@ -230,6 +230,25 @@ impl CampaignPage<'_> {
             |part: &&BatchWait| part.wait.hold.is_some() || part.wait.reason == WaitReason::Offline;
         let waits = self.current.waiting.iter().filter(is_held);
         waits.take(SHOWN_NUMBERS).collect()
+    }
+
+    /// Whether the rows in a language wait because WhatsApp has paused their translation.
+    fn is_held(&self, language: &str) -> bool {
+        let mut waits = self.current.waiting.iter();
+        waits.any(|part| part.language.as_deref() == Some(language))
+    }
+
+    /// A code of the list `date_order`, or an empty text.
+    fn date_order(&self) -> &str {
+        let order = self.campaign.batch.date_order.as_ref();
+        order.map_or("", DateOrder::as_str)
+    }
+
+    /// The API counts the rows that the filter leaves out among those of people who have opted out.
+    const fn opted_out_rows(&self) -> u64 {
+        self.campaign
+            .suppressed
+            .saturating_sub(self.campaign.not_in_filter)
     }
 
     fn parts(&self) -> &[InstanceStats] {

@@ -1,75 +1,125 @@
 //! One change to many contacts: those that are ticked, or all that match the filters of the list.
 
+use askama::Template;
 use http::StatusCode;
 use zajil_client::Client;
+use zajil_contract::causes::Cause;
 use zajil_contract::contacts::{
-    AddToContactGroup, ContactSelection, DeleteContact, RemoveFromContactGroup,
+    AddMatchingContacts, AddToContactGroup, ContactProgress, ContactSelection, DeleteContact,
+    DeleteMatchingContacts, MatchingContacts, RemoveFromContactGroup, RemoveMatchingContacts,
 };
 
-use super::{LIST, matching};
+use super::LIST;
 use crate::failure::{Failure, Outcome};
 use crate::security::own_page;
+use crate::view::counts::Quantity;
 use crate::view::notice::Notice;
 use crate::visit::Visit;
 
-/// The most contacts that the API changes in one request. Deleting so many takes some seconds.
-pub(super) const MAX_SELECTED: u64 = 1_000;
+/// The most contacts that the API takes by their ids. A page has far fewer.
+const MAX_TICKED: usize = 1_000;
+
+/// A change, with the id of its group.
+#[derive(Clone, Copy)]
+enum Change {
+    Add(i64),
+    Remove(i64),
+    Delete,
+}
+
+#[derive(Template)]
+#[template(path = "contacts/progress.html")]
+struct Unfinished<'a> {
+    visit: &'a Visit,
+    progress: ContactProgress,
+    /// The form of the next step.
+    fields: String,
+}
 
 pub(crate) async fn change(visit: &Visit) -> Outcome {
-    let (api, ids) = (visit.api(), selected(visit).await?);
-    let next = own_page(visit.form.optional("next").unwrap_or(LIST));
-    let change = visit.form.text("change");
-    if change == "delete" {
-        for id in ids {
-            match api.get(DeleteContact::call(id)).await {
-                // Somebody else was faster, or this repeats an interrupted request.
-                Err(failure) if failure.status == StatusCode::NOT_FOUND => {}
-                deleted => deleted.map(drop)?,
-            }
-        }
-        return Notice::of_warnings(visit, Vec::new(), "contacts_deleted", next).answer();
-    }
     let no_group = || Failure::field("target", visit.translate("Choose a group."));
-    let group = visit.form.number("target").as_i64().ok_or_else(no_group)?;
-    let selection = ContactSelection::fields().contact_ids(ids);
-    match change {
-        "add" => {
-            visit
-                .submit(
-                    AddToContactGroup::call(group, selection),
-                    "members_added",
-                    next,
-                )
-                .await
-        }
-        "remove" => {
-            let call = RemoveFromContactGroup::call(group, selection);
-            visit.submit(call, "members_removed", next).await
-        }
-        _ => Err(Failure::malformed()),
+    let group = visit.form.number("target").as_i64().ok_or_else(no_group);
+    let change = match visit.form.text("change") {
+        "add" => Change::Add(group?),
+        "remove" => Change::Remove(group?),
+        "delete" => Change::Delete,
+        _ => return Err(Failure::malformed()),
+    };
+    if visit.form.has("all") {
+        change_matching(visit, change).await
+    } else {
+        change_ticked(visit, change).await
     }
 }
 
-async fn selected(visit: &Visit) -> Result<Vec<u64>, Failure> {
-    let form = &visit.form;
-    // The value is the number of matches that the page showed.
-    if let Some(shown) = form.number("all").as_u64() {
-        let limit = shown.min(MAX_SELECTED) as usize + 1;
-        let found = visit.api().list(matching(visit), limit).await?.data;
-        if found.len() as u64 != shown || shown > MAX_SELECTED {
-            return Err(Failure::conflict(visit.translate(
-                "The list has changed since you opened it. Reload the page and select the contacts again.",
-            )));
+/// A script gets the progress after each step, and asks for the next one.
+async fn change_matching(visit: &Visit, change: Change) -> Outcome {
+    let (api, form) = (visit.api(), &visit.form);
+    let mut cursor = form.optional("cursor").map(str::to_owned);
+    loop {
+        // The field `all` has the number of matches that the page showed.
+        let body = MatchingContacts::fields()
+            .search(form.optional("search"))
+            .group_id(form.number("group_id"))
+            .only(form.all("only"))
+            .date_order(form.optional("date_order"))
+            .all(true)
+            .expected(form.number("all"))
+            .cursor(&cursor);
+        let reply = match change {
+            Change::Add(group) => api.call(AddMatchingContacts::call(group, body)).await?,
+            Change::Remove(group) => api.call(RemoveMatchingContacts::call(group, body)).await?,
+            Change::Delete => api.call(DeleteMatchingContacts::call(body)).await?,
+        };
+        let Some(next) = reply.data.next_cursor.clone() else {
+            return confirm(visit, change, reply.causes);
+        };
+        if visit.is_scripted() {
+            return visit.render(&Unfinished {
+                visit,
+                progress: reply.data,
+                fields: form.query_at(&next),
+            });
         }
-        return Ok(found.iter().map(|contact| contact.id).collect());
+        cursor = Some(next);
     }
-    let ids = form.all("id").into_iter().take(MAX_SELECTED as usize);
-    let ids = Vec::from_iter(ids.filter_map(|id| id.parse().ok()));
+}
+
+async fn change_ticked(visit: &Visit, change: Change) -> Outcome {
+    let ids = visit.form.all("id").into_iter().take(MAX_TICKED);
+    let ids = Vec::from_iter(ids.filter_map(|id| id.parse::<u64>().ok()));
     if ids.is_empty() {
         return Err(Failure::field(
             "id",
             visit.translate("Select at least one row."),
         ));
     }
-    Ok(ids)
+    let (api, body) = (visit.api(), ContactSelection::fields().contact_ids(&ids));
+    let reply = match change {
+        Change::Add(group) => api.call(AddToContactGroup::call(group, body)).await?,
+        Change::Remove(group) => api.call(RemoveFromContactGroup::call(group, body)).await?,
+        Change::Delete => return delete(visit, ids).await,
+    };
+    confirm(visit, change, reply.causes)
+}
+
+async fn delete(visit: &Visit, ids: Vec<u64>) -> Outcome {
+    for id in ids {
+        match visit.api().get(DeleteContact::call(id)).await {
+            // Somebody else was faster, or this repeats an interrupted request.
+            Err(failure) if failure.status == StatusCode::NOT_FOUND => {}
+            deleted => deleted.map(drop)?,
+        }
+    }
+    confirm(visit, Change::Delete, Vec::new())
+}
+
+fn confirm(visit: &Visit, change: Change, warnings: Vec<Cause>) -> Outcome {
+    let done = match change {
+        Change::Add(_) => "members_added",
+        Change::Remove(_) => "members_removed",
+        Change::Delete => "contacts_deleted",
+    };
+    let next = own_page(visit.form.optional("next").unwrap_or(LIST));
+    Notice::of_warnings(visit, warnings, done, next).answer()
 }

@@ -104,6 +104,8 @@ fn copy(batch: &BatchSummary, content: &BatchContent, message: &mut Form, people
     for condition in &batch.only {
         people.add("only", condition);
     }
+    people.set("date_order", joined(&batch.date_order));
+    people.set("language_column", content.language_column.or_empty());
     if let Some(excluded) = &batch.exclude {
         people.set("exclude_group_ids", joined(&excluded.group_ids));
         for (rows, prefix) in excluded.batches.iter().zip(exclusion_prefixes()) {

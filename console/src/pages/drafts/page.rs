@@ -2,7 +2,7 @@
 
 use askama::Template;
 use zajil_contract::batches::drafts::{Draft, DraftPreview};
-use zajil_contract::batches::{BatchSummary, ListBatches, Sample};
+use zajil_contract::batches::{BatchSummary, ListBatches, PreviewLanguage, Sample};
 use zajil_contract::causes::{Cause, code};
 use zajil_contract::contacts::ListContactGroups;
 use zajil_contract::instances::{GetInstance, InstanceDetail};
@@ -16,6 +16,7 @@ use crate::pages::composer::Composer;
 use crate::view::OrEmpty;
 use crate::view::counts::Quantity;
 use crate::view::field::{Field, group_label};
+use crate::view::filter::FilterEditor;
 use crate::view::preview::Preview;
 use crate::view::trouble::{AsTrouble, Trouble};
 use crate::visit::Visit;
@@ -138,18 +139,22 @@ impl StepPage<'_> {
         let Some(sender) = &self.sender else {
             return Vec::new();
         };
-        let template = self.visit.form.text("template");
+        let mut used = vec![self.visit.form.text("template").to_owned()];
+        if let Some(template) = &self.composer.template {
+            let label = |part: &PreviewLanguage| format!("{} ({})", template.name, part.language);
+            used.extend(self.languages().iter().map(label));
+        }
         let faults = sender.faults.iter().map(AsTrouble::trouble);
         let all = faults.chain(sender.holds.iter().map(AsTrouble::trouble));
-        all.filter(|trouble| trouble.template.is_empty() || trouble.template == template)
+        all.filter(|trouble| trouble.template.is_empty() || used.contains(&trouble.template))
             .collect()
     }
 
-    /// Only a choice and the review wait until all rows are counted. A script adds the figures to a
-    /// page that was opened without them.
+    /// Only a choice waits until all rows are counted. A script adds the figures to a page that was
+    /// opened without them.
     fn is_quick(&self) -> bool {
-        let is_opened = self.step == Step::Recipients && !self.request.is_scripted();
-        self.request.form.has("typing") || (is_opened && self.request.head.method == "GET")
+        let is_opened = self.request.head.method == "GET" && !self.request.is_scripted();
+        self.request.form.has("typing") || is_opened
     }
 
     /// Meta's daily limit, if the campaign has more people than other campaigns leave of it.
@@ -161,35 +166,43 @@ impl StepPage<'_> {
         tried.daily_limit.filter(is_binding)
     }
 
-    /// The conditions for the option `only` among which the sender can choose, with their labels.
-    /// The chosen ones are always among them, or else the next input would drop them from the form.
-    fn conditions(&self) -> Vec<(String, String)> {
-        let (visit, mut conditions) = (self.visit, Vec::new());
-        for answers in self.tried.iter().flat_map(|it| &it.preview.answer_columns) {
-            let values = answers.values.iter().map(String::as_str).chain(["*"]);
-            let values = values.filter(|value| !value.contains('='));
-            conditions.extend(values.map(|value| format!("{}={value}", answers.column)));
+    fn editor(&self) -> FilterEditor<'_> {
+        let tried = self.tried.as_ref();
+        FilterEditor {
+            visit: self.visit,
+            filter: &self.plan.filter,
+            columns: &self.plan.names.columns,
+            summaries: tried.map_or(&[], |tried| &tried.preview.column_values),
+            is_partial: self.is_partial(),
+            failure: self.problem.as_ref().map(|(failure, _)| failure),
         }
-        for chosen in visit.form.all("only") {
-            if !conditions.iter().any(|offered| offered == chosen) {
-                conditions.push(chosen.to_owned());
-            }
-        }
-        let labelled = |condition: String| {
-            let (column, value) = condition.rsplit_once('=').unwrap_or_default();
-            let value = match value {
-                "" => visit.translate("(empty)"),
-                "*" => visit.translate("Any value"),
-                value => value,
-            };
-            let label = format!("\u{2068}{column}\u{2069}: \u{2068}{value}\u{2069}");
-            (condition, label)
-        };
-        conditions.into_iter().map(labelled).collect()
     }
 
-    fn is_chosen(&self, condition: &str) -> bool {
-        self.visit.form.all("only").contains(&condition)
+    fn is_partial(&self) -> bool {
+        self.tried.as_ref().is_some_and(|tried| tried.partial)
+    }
+
+    /// `None` unless the template has several languages, or a column is chosen already.
+    fn language_field(&self) -> Option<Field> {
+        let (visit, template) = (self.visit, self.composer.template.as_ref()?);
+        let fallback = visit.language_name(&template.language);
+        let field = Field::new("language_column", visit.translate("Language column"))
+            .option("", visit.translate_with("None: {} for everyone", fallback))
+            .options(&self.plan.names.columns)
+            .hint(visit.translate("Each recipient gets the template in their language. If it has no such translation, they get the one you chose in the Message step."));
+        let is_offered = self.composer.translations.len() > 1 || visit.form.has("language_column");
+        is_offered.then(|| field.kept(visit))
+    }
+
+    fn languages(&self) -> &[PreviewLanguage] {
+        self.tried
+            .as_ref()
+            .map_or(&[], |tried| &tried.preview.languages)
+    }
+
+    /// How the first message in a language looks.
+    fn look_of(&self, part: &PreviewLanguage) -> Preview {
+        filled(&self.composer.preview_in(&part.language), &part.sample)
     }
 
     /// The API counts the rows that a column leaves out among those of people who have opted out.
@@ -345,10 +358,13 @@ impl StepPage<'_> {
     /// The first messages, each with how it looks.
     fn samples(&self) -> Vec<(&Sample, Preview)> {
         let blank = self.composer.preview(self.visit);
-        let filled = |text: &str| blank.with_sample(&text.replace('⟦', "{{").replace('⟧', "}}"));
         let samples = self.tried.iter().flat_map(|tried| &tried.preview.samples);
         samples
-            .map(|sample| (sample, filled(&sample.text)))
+            .map(|sample| (sample, filled(&blank, sample)))
             .collect()
     }
+}
+
+fn filled(blank: &Preview, sample: &Sample) -> Preview {
+    blank.with_sample(&sample.text.replace('⟦', "{{").replace('⟧', "}}"))
 }

@@ -18,6 +18,8 @@ use super::{Step, saved_text};
 use crate::failure::Failure;
 use crate::form::Form;
 use crate::pages::composer::{Composer, parameter};
+use crate::pages::contacts;
+use crate::view::filter::Filter;
 use crate::visit::Visit;
 
 /// Stands for a link that is not chosen yet. A preview does not open it.
@@ -33,6 +35,7 @@ pub(super) struct Plan {
     pub(super) composer: Composer,
     pub(super) schedule: Schedule,
     pub(super) edited: Option<Edited>,
+    pub(super) filter: Filter,
     pub(super) names: DraftColumns,
     /// `None` with a file, or if nobody is chosen.
     pub(super) audience: Option<Fields<Audience>>,
@@ -54,6 +57,7 @@ impl Plan {
         let mut plan = Self {
             schedule: Schedule::of(&draft),
             edited: Edited::of(&draft),
+            filter: Filter::read(&visit.form),
             names: DraftColumns::default(),
             audience: None,
             exclude: None,
@@ -147,6 +151,7 @@ impl Plan {
                 field,
                 visit.translate("Choose a column or enter a default value."),
             ),
+            (Step::Recipients, None) => return self.filter.check(visit),
             (Step::Schedule, _) if has_passed => {
                 ("start_at", visit.translate("Choose a time in the future."))
             }
@@ -191,7 +196,8 @@ impl Plan {
             .country(form.optional("country"))
             .list_language(form.optional("list_language"))
             .recipient_column(form.optional("recipient_column"))
-            .only(form.all("only"))
+            .only(self.filter.only())
+            .date_order(form.optional("date_order"))
             .duplicates(form.optional("duplicates"))
             .skip_identical(form.has("duplicates"))
             .exclude(&self.exclude)
@@ -209,6 +215,7 @@ impl Plan {
         let template = BatchTemplate::fields()
             .name(&template.name)
             .language(&template.language)
+            .language_column(form.optional("language_column"))
             .parameters(BTreeMap::from_iter(names.map(|name| (name, value(name)))))
             .replace_line_breaks(true);
         batch.channel_template(template)
@@ -274,7 +281,7 @@ impl Plan {
                     .find(call.recipient_column(form.optional("recipient_column")))
                     .await;
             }
-            "groups" => Some(vec!["name".to_owned(), "label".to_owned()]),
+            "groups" => Some(contacts::columns::names(&self.visit).await?),
             _ => {
                 // A text without placeholders fits all rows. The real preview reports any error.
                 let batch = NewBatch::fields().name("-").content("-");

@@ -1,7 +1,7 @@
-//! Changes to many contacts at once.
+//! Changes to the columns of a contact, and to many contacts at once.
 
 use anyhow::Result;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::settings::Shop;
 
@@ -44,11 +44,35 @@ async fn selected_contacts_join_leave_and_are_deleted() -> Result<()> {
     );
     assert_eq!(
         change(format!("change=delete&group_id={all}&all=25")).await,
-        (409, [23, 25])
+        (422, [23, 25])
     );
     assert_eq!(
         change(format!("change=delete&group_id={all}&all=23")).await,
         (303, [0, 2])
     );
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn older_form_changes_only_the_edited_columns() -> Result<()> {
+    let shop = Shop::open().await?;
+    let list = "country=SA\nphone,City,Size,Tier\n0501110001,Abha,M,Gold";
+    shop.save("/contacts/import", list).await;
+    let path = format!(
+        "/contacts/{}",
+        shop.read("/contacts").await["data"][0]["id"]
+    );
+    let page = shop.admin.get(&format!("/console{path}")).await.text();
+    let seen = page.split("name=\"seen\" value=\"").skip(1);
+    let seen = Vec::from_iter(seen.filter_map(|rest| rest.split('"').next())).join("&seen=");
+    shop.save("/contacts/import", &list.replace("Abha", "Hail"))
+        .await;
+
+    let cells = "columns.City=Abha&columns.Size=L&columns.Tier=&new_column=Age&new_value=40";
+    let form = format!("phone_number=%2B966501110001&seen={seen}&{cells}");
+    shop.save(&path, &form).await;
+
+    let expected = json!({ "City": "Hail", "Size": "L", "Age": "40" });
+    assert_eq!(shop.read(&path).await["columns"], expected);
     Ok(())
 }

@@ -239,7 +239,21 @@ async fn review_names_a_column_of_answers_and_the_sender_chooses() -> Result<()>
     let choice = "step=recipients&only=Offers%3DYes%2C+please";
     let page = user.post(&draft, choice).await.text();
 
-    assert_has(&page, "value=\"Offers=Yes, please\" checked");
+    assert_has(&page, "value=\"Yes, please\" checked");
     assert_has(&review().await, "sending to 1 recipient");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn filter_without_a_value_does_not_select_everybody() -> Result<()> {
+    let scenario = Scenario::start_default().await?;
+    let user = Browser::signed_in(&scenario, scenario.account.id, "sender").await;
+    let form = "step=recipients&filter.0.column=City\nphone,City\n+966501110001,Abha\n";
+    let draft = prepare(&user, form).await;
+
+    let review = user.get(&format!("{draft}?step=review")).await.text();
+
+    assert_has(&review, "or remove this filter");
+    assert!(!review.contains("/start"));
     Ok(())
 }

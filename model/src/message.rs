@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::address::Address;
 use crate::batch::audience::SourceKind;
+use crate::batch::cohort::{Cohort, LanguageIndex};
 use crate::id::{AccountId, BatchId, InstanceId, MessageId, RequestId};
 use crate::time::Timestamp;
 use crate::zone::Zone;
@@ -49,11 +50,11 @@ crate::listed_enum! {
 pub enum Queue {
     High,
     Normal,
-    /// Rows of this batch that the instance sends, unless they have a zone.
+    /// Rows of this batch that the instance sends, unless they are in a cohort.
     Part(BatchId),
-    /// Rows of a part whose recipients are in one zone, so that a zone outside of its sending hours
-    /// blocks no other. Stored from format 3 on.
-    Zone(BatchId, Zone),
+    /// Rows of a part that share a zone and a translation. Stored from format 3 on.
+    #[serde(rename = "zone")]
+    Cohort(BatchId, Cohort),
 }
 
 impl Queue {
@@ -61,29 +62,37 @@ impl Queue {
         match self {
             Self::High => Lane::High,
             Self::Normal => Lane::Normal,
-            Self::Part(_) | Self::Zone(..) => Lane::Bulk,
+            Self::Part(_) | Self::Cohort(..) => Lane::Bulk,
         }
     }
 
-    pub fn of_rows(batch: BatchId, zone: Option<Zone>) -> Self {
-        zone.map_or(Self::Part(batch), |zone| Self::Zone(batch, zone))
+    pub fn of_rows(batch: BatchId, cohort: Option<Cohort>) -> Self {
+        cohort.map_or(Self::Part(batch), |cohort| Self::Cohort(batch, cohort))
     }
 
     pub const fn batch(self) -> Option<BatchId> {
         match self {
-            Self::Part(batch) | Self::Zone(batch, _) => Some(batch),
+            Self::Part(batch) | Self::Cohort(batch, _) => Some(batch),
             Self::High | Self::Normal => None,
         }
     }
 
-    pub const fn zone(self) -> Option<Zone> {
+    pub const fn cohort(self) -> Option<Cohort> {
         match self {
-            Self::Zone(_, zone) => Some(zone),
+            Self::Cohort(_, cohort) => Some(cohort),
             Self::High | Self::Normal | Self::Part(_) => None,
         }
     }
 
-    /// Whether a cancel of this queue covers another: a part includes its zones.
+    pub fn zone(self) -> Option<Zone> {
+        self.cohort()?.zone()
+    }
+
+    pub fn language(self) -> Option<LanguageIndex> {
+        self.cohort()?.language()
+    }
+
+    /// Whether a cancel of this queue covers another: a part includes its cohorts.
     pub fn includes(self, other: Self) -> bool {
         self == other || other.batch().map(Self::Part) == Some(self)
     }
@@ -137,7 +146,7 @@ impl Purpose {
     pub const fn default_for(queue: Queue) -> Self {
         match queue {
             Queue::High | Queue::Normal => Self::Service,
-            Queue::Part(_) | Queue::Zone(..) => Self::Marketing,
+            Queue::Part(_) | Queue::Cohort(..) => Self::Marketing,
         }
     }
 }
@@ -198,6 +207,10 @@ pub struct Message {
     /// Never set in the rows of a batch. Version 0.5 ignores it.
     #[serde(rename = "otp", default, skip_serializing_if = "std::ops::Not::not")]
     pub is_login_code: bool,
+    /// In an answer: the newest inbound message that its author had seen. Later ones still wait for
+    /// an answer. Version 0.5 ignores it.
+    #[serde(rename = "seen", default, skip_serializing_if = "Option::is_none")]
+    pub last_seen: Option<MessageId>,
 }
 
 /// Where a message is in the list of its batch: the number of its row from 0, and its line from 1.
@@ -310,7 +323,7 @@ impl Chunk {
     /// Returns the id by which clients can filter: of the batch, or of the bulk request.
     pub const fn batch(&self) -> Option<BatchId> {
         match self.queue {
-            Queue::Part(batch) | Queue::Zone(batch, _) => Some(batch),
+            Queue::Part(batch) | Queue::Cohort(batch, _) => Some(batch),
             Queue::High | Queue::Normal => self.bulk,
         }
     }

@@ -34,8 +34,8 @@ pub use message_log::{
 };
 pub use message_queries::MessageQueries;
 pub use query::{
-    ChangePage, Cursor, DayFilter, ListFilter, ListPage, ListRequest, MessageRecord, StatusChange,
-    StatusCounts, Totals, TotalsFilter, ZoneBacklog,
+    ChangePage, CohortBacklog, Cursor, DayFilter, LanguageTotals, ListFilter, ListPage,
+    ListRequest, MessageRecord, StatusChange, StatusCounts, Totals, TotalsFilter,
 };
 pub use row::{Condition, Row, RowKey, RowWrite, Table, WriteResult, is_violated};
 pub use row_store::RowStore;

@@ -6,13 +6,13 @@ use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
 use zajil_model::address::Address;
+use zajil_model::batch::cohort::{Cohort, LanguageIndex};
 use zajil_model::failure_counts::FailureCounts;
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, Shard};
 use zajil_model::lifecycle::{MessageState, Status};
 use zajil_model::message::{Chunk, Message};
 use zajil_model::results::ResultCounts;
 use zajil_model::time::{Day, Timestamp};
-use zajil_model::zone::Zone;
 
 mod by_sending;
 
@@ -179,27 +179,47 @@ pub struct Totals {
     /// The charges of the messages that are in no batch. Lacks those that version 0.5 has stored.
     #[serde(default)]
     pub single_charges: ResultCounts,
-    /// Only for a batch: the zones that have unsettled rows.
-    #[serde(default)]
-    pub zones: Vec<ZoneBacklog>,
+    /// Only for a batch: the cohorts that have unsettled rows.
+    #[serde(default, rename = "zones")]
+    pub cohorts: Vec<CohortBacklog>,
+    /// Only for a batch that has several languages.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub languages: BTreeMap<LanguageIndex, LanguageTotals>,
     /// By day of sending and batch.
     #[serde(default)]
     pub days: BTreeMap<(Day, Option<BatchId>), DayTotals>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ZoneBacklog {
+pub struct CohortBacklog {
     pub instance: InstanceId,
-    pub zone: Zone,
+    #[serde(rename = "zone")]
+    pub cohort: Cohort,
     pub unsettled: u64,
     /// Those of the unsettled rows that have an attempt without an outcome.
     pub processing: u64,
 }
 
-impl ZoneBacklog {
+impl CohortBacklog {
     pub fn add(&mut self, counts: &StatusCounts) {
         self.unsettled += counts[..=Status::Processing as usize].iter().sum::<u64>();
         self.processing += counts[Status::Processing as usize];
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LanguageTotals {
+    pub counts: StatusCounts,
+    /// The `failed` messages that were left out on purpose.
+    pub skipped: u64,
+    pub results: ResultCounts,
+}
+
+impl LanguageTotals {
+    pub fn add(&mut self, counts: &StatusCounts, skipped: u64, results: &ResultCounts) {
+        add_counts(&mut self.counts, counts);
+        self.skipped += skipped;
+        self.results.add_all(results);
     }
 }
 
@@ -229,7 +249,11 @@ impl Totals {
         self.held_back += part.held_back;
         self.results.add_all(&part.results);
         self.single_charges.add_all(&part.single_charges);
-        self.zones.extend(part.zones);
+        self.cohorts.extend(part.cohorts);
+        for (language, of_part) in part.languages {
+            let sums = self.languages.entry(language).or_default();
+            sums.add(&of_part.counts, of_part.skipped, &of_part.results);
+        }
     }
 
     /// Puts the instances into the order of a request.
@@ -239,7 +263,7 @@ impl Totals {
             .sort_by_cached_key(|counts| places.get(&counts.0));
         self.failures_by_instance
             .sort_by_key(|counts| places.get(&counts.0));
-        self.zones
+        self.cohorts
             .sort_by_key(|counts| places.get(&counts.instance));
     }
 

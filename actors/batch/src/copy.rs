@@ -3,10 +3,10 @@
 use serde::{Deserialize, Serialize};
 use zajil_actors_limits::opt_outs::SuppressionSet;
 use zajil_actors_runtime::shard_router::owner_request;
+use zajil_model::batch::cohort::Cohort;
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::message::Message;
 use zajil_model::problem;
-use zajil_model::zone::Zone;
 
 use super::record::{BatchRecord, Progress};
 use super::row_conversion::ConvertedRows;
@@ -18,8 +18,8 @@ pub struct CopiedRow {
     pub source: MessageId,
     pub instance: InstanceId,
     pub message: Message,
-    #[serde(default)]
-    pub zone: Option<Zone>,
+    #[serde(default, rename = "zone")]
+    pub cohort: Option<Cohort>,
 }
 
 owner_request!(
@@ -70,7 +70,12 @@ pub(super) fn convert(
             progress.suppressed += 1;
         } else {
             progress.accepted += 1;
-            converted.zones.extend(row.zone.map(|zone| (number, zone)));
+            if let Some(language) = row.cohort.and_then(Cohort::language) {
+                progress.languages.add(language);
+            }
+            converted
+                .cohorts
+                .extend(row.cohort.map(|cohort| (number, cohort)));
             let of_instance = converted.messages.entry(row.instance).or_default();
             of_instance.push((number, row.message));
         }

@@ -13,7 +13,7 @@ use zajil_model::time::Timestamp;
 use zajil_model::wait::WaitStatus;
 use zajil_storage::Totals;
 
-use super::outlook::Outlooks;
+use super::outlook::{Outlooks, with_held_languages};
 use super::zones::{PartZones, UnsettledZones};
 use super::{BatchError, BatchPorts, BatchRecord, rate};
 
@@ -76,7 +76,8 @@ impl Prospects {
                 continue;
             }
             let (instance, outlook) = self.outlooks.of(*id)?;
-            if instance.paused || !outlook.wait.as_ref().is_none_or(WaitStatus::has_known_end) {
+            let mut waits = with_held_languages(outlook, *id, totals).flat_map(|one| &one.wait);
+            if instance.paused || !waits.all(WaitStatus::has_known_end) {
                 return None;
             }
             if counts[Status::Processing as usize] > outlook.on_their_way {

@@ -92,6 +92,7 @@ impl Batches {
             first_batch: relatives.ancestors.first().copied().or(retried),
             results: totals.results,
             zones: zones.rows,
+            languages: totals.languages,
         })
     }
 

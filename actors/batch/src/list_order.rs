@@ -22,7 +22,7 @@ pub struct ListOrder {
     batch: BatchId,
     parts: Vec<Part>,
     /// Number of places by which retries may have moved a message within its part: each sorts its
-    /// own blocks by zone.
+    /// own blocks by cohort.
     displaced: usize,
     /// Number of messages that were found so far, also those of erased people.
     pub(super) found: u64,
@@ -45,7 +45,7 @@ impl Batches {
             ahead: VecDeque::new(),
             has_ended: false,
         });
-        let retry = record.retry_of.filter(|_| record.has_zones);
+        let retry = record.retry_of.filter(|_| record.has_cohorts());
         ListOrder {
             queries: self.shown(),
             batch: record.id,

@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use zajil_actors_records::batch_parts::{PartContent, PartOutlook};
 use zajil_model::batch::BatchState;
+use zajil_model::batch::cohort::LanguageIndex;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::Status;
 use zajil_model::time::Timestamp;
 use zajil_model::verdict::{MessageFacts, NumberFacts, Position, explain};
 use zajil_model::wait::WaitStatus;
-use zajil_storage::{StatusCounts, Totals};
+use zajil_storage::{CohortBacklog, StatusCounts, Totals};
 use zajil_tasks::join_all;
 
 use super::record::BatchRecord;
@@ -55,6 +56,14 @@ impl Outlooks {
                 .map(|template| (template.name.to_string(), template.language.to_string())),
             purpose: record.text.purpose(),
             batch: Some(record.id),
+            languages: match record.text.language_column() {
+                Some(_) => record
+                    .text
+                    .templates()
+                    .map(|one| one.language.clone())
+                    .collect(),
+                None => Vec::new(),
+            },
         };
         let asked = senders.into_iter().map(|instance| async move {
             let outlook = ports.instances.outlook(&instance, content.clone()).await?;
@@ -81,16 +90,30 @@ impl Outlooks {
             let closed = closed
                 .filter(|_| record.life.state == BatchState::Running)
                 .and_then(|(rows, until)| {
-                    Some(PartWait {
-                        instance: *instance,
-                        rows,
-                        wait: wait_at(record, Position::OutsideHours(until))?,
-                        daily_limit: None,
-                        pause_cause: None,
-                        error: None,
-                        faults: Vec::new(),
-                    })
+                    let wait = wait_at(record, Position::OutsideHours(until))?;
+                    Some(PartWait::new(*instance, rows, wait))
                 });
+            let mut apart = Vec::from_iter(closed);
+            let closed_zones = zones.parts.get(instance).filter(|_| !apart.is_empty());
+            let is_open = |rows: &&CohortBacklog| {
+                closed_zones.is_none_or(|part| !part.closed_zones.contains(&rows.cohort.zone()))
+            };
+            for (language, held) in outlook.iter().flat_map(|outlook| &outlook.held_languages) {
+                let own = wait_of(record, Some(held), counts, now)
+                    .filter(|own| own.hold() != wait.hold());
+                let open = backlogs(totals, *instance, *language).filter(is_open);
+                let rows = open.map(|cohort| cohort.unsettled).sum();
+                apart.extend(own.map(|own| {
+                    PartWait {
+                        language: record
+                            .text
+                            .template_in(*language)
+                            .map(|one| one.language.clone()),
+                        error: held.error.clone(),
+                        ..PartWait::new(*instance, rows, own)
+                    }
+                }));
+            }
             // A linked phone's limit for a minute is the same hold, with another end.
             let until = wait
                 .hold()
@@ -102,7 +125,8 @@ impl Outlooks {
                     .filter(|usage| until == Some(usage.frees.0))
                     .map(|usage| usage.limit),
                 instance: *instance,
-                rows: rate::unsettled(counts) - closed.as_ref().map_or(0, |closed| closed.rows),
+                rows: rate::unsettled(counts) - apart.iter().map(|part| part.rows).sum::<u64>(),
+                language: None,
                 faults: outlook
                     .map(|outlook| outlook.faults.clone())
                     .unwrap_or_default(),
@@ -112,7 +136,7 @@ impl Outlooks {
                 error: error.filter(|_| wait.hold().is_some()),
                 wait,
             };
-            Some(std::iter::once(others).chain(closed))
+            Some(std::iter::once(others).chain(apart))
         };
         let parts = totals.by_instance.iter().filter_map(part).flatten();
         parts.filter(|part| part.rows > 0).collect()
@@ -121,6 +145,42 @@ impl Outlooks {
     pub(super) fn of(&self, id: InstanceId) -> Option<&(Arc<Instance>, PartOutlook)> {
         self.0.iter().find(|(instance, _)| instance.id == id)
     }
+}
+
+impl PartWait {
+    const fn new(instance: InstanceId, rows: u64, wait: WaitStatus) -> Self {
+        Self {
+            instance,
+            language: None,
+            rows,
+            wait,
+            daily_limit: None,
+            pause_cause: None,
+            error: None,
+            faults: Vec::new(),
+        }
+    }
+}
+
+/// Returns the outlook of a part, and those of its held languages that have unsettled rows.
+pub(super) fn with_held_languages<'a>(
+    outlook: &'a PartOutlook,
+    instance: InstanceId,
+    totals: &'a Totals,
+) -> impl Iterator<Item = &'a PartOutlook> {
+    let held = outlook.held_languages.iter();
+    let held =
+        held.filter(move |(language, _)| backlogs(totals, instance, *language).next().is_some());
+    std::iter::once(outlook).chain(held.map(|(_, outlook)| outlook))
+}
+
+fn backlogs(
+    totals: &Totals,
+    instance: InstanceId,
+    language: LanguageIndex,
+) -> impl Iterator<Item = &CohortBacklog> {
+    let all = totals.cohorts.iter();
+    all.filter(move |rows| rows.instance == instance && rows.cohort.language() == Some(language))
 }
 
 /// A pause or a schedule of the batch comes first, as in the verdict on each of its messages. A draft

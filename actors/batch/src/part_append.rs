@@ -20,7 +20,7 @@ use zajil_tasks::join_all;
 
 use super::chunks::{chunk, groups};
 use super::record::BatchRecord;
-use super::zones::RowZones;
+use super::row_conversion::RowCohorts;
 use super::{BatchError, BatchPorts, Batches, store};
 
 owner_request!(
@@ -35,8 +35,8 @@ owner_request!(
         pub from: u64,
         /// Messages with their row numbers, in order.
         pub rows: Vec<(u64, Message)>,
-        #[serde(default)]
-        pub zones: RowZones,
+        #[serde(default, rename = "zones")]
+        pub cohorts: RowCohorts,
     }
 
     // Rows that the part already has are skipped.
@@ -95,7 +95,7 @@ pub(super) async fn append_parts(
     batches: &Batches,
     record: &BatchRecord,
     messages: FxHashMap<InstanceId, Vec<(u64, Message)>>,
-    zones: &RowZones,
+    cohorts: &RowCohorts,
     (from, end): (u64, u64),
 ) -> Result<(), BatchError> {
     let appends = messages.into_iter().map(|(instance, rows)| async move {
@@ -105,9 +105,9 @@ pub(super) async fn append_parts(
             instance,
             upto: end,
             from,
-            zones: rows
+            cohorts: rows
                 .iter()
-                .filter_map(|(row, _)| Some((*row, *zones.get(row)?)))
+                .filter_map(|(row, _)| Some((*row, *cohorts.get(row)?)))
                 .collect(),
             rows,
         };
@@ -147,7 +147,7 @@ async fn append_missing_rows(ports: &BatchPorts, part: AppendPartRows) -> Result
     let rows = part.rows.into_iter();
     let rows = rows.filter(|(row, _)| *row >= complete_from).collect();
     let fresh = missing_rows(&*ports.queries, rows, &stored).await?;
-    let (numbers, groups) = groups(fresh, &part.zones);
+    let (numbers, groups) = groups(fresh, &part.cohorts);
     if let Some(first) = numbers.first().copied() {
         let of = (part.account, batch);
         let (mut entries, mut accepted) = (Vec::new(), Vec::new());

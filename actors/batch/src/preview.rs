@@ -8,13 +8,14 @@ use zajil_actors_limits::marketing_cap::MarketingCaps;
 use zajil_actors_limits::opt_outs::SuppressionSet;
 use zajil_model::address::Address;
 use zajil_model::batch::Forecast;
+use zajil_model::batch::cohort::{Cohort, LanguageIndex};
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::lifecycle::Status;
 use zajil_model::message::{Message, Payload, Purpose};
 use zajil_model::phone::Country;
 use zajil_model::time::Timestamp;
 use zajil_model::zone::Zone;
-use zajil_storage::{StatusCounts, Totals, ZoneBacklog};
+use zajil_storage::{CohortBacklog, StatusCounts, Totals};
 use zajil_tasks::boxed;
 use zajil_transport::TransportFactory;
 
@@ -27,7 +28,7 @@ use super::row_conversion::RowConverter;
 use super::row_notes::{RowNotes, RowWatch};
 use super::source::UploadRow;
 use super::upload::channels;
-use super::wording::Wording;
+use super::wording::{LANGUAGE_FIELD, Wording};
 use super::zones::UnsettledZones;
 use super::{BatchError, Batches, DeclinedRow, NewBatch, SHOWN_REFUSALS, ZoneRows};
 
@@ -54,8 +55,10 @@ pub struct BatchPreview {
     excluded: PersonSet,
     watch: RowWatch,
     zones: BTreeMap<Option<Zone>, u64>,
-    /// Messages that would be sent, by instance and zone.
-    parts: BTreeMap<InstanceId, BTreeMap<Option<Zone>, u64>>,
+    /// Messages that would be sent, by instance and cohort.
+    parts: BTreeMap<InstanceId, BTreeMap<Option<Cohort>, u64>>,
+    /// Empty without a language column.
+    pub languages: BTreeMap<LanguageIndex, LanguageRows>,
     /// Messages by the country of their recipient, if the batch sends a template of the channel.
     pub countries: FxHashMap<Option<Country>, u64>,
     /// Expected result of the rows so far.
@@ -70,6 +73,14 @@ pub struct BatchPreview {
     pub refused: Vec<RefusedRow>,
     /// All rows that would be refused, counted by their cause.
     pub refusals: RefusalCounts,
+}
+
+/// The messages of a preview in one language.
+#[derive(Debug)]
+pub struct LanguageRows {
+    pub rows: u64,
+    /// The first message, with its row number.
+    pub sample: (u64, Message),
 }
 
 impl Batches {
@@ -105,6 +116,7 @@ impl Batches {
             watch: RowWatch::default(),
             zones: BTreeMap::new(),
             parts: BTreeMap::new(),
+            languages: BTreeMap::new(),
             countries: FxHashMap::default(),
             progress: Progress::default(),
             samples: Vec::new(),
@@ -134,13 +146,13 @@ impl BatchPreview {
     pub async fn forecast(&self, now: Timestamp) -> Result<Option<Forecast>, BatchError> {
         let (record, ports) = (&self.record, &self.batches.0.ports);
         let (prospects, mut totals) = (Prospects::ask(ports, record).await?, Totals::default());
-        for (&instance, zones) in &self.parts {
+        for (&instance, cohorts) in &self.parts {
             let mut counts = StatusCounts::default();
-            for (zone, &unsettled) in zones {
+            for (cohort, &unsettled) in cohorts {
                 counts[Status::Pending as usize] += unsettled;
-                totals.zones.extend(zone.map(|zone| ZoneBacklog {
+                totals.cohorts.extend(cohort.map(|cohort| CohortBacklog {
                     instance,
-                    zone,
+                    cohort,
                     unsettled,
                     processing: 0,
                 }));
@@ -165,7 +177,7 @@ impl BatchPreview {
         }
         self.taken.declined = std::mem::take(&mut self.taken).declined;
         (self.seen, self.watch, self.progress, self.capped) = Default::default();
-        (self.zones, self.parts, self.countries) = Default::default();
+        (self.zones, self.parts, self.countries, self.languages) = Default::default();
         (self.samples, self.people, self.refused, self.refusals) = Default::default();
         true
     }
@@ -173,7 +185,8 @@ impl BatchPreview {
     /// Adds the next rows to the preview.
     ///
     /// # Errors
-    /// `Field` if a placeholder of the text has no column.
+    /// `Field` if a placeholder of the text has no column, or a row chooses a translation that does
+    /// not fit.
     #[boxed]
     pub async fn add_rows(&mut self, rows: Vec<UploadRow>) -> Result<(), BatchError> {
         let people = self.batches.people_of(self.record.account, &rows).await?;
@@ -204,6 +217,11 @@ impl BatchPreview {
         self.seen
             .extend(people.iter().flat_map(Person::consent_keys));
         let converted = converter.convert(self.progress, from, rows, people, &mut self.taken);
+        for error in converted.refused.iter().flat_map(|row| &row.errors) {
+            if error.field() == Some(LANGUAGE_FIELD) {
+                return Err(BatchError::Field(error.clone()));
+            }
+        }
         self.progress = converted.progress;
         self.watch.note(&converted, true);
         let messages: Vec<_> = converted.messages.values().flatten().collect();
@@ -215,13 +233,16 @@ impl BatchPreview {
         for ((row, message), instance) in messages.into_iter().zip(instances) {
             let is_capped = capped.next() == Some(true);
             self.capped += u64::from(is_capped);
-            let zone = converted.zones.get(row).copied();
-            *self.zones.entry(zone).or_default() += 1;
+            let cohort = converted.cohorts.get(row).copied();
+            if let Some(language) = cohort.and_then(Cohort::language) {
+                self.count_language(language, *row, message);
+            }
+            *self.zones.entry(cohort.and_then(Cohort::zone)).or_default() += 1;
             *self
                 .parts
                 .entry(instance)
                 .or_default()
-                .entry(zone)
+                .entry(cohort)
                 .or_default() += u64::from(!is_capped);
             if matches!(message.payload, Payload::Template(_)) && !is_capped {
                 *self
@@ -249,6 +270,21 @@ impl BatchPreview {
             self.samples.truncate(SAMPLES);
         }
         Ok(())
+    }
+
+    fn count_language(&mut self, language: LanguageIndex, row: u64, message: &Message) {
+        let sample = || (row, message.clone());
+        let counted = self
+            .languages
+            .entry(language)
+            .or_insert_with(|| LanguageRows {
+                rows: 0,
+                sample: sample(),
+            });
+        counted.rows += 1;
+        if row < counted.sample.0 {
+            counted.sample = sample();
+        }
     }
 
     /// Returns nothing if no cap applies.

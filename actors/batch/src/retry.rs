@@ -123,7 +123,7 @@ impl Batches {
                 copy_of: record.message().copy_of.or(own_id),
                 ..record.message().clone()
             },
-            zone: record.chunk.queue.zone(),
+            cohort: record.chunk.queue.cohort(),
         })
     }
 }

@@ -95,7 +95,16 @@ impl TemplateReview {
                         .read_again(sender.instance, &own.name, None)
                         .await;
                 }
-                ports.directory.channel_template(sender.instance, own).await
+                let directory = &ports.directory;
+                if chosen.languages.is_some() {
+                    return directory
+                        .channel_templates(sender.instance, Some(&own.name))
+                        .await;
+                }
+                directory
+                    .channel_template(sender.instance, own)
+                    .await
+                    .map(Vec::from_iter)
             }));
         }
         Ok(Self {
@@ -111,25 +120,40 @@ impl TemplateReview {
         now: Timestamp,
     ) -> Result<CommandEffect, BatchError> {
         let (before, state) = (record.clone(), record.life.state);
-        let Some(chosen) = record.text.channel_template.as_mut() else {
+        if record.text.channel_template.is_none() {
             return Ok(CommandEffect::Unchanged);
-        };
+        }
         if state.is_ended() {
             return match self.accepted {
                 Some(_) => Err(problem::batch_ended(state).into()),
                 None => Ok(CommandEffect::Unchanged),
             };
         }
-        chosen.review.compare(&mut chosen.template, &self.current);
-        if let Some(version) = self.accepted {
-            self.accept(record, version, progress, now)?;
+        // A translation without rows may change freely. It is compared once a row chooses it.
+        let (used, mut relevant) = (before.text.used_templates(progress.languages), self.clone());
+        relevant
+            .current
+            .retain(|now| used.iter().any(|own| own.language == now.language));
+        for (own, review) in record.text.reviews_mut() {
+            let current = relevant.current_in(&own.language);
+            review.compare(own, &current);
         }
-        self.stop(record, now)?;
+        if let Some(version) = self.accepted {
+            relevant.accept(record, version, progress, now)?;
+        }
+        relevant.stop(record, now)?;
         if *record == before {
             return Ok(CommandEffect::Unchanged);
         }
         record.life.revision += 1;
         Ok(CommandEffect::Changed)
+    }
+
+    fn current_in(&self, language: &str) -> Vec<ChannelTemplate> {
+        let all = self.current.iter();
+        all.filter(|now| *now.language == *language)
+            .cloned()
+            .collect()
     }
 
     /// Takes the edited template, and does what the edit has prevented.
@@ -141,10 +165,23 @@ impl TemplateReview {
         now: Timestamp,
     ) -> Result<(), BatchError> {
         let id = record.id;
-        let Some(chosen) = record.text.channel_template.as_mut() else {
+        let refused = record.refused_start();
+        // The language that has this version, or else one that is edited.
+        let meant = record
+            .text
+            .reviews_mut()
+            .into_iter()
+            .min_by_key(|(_, review)| {
+                let edited = review.edited_version();
+                (
+                    edited != Some(version),
+                    !review.versions.contains(&version),
+                    edited.is_none(),
+                )
+            });
+        let Some((own, review)) = meant else {
             return Ok(());
         };
-        let (review, own) = (&mut chosen.review, &mut chosen.template);
         match review.edited.as_deref() {
             // The request may be a repetition.
             _ if review.versions.contains(&version) => return Ok(()),
@@ -157,9 +194,10 @@ impl TemplateReview {
                 return Err(problem::template_edited_again(present).into());
             }
         }
-        let refused = review.refused_start;
-        review.accept(own, &self.current);
-        if review.edited.is_some() {
+        let current = self.current_in(&own.language);
+        review.accept(own, &current);
+        if record.edited_template().is_some() {
+            record.set_refused_start(refused);
             return Ok(());
         }
         let commands = record.life.commands;
@@ -210,23 +248,20 @@ impl TemplateReview {
 impl BatchRecord {
     /// Returns the template as it is now, if the batch has yet to send it and it is not reviewed.
     pub fn edited_template(&self) -> Option<&ChannelTemplate> {
-        let edited = self
-            .text
-            .channel_template
-            .as_ref()?
-            .review
-            .edited
-            .as_deref();
-        edited.filter(|_| !self.life.state.is_ended())
+        self.template_edit().map(|(_, edited)| edited)
+    }
+
+    /// Returns the reviewed and the present template of the first language that is edited.
+    pub fn template_edit(&self) -> Option<(&ChannelTemplate, &ChannelTemplate)> {
+        let mut reviews = self.text.reviews();
+        let edit = reviews.find_map(|(own, review)| Some((own, review.edited.as_deref()?)));
+        edit.filter(|_| !self.life.state.is_ended())
     }
 
     /// Says what to do about an edited template.
     pub fn why_template_stops(&self) -> Option<Problem> {
-        let (edited, own) = (
-            self.edited_template()?,
-            self.text.channel_template.as_ref()?,
-        );
-        Some(if edited.takes_values_of(&own.template) {
+        let (own, edited) = self.template_edit()?;
+        Some(if edited.takes_values_of(own) {
             problem::template_edited_since(self.id, edited.version())
         } else {
             problem::template_variables_edited(self.id)
@@ -239,9 +274,13 @@ impl BatchRecord {
     }
 
     pub fn is_refused_by_edit(&self) -> bool {
-        let chosen = self.text.channel_template.as_ref();
-        self.life.state == BatchState::Draft
-            && chosen.is_some_and(|chosen| chosen.review.refused_start.is_some())
+        self.life.state == BatchState::Draft && self.refused_start().is_some()
+    }
+
+    fn refused_start(&self) -> Option<RefusedStart> {
+        self.text
+            .reviews()
+            .find_map(|(_, review)| review.refused_start)
     }
 
     /// Whether version 0.5 or earlier has stored the batch, and it has yet to take its template.
@@ -252,8 +291,8 @@ impl BatchRecord {
 
     /// Remembers or forgets a start, which happens when the edit is accepted.
     pub(super) fn set_refused_start(&mut self, start: Option<RefusedStart>) {
-        if let Some(chosen) = &mut self.text.channel_template {
-            chosen.review.refused_start = start;
+        for (_, review) in self.text.reviews_mut() {
+            review.refused_start = start.filter(|_| review.edited.is_some());
         }
     }
 
@@ -278,10 +317,9 @@ impl Batches {
     ) -> Result<Vec<BatchRecord>, BatchError> {
         let mut records = self.unfinished(account).await?;
         records.retain(|record| {
-            let own = record.text.channel_template.as_ref();
             let is_own = |other: &&ChannelTemplate| {
-                own.map(|own| (&own.template.name, &own.template.language))
-                    == Some((&other.name, &other.language))
+                let mut all = record.text.templates();
+                all.any(|own| own.name == other.name && own.language == other.language)
             };
             let mut senders = record.senders.iter();
             !record.life.state.is_ended()

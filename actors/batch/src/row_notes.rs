@@ -1,6 +1,8 @@
 //! Notices what the sender should know about rows that are not wrong enough to be refused: skipped
-//! duplicates with another message, people who have moved, and links that cannot be a header.
+//! duplicates with another message, people who have moved, links that cannot be a header, and
+//! languages without a translation.
 
+use std::cmp::Reverse;
 use std::hash::BuildHasher as _;
 
 use rustc_hash::{FxBuildHasher, FxHashMap};
@@ -24,6 +26,12 @@ const MAX_COMPARED_PEOPLE: usize = 900_000;
 /// Number of cases that a warning names.
 const MAX_EXAMPLES: usize = 5;
 
+/// Number of values without a translation that are counted. More mean that the column is wrong.
+const MAX_FALLBACK_VALUES: usize = 20;
+
+/// Characters that are kept of such a value: more than the name of a language has.
+const MAX_FALLBACK_LENGTH: usize = 40;
+
 /// Counts the rows of a batch since its owner has read it, so earlier uploads are usually included.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -31,6 +39,10 @@ pub struct RowNotes {
     different_duplicates: Cases,
     moved_people: Cases,
     doubted_links: Cases,
+    /// Rows whose language cell is empty, or chooses no translation.
+    pub fallback_rows: u64,
+    /// Their first values with the number of rows of each, the most frequent first.
+    pub fallback_values: Vec<(String, u64)>,
     /// The first person whose no has arrived after the turn of their message.
     pub(super) declined_too_late: Option<Address>,
 }
@@ -59,11 +71,39 @@ impl RowNotes {
             self.different_duplicates.warn(problem::duplicates_differ),
             self.moved_people.warn(problem::people_moved),
             self.doubted_links.warn(problem::header_link_doubted),
+            self.fallback_warning(),
             self.declined_too_late
                 .as_ref()
                 .map(problem::consent_refused_late),
         ];
         all.into_iter().flatten()
+    }
+
+    /// Empty cells need no warning, because the fallback is meant for them.
+    fn fallback_warning(&self) -> Option<Problem> {
+        let (mut rows, mut values) = (self.fallback_rows, Vec::new());
+        for (value, count) in &self.fallback_values {
+            if value.is_empty() {
+                rows -= count;
+            } else if values.len() < MAX_EXAMPLES {
+                values.push(format!("\"{value}\""));
+            }
+        }
+        (rows > 0).then(|| problem::language_falls_back(rows, values.join(", ")))
+    }
+
+    fn add_fallbacks(&mut self, cells: &[String]) {
+        self.fallback_rows += cells.len() as u64;
+        let values = &mut self.fallback_values;
+        for cell in cells {
+            let value = String::from_iter(cell.chars().take(MAX_FALLBACK_LENGTH));
+            if let Some((_, rows)) = values.iter_mut().find(|(known, _)| *known == value) {
+                *rows += 1;
+            } else if values.len() < MAX_FALLBACK_VALUES {
+                values.push((value, 1));
+            }
+        }
+        values.sort_by_key(|(_, rows)| Reverse(*rows));
     }
 }
 
@@ -115,6 +155,7 @@ impl RowWatch {
 
     /// Finding the links of a message takes about as long as creating it, so it is optional.
     pub(super) fn note(&mut self, converted: &ConvertedRows, checks_links: bool) {
+        self.notes.add_fallbacks(&converted.unmatched_languages);
         for (_, message) in converted.messages.values().flatten() {
             if self.messages.len() < MAX_COMPARED_PEOPLE {
                 let (person, content) = hashes(message);

@@ -317,7 +317,7 @@ impl BatchRecord {
         let chosen = self.text.channel_template.as_ref();
         let chosen = chosen.filter(|_| !self.lacks_review());
         let rules = PartRules {
-            has_zones: self.has_zones,
+            has_cohorts: self.has_cohorts(),
             hours: self.rules.hours.clone(),
             ends_at: self.rows_expire_at(now).filter(|_| has_end && is_under_way),
             rate: self.part_rate(instance),
@@ -325,7 +325,7 @@ impl BatchRecord {
             unconfirmed,
             is_replaced: self.replacement.is_some(),
             seeks_originals: self.retry_of.is_some() || self.excluded_as_reached().next().is_some(),
-            reviewed: chosen.map(|chosen| chosen.review.versions.clone()),
+            reviewed: chosen.map(|chosen| chosen.reviewed_versions()),
         };
         PartState {
             phase,

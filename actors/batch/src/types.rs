@@ -1,5 +1,6 @@
 //! Request, response and error types for batches.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -14,6 +15,7 @@ use zajil_actors_runtime::metrics::AcceptedMetrics;
 use zajil_actors_runtime::shard_router::{CarriesProblem, OwnerError, ShardRouter};
 use zajil_cluster::ShardLocation;
 use zajil_model::batch::audience::Audience;
+use zajil_model::batch::cohort::LanguageIndex;
 use zajil_model::batch::{BatchRules, CommandError, WrongState};
 use zajil_model::fault::Fault;
 use zajil_model::id::{BatchId, Epoch, InstanceId, Shard};
@@ -25,7 +27,9 @@ use zajil_model::refusal::{ChannelError, Failure};
 use zajil_model::results::ResultCounts;
 use zajil_model::time::{Clock, Timestamp};
 use zajil_model::wait::WaitStatus;
-use zajil_storage::{MessageLog, MessageQueries, RowStore, StatusCounts, StoreError};
+use zajil_storage::{
+    LanguageTotals, MessageLog, MessageQueries, RowStore, StatusCounts, StoreError,
+};
 use zajil_tasks::Tasks;
 
 use super::record::{BatchRecord, BatchText, Duplicates, Progress};
@@ -170,7 +174,7 @@ pub struct BatchView {
     pub by_instance: Vec<(InstanceId, StatusCounts)>,
     /// The `failed` messages that were left out on purpose, for each instance that has any.
     #[serde(default)]
-    pub skipped: std::collections::BTreeMap<InstanceId, u64>,
+    pub skipped: BTreeMap<InstanceId, u64>,
     /// Set while the audience is being checked.
     #[serde(default)]
     pub check: Option<CheckProgress>,
@@ -182,7 +186,8 @@ pub struct BatchView {
     /// Rows that are expected to expire before their turn.
     #[serde(default)]
     pub expiring: u64,
-    /// For each instance: its rows outside of the sending hours, and its other unsettled rows.
+    /// For each instance: its rows outside of the sending hours, those of each paused translation,
+    /// and its other unsettled rows.
     #[serde(default)]
     pub waiting: Vec<PartWait>,
     /// The most frequent first.
@@ -204,12 +209,18 @@ pub struct BatchView {
     /// Unsettled rows, if the batch has sending hours.
     #[serde(default)]
     pub zones: Vec<ZoneRows>,
+    /// Empty without a language column.
+    #[serde(default)]
+    pub languages: BTreeMap<LanguageIndex, LanguageTotals>,
 }
 
 /// What the unsettled rows of one instance wait for.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct PartWait {
     pub instance: InstanceId,
+    /// Set if the rows wait for their translation.
+    #[serde(default)]
+    pub language: Option<Box<str>>,
     pub rows: u64,
     pub wait: WaitStatus,
     /// The limit of people, if it causes the wait.

@@ -9,7 +9,7 @@ use zajil_model::id::InstanceId;
 use zajil_model::lifecycle::Status;
 use zajil_storage::{StatusCounts, Totals};
 
-use super::outlook::Outlooks;
+use super::outlook::{Outlooks, with_held_languages};
 use super::record::BatchRecord;
 
 /// Counts after an automatic pause that are not judged, even if the batch is resumed at once. They
@@ -59,7 +59,7 @@ impl BatchWatch {
         let whole = sample(&totals.all, totals.held_back, totals.failures.clone());
         let is_running = record.life.state == BatchState::Running;
         let restriction = self
-            .note(outlooks)
+            .note(outlooks, totals)
             .filter(|_| is_running && record.rules.auto_pause.on_restriction);
         if !is_running || self.counts_to_skip > 0 {
             self.counts_to_skip = self.counts_to_skip.saturating_sub(1);
@@ -94,12 +94,14 @@ impl BatchWatch {
     }
 
     /// Counts new opt-outs, and returns a restriction that is new.
-    fn note(&mut self, outlooks: &Outlooks) -> Option<PauseCause> {
+    fn note(&mut self, outlooks: &Outlooks, totals: &Totals) -> Option<PauseCause> {
         let mut cause = None;
         for (instance, outlook) in &outlooks.0 {
+            let restriction =
+                with_held_languages(outlook, instance.id, totals).find_map(|one| one.restriction);
             let now = Seen {
                 opt_outs: outlook.opt_outs,
-                is_restricted: outlook.restriction.is_some(),
+                is_restricted: restriction.is_some(),
                 is_rated_low: outlook.is_rated_low,
             };
             let before = self.instances.insert(instance.id, now);
@@ -107,7 +109,7 @@ impl BatchWatch {
             self.outcomes.add_opt_outs(added.unwrap_or(0));
             let is_new = |has: fn(Seen) -> bool| has(now) && !before.is_some_and(has);
             if is_new(|signs| signs.is_restricted) || is_new(|signs| signs.is_rated_low) {
-                cause = Some(PauseCause::restriction(outlook.restriction));
+                cause = Some(PauseCause::restriction(restriction));
             }
         }
         cause

@@ -2,16 +2,19 @@
 
 use std::collections::BTreeSet;
 
-use zajil_model::channel_template::{ComponentsPattern, TemplateSlots};
+use zajil_model::channel_template::{ChannelTemplate, ComponentsPattern, TemplateSlots};
 use zajil_model::message::Payload;
 use zajil_model::template::Template;
 
-use super::record::BatchText;
+use super::record::{BatchText, ChosenTemplate};
 use super::row_conversion::RowErrors;
 
 mod filler;
+mod translations;
 
 pub(super) use filler::{Filler, bind};
+pub(super) use translations::LANGUAGE_FIELD;
+use translations::Translations;
 
 /// Values by the names of their columns.
 type Values = [(String, String)];
@@ -28,6 +31,7 @@ pub enum Wording {
         /// A text with `{{column}}` for each variable of the template.
         parameters: Vec<(String, Template)>,
         replaces_line_breaks: bool,
+        translations: Option<Box<Translations>>,
     },
     /// The same, with parameters in the format of the channel.
     Components {
@@ -35,6 +39,7 @@ pub enum Wording {
         language: Box<str>,
         pattern: ComponentsPattern,
         replaces_line_breaks: bool,
+        translations: Option<Box<Translations>>,
     },
 }
 
@@ -43,18 +48,33 @@ impl Wording {
         let Some(chosen) = &text.channel_template else {
             return Self::Text(Template::parse(&text.content));
         };
+        let translations = Translations::new(text, chosen).map(Box::new);
+        Self::of_template(text, chosen, &chosen.template, translations)
+    }
+
+    /// All languages get the same [texts](Self::templates) in the same order.
+    fn of_template(
+        text: &BatchText,
+        chosen: &ChosenTemplate,
+        template: &ChannelTemplate,
+        translations: Option<Box<Translations>>,
+    ) -> Self {
         if let Some(components) = &chosen.components {
             return Self::Components {
-                name: chosen.template.name.clone(),
-                language: chosen.template.language.clone(),
-                pattern: ComponentsPattern::parse(components, &chosen.template.components()),
+                name: template.name.clone(),
+                language: template.language.clone(),
+                pattern: ComponentsPattern::parse(components, &template.components()),
                 replaces_line_breaks: chosen.replaces_line_breaks,
+                translations,
             };
         }
-        let mut variables = TemplateSlots::of(&chosen.template);
-        if text.media.is_some() {
-            variables.remove_header_file();
-        }
+        let [variables, of_fallback] = [template, &chosen.template].map(|template| {
+            let mut variables = TemplateSlots::of(template);
+            if text.media.is_some() {
+                variables.remove_header_file();
+            }
+            variables
+        });
         let parameter = |variable: &str, default: &str| {
             let mut parameters = chosen.parameters.iter();
             let value =
@@ -66,12 +86,15 @@ impl Wording {
             };
             (variable.to_owned(), template)
         };
-        let required = variables.names().map(|name| parameter(name, ""));
-        let optional = variables.optional_names().map(|name| parameter(name, "|"));
+        let required = of_fallback.names().map(|name| parameter(name, ""));
+        let optional = of_fallback
+            .optional_names()
+            .map(|name| parameter(name, "|"));
         let parameters = required.chain(optional).collect();
         Self::Channel {
-            name: chosen.template.name.clone(),
-            language: chosen.template.language.clone(),
+            name: template.name.clone(),
+            language: template.language.clone(),
+            translations,
             parameters,
             variables,
             replaces_line_breaks: chosen.replaces_line_breaks,
@@ -115,14 +138,22 @@ impl Wording {
         };
         texts.into_iter()
     }
+
+    fn translations(&self) -> Option<&Translations> {
+        match self {
+            Self::Text(_) => None,
+            Self::Channel { translations, .. } | Self::Components { translations, .. } => {
+                translations.as_deref()
+            }
+        }
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use zajil_model::channel_template::{ChannelTemplate, TemplateCategory, TemplateStatus};
+    use zajil_model::channel_template::{TemplateCategory, TemplateStatus};
     use zajil_model::problem;
 
-    use super::super::record::ChosenTemplate;
     use super::super::row_conversion::fault;
     use super::*;
 
@@ -148,6 +179,7 @@ mod tests {
                 parameters: values(parameters),
                 components: None,
                 replaces_line_breaks: false,
+                languages: None,
                 review: Default::default(),
             })),
             ..BatchText::default()

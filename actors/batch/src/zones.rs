@@ -1,7 +1,7 @@
 //! Finds the time zone of a row, and counts the rows of a batch by zone.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
@@ -14,9 +14,6 @@ use zajil_model::zone::Zone;
 use zajil_storage::Totals;
 
 use super::{BatchRecord, NewRow, RowErrors, rate};
-
-/// Zones by the numbers of their rows. Rows without a zone are missing.
-pub(super) type RowZones = FxHashMap<u64, Zone>;
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct ZoneRows {
@@ -41,6 +38,7 @@ pub(super) struct PartZones {
     pub(super) rows: Vec<(Option<LocalHours>, u64)>,
     /// Number of rows in closed zones, and when the first of these opens.
     pub(super) closed: Option<(u64, Timestamp)>,
+    pub(super) closed_zones: BTreeSet<Option<Zone>>,
 }
 
 impl UnsettledZones {
@@ -58,15 +56,15 @@ impl UnsettledZones {
             .iter()
             .map(|(id, counts)| (*id, rate::unsettled(counts)))
             .collect();
-        for zone in &totals.zones {
+        for cohort in &totals.cohorts {
             others
-                .entry(zone.instance)
-                .and_modify(|rows| *rows -= zone.unsettled);
+                .entry(cohort.instance)
+                .and_modify(|rows| *rows -= cohort.unsettled);
         }
         let queues = totals
-            .zones
+            .cohorts
             .iter()
-            .map(|counts| (counts.instance, Some(counts.zone), counts.unsettled));
+            .map(|counts| (counts.instance, counts.cohort.zone(), counts.unsettled));
         let queues = queues.chain(
             others
                 .into_iter()
@@ -83,6 +81,7 @@ impl UnsettledZones {
             if let Some(opens_at) = span.opens_at() {
                 let (closed, first) = part.closed.unwrap_or((0, opens_at));
                 part.closed = Some((closed + rows, first.min(opens_at)));
+                part.closed_zones.insert(zone);
             }
             part.rows.push((Some(local.clone()), rows));
             *counts.entry(zone).or_default() += rows;

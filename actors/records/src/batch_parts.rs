@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use zajil_model::batch::attempts::Tolerance;
+use zajil_model::batch::cohort::LanguageIndex;
 use zajil_model::batch::hours::{LocalHours, SendingHours};
 use zajil_model::batch::rate::PartRate;
 use zajil_model::channel_template::TemplateVersion;
@@ -57,7 +58,8 @@ pub struct PartState {
 /// The rules of a batch that its instances keep.
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct PartRules {
-    pub has_zones: bool,
+    #[serde(rename = "has_zones")]
+    pub has_cohorts: bool,
     pub hours: Option<Arc<SendingHours>>,
     /// When all rows expire, even those that are not read because of a pause or the sending hours.
     pub ends_at: Option<Timestamp>,
@@ -106,15 +108,24 @@ pub struct PartContent {
     pub purpose: Purpose,
     #[serde(default)]
     pub batch: Option<BatchId>,
+    /// All languages of the template in their order, if the batch chooses one for each row.
+    #[serde(default)]
+    pub languages: Vec<Box<str>>,
 }
 
 impl PartContent {
+    /// Returns what all rows have in common.
     pub fn held(&self) -> HeldContent<'_> {
-        let template = self.template.as_ref();
+        let common = self.template.as_ref().filter(|_| self.languages.is_empty());
+        self.held_in(common.map(|(_, language)| &**language))
+    }
+
+    pub fn held_in<'a>(&'a self, language: Option<&'a str>) -> HeldContent<'a> {
+        let name = self.template.as_ref().map(|(name, _)| &**name);
         HeldContent {
-            template: template.map(|(name, language)| (&**name, &**language)),
+            template: name.zip(language),
             purpose: self.purpose,
-            needs_no_window: template.is_some(),
+            needs_no_window: name.is_some(),
         }
     }
 }
@@ -145,6 +156,9 @@ pub struct PartOutlook {
     pub opt_outs: u64,
     #[serde(default)]
     pub faults: Vec<Fault>,
+    /// The outlooks of the languages whose translation has a hold of its own.
+    #[serde(default)]
+    pub held_languages: Vec<(LanguageIndex, Self)>,
 }
 
 impl PartOutlook {

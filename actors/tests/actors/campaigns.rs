@@ -24,6 +24,7 @@ mod edited_templates;
 mod faults;
 mod full_disk;
 mod identity;
+mod languages;
 mod listing;
 mod marketing_cap;
 mod repeats;
@@ -69,6 +70,7 @@ impl World {
             parameters: Vec::new(),
             components: None,
             replaces_line_breaks: false,
+            languages: None,
             review: Default::default(),
         }));
         new

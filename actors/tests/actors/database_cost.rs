@@ -196,6 +196,7 @@ async fn create_campaign(engine: &Engine, numbers: &[Arc<Instance>]) -> BatchId 
         parameters: Vec::new(),
         components: None,
         replaces_line_breaks: false,
+        languages: None,
         review: Default::default(),
     }));
     let created = engine.batches().create(numbers[0].account, new).await;

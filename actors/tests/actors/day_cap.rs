@@ -181,6 +181,7 @@ async fn estimate_respects_the_daily_limit_of_the_channel() {
         parameters: Vec::new(),
         components: None,
         replaces_line_breaks: false,
+        languages: None,
         review: Default::default(),
     }));
     let (batches, account) = (world.engine.batches(), world.account);

@@ -61,7 +61,7 @@ fn block(
 ) -> AppendPartRows {
     let row = |n| (n, text(&format!("+96650{n:07}"), "hello"));
     AppendPartRows {
-        zones: Default::default(),
+        cohorts: Default::default(),
         account,
         batch,
         instance: instance.id,

@@ -213,7 +213,7 @@ async fn rows_that_arrive_after_a_cancel_are_cancelled() {
     tokio::time::sleep(Duration::from_secs(1)).await;
 
     let late = AppendPartRows {
-        zones: Default::default(),
+        cohorts: Default::default(),
         account: world.account,
         batch: id,
         instance: world.instance.id,

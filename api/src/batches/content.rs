@@ -1,6 +1,6 @@
 //! Route that shows the text or template of a batch, who made it, and what to know before its start.
 
-use zajil_contract::batches::{BatchContent, GetBatchContent};
+use zajil_contract::batches::{BatchContent, BatchTranslation, GetBatchContent};
 use zajil_model::batch::BatchState;
 
 use super::find_record;
@@ -28,7 +28,13 @@ pub(super) async fn get_batch_content(call: &Call<GetBatchContent>) -> Answer<Ba
     let parameters = chosen
         .into_iter()
         .flat_map(|chosen| chosen.parameters.clone());
+    let translations = record.text.templates().skip(1).map(|one| BatchTranslation {
+        language: one.language.to_string(),
+        components: one.components(),
+    });
     Ok(BatchContent {
+        language_column: record.text.language_column().map(str::to_owned),
+        translations: translations.collect(),
         language: template.map(|template| template.language.clone()),
         parameters: parameters.collect(),
         media_id: media_id.map(|id| id.get()),

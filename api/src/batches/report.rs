@@ -6,7 +6,7 @@ use zajil_actors::batch::{BatchRecord, Campaign, CellReader, ListOrder};
 use zajil_actors::engine::MessageRecord;
 use zajil_contract::batches::GetBatchReport;
 use zajil_contract::route::File;
-use zajil_model::column::{are_same, is_among};
+use zajil_model::column::is_among;
 use zajil_model::lifecycle::Status;
 use zajil_model::problem;
 use zajil_model::zone::Zone;
@@ -20,7 +20,7 @@ use crate::error::Answer;
 use crate::lists::csv_text::{CsvText, broken};
 use crate::response::{StreamError, streamed};
 use declined::DeclinedLines;
-use outcomes::{LAST_BUTTON, OutcomeColumns, REPORT_HEADER};
+use outcomes::{OutcomeColumns, REPORT_HEADER};
 
 mod declined;
 mod outcomes;
@@ -120,14 +120,13 @@ impl Report {
             };
             let cells = self.columns.arrange(cells.unwrap_or_default());
             let line = self.outcomes.of(&record, &best).into_iter().chain(cells);
-            self.csv
-                .write(line.chain([self.outcomes.last_button(&best)]))?;
+            self.csv.write(line.chain(self.outcomes.last_of(&best)))?;
         }
         if self.has_all_messages && self.status.is_none_or(|own| own == declined::STATUS) {
             for line in self.declined.next_lines().await? {
                 let cells = self.columns.arrange(Vec::new());
-                self.csv
-                    .write(line.into_iter().chain(cells).chain([String::new()]))?;
+                let last = vec![String::new(); self.outcomes.last_header.len()];
+                self.csv.write(line.into_iter().chain(cells).chain(last))?;
             }
         }
         self.csv.take()
@@ -159,11 +158,13 @@ impl Report {
             let add = |header: &[String]| self.columns.add(header.iter());
             reader.visit_headers(add).await.map_err(broken)?;
         }
+        let last = self.outcomes.last_header;
         let of_list = self.columns.names.iter().map(|name| {
-            let is_taken = is_among(name, &REPORT_HEADER) || are_same(name, LAST_BUTTON);
+            let is_taken = is_among(name, &REPORT_HEADER) || is_among(name, last);
             format!("{}{name}", if is_taken { "list_" } else { "" })
         });
         let header = REPORT_HEADER.map(str::to_owned).into_iter().chain(of_list);
-        self.csv.write(header.chain([LAST_BUTTON.to_owned()]))
+        self.csv
+            .write(header.chain(last.iter().copied().map(str::to_owned)))
     }
 }

@@ -4,8 +4,8 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use zajil_actors::batch::{BatchRecord, BatchText, BatchView, Campaign};
-use zajil_contract::batches::{BatchDetail, ButtonTaps, Cost};
-use zajil_model::channel_template::{Button, TemplateComponents};
+use zajil_contract::batches::{BatchDetail, ButtonTaps, Cost, LanguageResults};
+use zajil_model::channel_template::ChannelTemplate;
 use zajil_model::id::AccountId;
 use zajil_model::problem::{self, Problem};
 use zajil_model::results::{ButtonKey, Charge, MessageResult, ResultCounts};
@@ -17,11 +17,15 @@ use crate::auth::Caller;
 use crate::cost::cost_of;
 use crate::error::{Answer, ApiError};
 use crate::state::ApiState;
-use crate::stats::show_instance_stats;
+use crate::stats::{counts, show_instance_stats};
 
 /// The buttons of the template of a batch.
 #[derive(Debug, Default)]
-pub(crate) struct ButtonLabels(BTreeMap<ButtonKey, String>);
+pub(crate) struct ButtonLabels {
+    labels: BTreeMap<ButtonKey, String>,
+    /// For each button of a translation: the button in the same position of the fallback.
+    originals: BTreeMap<ButtonKey, ButtonKey>,
+}
 
 /// Shows a batch in whose figures each row counts once, with the best outcome of all its attempts.
 pub(super) async fn show_with_attempts(
@@ -50,9 +54,30 @@ pub(crate) async fn show_merged(
         })
         .collect();
     let labels = ButtonLabels::of_all(members);
-    detail.button_taps = labels.taps(&view.results);
-    detail.last_button_taps = labels.last_taps(&view.results);
+    detail.button_taps = labels.taps(view);
+    detail.last_button_taps = labels.last_taps(view);
+    detail.languages = show_language_results(view, &labels);
     detail
+}
+
+pub(super) fn show_language_results(
+    view: &BatchView,
+    labels: &ButtonLabels,
+) -> Vec<LanguageResults> {
+    let mut shown = Vec::from_iter(view.languages.iter().filter_map(|(index, totals)| {
+        Some(LanguageResults {
+            language: view.record.text.template_in(*index)?.language.to_string(),
+            rows: totals.counts.iter().sum(),
+            by_status: counts(&totals.counts),
+            skipped: totals.skipped,
+            replies: totals.results.of(MessageResult::Replied),
+            button_taps: labels.labelled(totals.results.taps()),
+            last_button_taps: labels.labelled(totals.results.last_taps()),
+            opt_outs: totals.results.of(MessageResult::OptedOut),
+        })
+    }));
+    shown.sort_by_key(|language| Reverse(language.rows));
+    shown
 }
 
 /// Returns `NotFound` if an attempt has an instance that the caller may not use.
@@ -77,29 +102,27 @@ pub(crate) async fn estimate_cost(
 
 impl ButtonLabels {
     pub(crate) fn of(text: &BatchText) -> Self {
-        let chosen = text.channel_template.as_ref();
-        let components = chosen.map(|chosen| chosen.template.components());
-        let buttons = components.iter().flat_map(TemplateComponents::buttons);
-        let labels = buttons.map(Button::text).filter(|label| !label.is_empty());
-        Self(
-            labels
-                .map(|label| (ButtonKey::of(label), label.to_owned()))
-                .collect(),
-        )
+        let mut buttons = Self::default();
+        buttons.add(text);
+        buttons
     }
 
     pub(super) fn of_all(batches: &[BatchRecord]) -> Self {
-        let labels = batches.iter().flat_map(|batch| Self::of(&batch.text).0);
-        Self(labels.collect())
+        let mut buttons = Self::default();
+        batches.iter().for_each(|batch| buttons.add(&batch.text));
+        buttons
     }
 
     pub(crate) fn label(&self, key: ButtonKey) -> String {
-        self.0.get(&key).map_or("other", String::as_str).to_owned()
+        self.labels
+            .get(&key)
+            .map_or("other", String::as_str)
+            .to_owned()
     }
 
     /// Returns a label as the template writes it. The error ends a sentence about its field.
     pub(super) fn find(&self, typed: &str) -> Result<String, Problem> {
-        let labels: Vec<_> = self.0.values().map(|label| label.trim()).collect();
+        let labels: Vec<_> = self.labels.values().map(|label| label.trim()).collect();
         let (typed, lower) = (typed.trim(), typed.trim().to_lowercase());
         let exact = labels.iter().find(|label| **label == typed);
         match exact.or_else(|| labels.iter().find(|label| label.to_lowercase() == lower)) {
@@ -109,13 +132,40 @@ impl ButtonLabels {
         }
     }
 
-    /// Counts rows by their first tap.
-    pub(super) fn taps(&self, results: &ResultCounts) -> Vec<ButtonTaps> {
-        self.labelled(results.taps())
+    /// Returns the same button in the other languages.
+    pub(super) fn translations_of(&self, label: &str) -> Vec<ButtonKey> {
+        let (own, all) = (ButtonKey::of(label), self.labels.keys().copied());
+        all.filter(|key| *key != own && self.original(*key) == self.original(own))
+            .collect()
     }
 
-    pub(super) fn last_taps(&self, results: &ResultCounts) -> Vec<ButtonTaps> {
-        self.labelled(results.last_taps())
+    /// Counts rows by their first tap. All languages count under the labels of the fallback.
+    pub(super) fn taps(&self, view: &BatchView) -> Vec<ButtonTaps> {
+        let taps = results_with_taps(view).flat_map(ResultCounts::taps);
+        self.labelled(taps.map(|(key, count)| (self.original(key), count)))
+    }
+
+    pub(super) fn last_taps(&self, view: &BatchView) -> Vec<ButtonTaps> {
+        let taps = results_with_taps(view).flat_map(ResultCounts::last_taps);
+        self.labelled(taps.map(|(key, count)| (self.original(key), count)))
+    }
+
+    fn add(&mut self, text: &BatchText) {
+        let languages = Vec::from_iter(text.templates().map(labels_of));
+        for labels in &languages {
+            // An edit may have added or removed a button, so that the positions say nothing.
+            let originals = Some(&languages[0]).filter(|first| first.len() == labels.len());
+            for (label, original) in labels.iter().zip(originals.unwrap_or(labels)) {
+                let (key, original) =
+                    (ButtonKey::of(label), self.original(ButtonKey::of(original)));
+                self.labels.insert(key, label.clone());
+                self.originals.entry(key).or_insert(original);
+            }
+        }
+    }
+
+    fn original(&self, key: ButtonKey) -> ButtonKey {
+        self.originals.get(&key).copied().unwrap_or(key)
     }
 
     /// Returns the most frequent first.
@@ -131,4 +181,16 @@ impl ButtonLabels {
         taps.sort_by_key(|taps| Reverse(taps.count));
         taps
     }
+}
+
+fn labels_of(template: &ChannelTemplate) -> Vec<String> {
+    let components = template.components();
+    let labels = components.buttons().map(|button| button.text().to_owned());
+    labels.filter(|label| !label.is_empty()).collect()
+}
+
+/// The results of a whole batch have room for the buttons of only a few languages.
+fn results_with_taps(view: &BatchView) -> impl Iterator<Item = &ResultCounts> {
+    let by_language = view.languages.values().map(|totals| &totals.results);
+    by_language.chain(view.languages.is_empty().then_some(&view.results))
 }

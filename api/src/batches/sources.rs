@@ -79,9 +79,8 @@ impl SourceLookup<'_> {
         if rows.button.is_some() && rows.outcome != RowOutcome::Tapped && !is_last_tap {
             return Err(wrong("button", problem::button_needs_tapped()));
         }
-        let button = rows
-            .button
-            .map(|label| ButtonLabels::of(&record.text).find(&label.0));
+        let labels = ButtonLabels::of(&record.text);
+        let button = rows.button.map(|label| labels.find(&label.0));
         let button = button.transpose().map_err(|error| wrong("button", error))?;
         match record.why_unconfirmed() {
             // Taking these rows is a retry by another way.
@@ -91,6 +90,10 @@ impl SourceLookup<'_> {
             why => self.warnings.extend(why),
         }
         let found = EarlierRows {
+            translated_buttons: button
+                .iter()
+                .flat_map(|label| labels.translations_of(label))
+                .collect(),
             button,
             with_attempts: rows.with_attempts == Some(true),
             again: rows.again == Some(true),

@@ -4,13 +4,14 @@ use zajil_actors::batch::{BatchRecord, BatchUpdate};
 use zajil_contract::batches::{AcceptBatchTemplate, BatchDetail, TemplateChange};
 use zajil_model::batch::BatchState;
 use zajil_model::channel_template::TemplateCategory::{Marketing, Utility};
-use zajil_model::channel_template::TemplateStatus;
+use zajil_model::channel_template::{ChannelTemplate, TemplateStatus};
 use zajil_model::problem::{self, Problem};
 use zajil_tasks::try_join_all;
 
 use super::find_record;
 use super::view::show_batch_detail;
 use crate::call::{Call, Reply};
+use crate::channel_templates::stop_buttons::unrecognized_translations;
 use crate::error::{Answer, ApiError};
 use crate::state::ApiState;
 
@@ -33,9 +34,12 @@ pub(super) async fn accept_batch_template(
 }
 
 pub(super) fn show_template_change(record: &BatchRecord) -> Option<TemplateChange> {
-    let own = &record.text.channel_template.as_ref()?.template;
-    let edited = record.edited_template()?;
+    let (own, edited) = record.template_edit()?;
     Some(TemplateChange {
+        language: record
+            .text
+            .language_column()
+            .map(|_| own.language.to_string()),
         before: own.text(),
         after: edited.text(),
         version: edited.version().to_string(),
@@ -48,9 +52,30 @@ pub(super) fn show_template_change(record: &BatchRecord) -> Option<TemplateChang
 /// Warns of the present price and status of the template. A failed read gives no warning: it must
 /// not fail the request.
 pub(super) async fn warnings(api: &ApiState, record: &BatchRecord) -> Vec<Problem> {
-    let Some(own) = record.text.channel_template.as_ref().map(|it| &it.template) else {
-        return Vec::new();
-    };
+    let used = api.batches().used_languages(record).await;
+    let templates = record.text.used_templates(used.unwrap_or_default());
+    let mut warnings = Vec::new();
+    for own in &templates {
+        for warning in warnings_of_language(api, record, own).await {
+            if !warnings.contains(&warning) {
+                warnings.push(warning);
+            }
+        }
+    }
+    if templates.len() > 1
+        && let Ok(rules) = api.directory().button_rules(record.account).await
+    {
+        warnings.extend(unrecognized_translations(&rules, &templates));
+    }
+    warnings
+}
+
+async fn warnings_of_language(
+    api: &ApiState,
+    record: &BatchRecord,
+    own: &ChannelTemplate,
+) -> Vec<Problem> {
+    let has_languages = record.text.language_column().is_some();
     let senders = record.senders.iter();
     let reads = senders.map(|sender| api.directory().channel_template(sender.instance, own));
     let stored = try_join_all(reads).await.unwrap_or_default();
@@ -62,6 +87,12 @@ pub(super) async fn warnings(api: &ApiState, record: &BatchRecord) -> Vec<Proble
     let unsendable = of_senders.find_map(|(sender, now)| match now.as_ref().map(|it| it.status) {
         // A pause ends by itself, and the batch shows it as a wait.
         Some(TemplateStatus::Approved | TemplateStatus::Paused) => None,
+        Some(status) if has_languages => Some(problem::translation_not_sendable(
+            &own.language,
+            &sender.name,
+            status.label(),
+        )),
+        None if has_languages => Some(problem::translation_gone(&own.language, &sender.name)),
         Some(status) => Some(problem::template_not_sendable(&sender.name, status.label())),
         None => Some(problem::template_gone(&sender.name)),
     });

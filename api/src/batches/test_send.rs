@@ -1,4 +1,4 @@
-//! Route that sends the message of one row to a few people of your choice.
+//! Route that sends the message of one row, or of each language, to a few people of your choice.
 
 use zajil_actors::batch::BatchRecord;
 use zajil_actors::idempotency::Ticket;
@@ -26,9 +26,10 @@ pub(super) async fn test_batch(call: &Call<TestBatch>) -> Answer<Reply<Vec<TestM
     let (body, report) = call.body_and_report()?;
     let recipients = read_recipients(call, &record, &body.recipients.0, report).await?;
     let row = body.row.map(|row| row.0);
-    let row = call.batches().message_of_row(&record, row).await?;
-    let (sender, row) = (row.chunk.instance, row.message());
-    Box::pin(send_test(call, ticket, &record, &recipients, sender, row)).await
+    let found = call.batches().messages_to_test(&record, row).await?;
+    let sender = found[0].chunk.instance;
+    let rows = Vec::from_iter(found.iter().map(|row| row.message()));
+    Box::pin(send_test(call, ticket, &record, &recipients, sender, &rows)).await
 }
 
 pub(super) async fn send_test(
@@ -37,11 +38,12 @@ pub(super) async fn send_test(
     record: &BatchRecord,
     recipients: &[Address],
     sender: InstanceId,
-    row: &Message,
+    rows: &[&Message],
 ) -> Answer<Reply<Vec<TestMessage>>> {
-    let plan = Box::pin(plan(call, record, recipients, sender, row)).await?;
+    let plan = Box::pin(plan(call, record, recipients, sender, rows)).await?;
     outgoing::accept(call, ticket, plan, |ids| {
-        let sent = (0..).zip(recipients).map(|(index, to)| TestMessage {
+        let all = rows.iter().flat_map(|_| recipients);
+        let sent = (0..).zip(all).map(|(index, to)| TestMessage {
             message_id: ids.first.plus(index).get(),
             recipient: to.to_string(),
         });
@@ -80,23 +82,25 @@ async fn plan(
     record: &BatchRecord,
     recipients: &[Address],
     sender: InstanceId,
-    row: &Message,
+    rows: &[&Message],
 ) -> Answer<SendPlan> {
     let instance = api.directory().instance_of(record.account, sender).await?;
     let instance =
         instance.ok_or_else(|| ApiError::field("row", problem::row_of_deleted_instance()))?;
     let mut messages = Vec::new();
-    for to in recipients {
-        let delivery = DeliveryOptions {
-            purpose: Some(record.text.purpose()),
-            ttl: record.text.code_ttl(),
-            ..DeliveryOptions::default()
-        };
-        let mut message = outgoing::message(to.clone(), row.payload.clone(), delivery, None);
-        ChannelRules::of(api, &instance)?
-            .check(&mut message)
-            .await?;
-        messages.push(message);
+    for row in rows {
+        for to in recipients {
+            let delivery = DeliveryOptions {
+                purpose: Some(record.text.purpose()),
+                ttl: record.text.code_ttl(),
+                ..DeliveryOptions::default()
+            };
+            let mut message = outgoing::message(to.clone(), row.payload.clone(), delivery, None);
+            ChannelRules::of(api, &instance)?
+                .check(&mut message)
+                .await?;
+            messages.push(message);
+        }
     }
     Ok(SendPlan {
         instance,

@@ -68,6 +68,7 @@ pub(super) fn show_batch_wait(
 ) -> BatchWait {
     BatchWait {
         instance,
+        language: part.language.as_deref().map(str::to_owned),
         rows: part.rows,
         daily_limit: part.daily_limit,
         faults: show_faults(&part.faults, &advice),
@@ -91,6 +92,10 @@ pub(super) fn show_failed_rows(
         remedy: advice.remedy.to_string(),
         retryable: matches!(advice.resend, Resend::Yes | Resend::After(_)),
         retryable_on_request: matches!(advice.resend, Resend::OnRequest),
+        retry_wait_seconds: match advice.resend {
+            Resend::After(wait) => Some(wait.as_secs()),
+            Resend::Yes | Resend::OnRequest | Resend::Never => None,
+        },
     }
 }
 

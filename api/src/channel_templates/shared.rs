@@ -6,15 +6,16 @@ use zajil_actors::batch::{BatchText, ChosenTemplate};
 use zajil_contract::channel_templates::{BatchTemplate, Components};
 use zajil_contract::media::MediaChoice;
 use zajil_contract::validate::ValidationReport;
+use zajil_model::batch::languages::Languages;
 use zajil_model::batch::review::Review;
 use zajil_model::channel_template::{
-    ComponentsPattern, HEADER, TemplateComponents, TemplateSlots, check_value,
+    ChannelTemplate, ComponentsPattern, HEADER, TemplateComponents, TemplateSlots, check_value,
 };
 use zajil_model::instance::Instance;
 use zajil_model::message::link;
 use zajil_model::problem;
 use zajil_model::template::Template;
-use zajil_tasks::join_all;
+use zajil_tasks::{join_all, try_join_all};
 
 use super::lookup::find as find_one;
 use crate::error::Answer;
@@ -97,6 +98,10 @@ pub(crate) async fn find(
         check_parameters(&slots, &parameters, report);
         None
     };
+    let languages = match chosen.language_column {
+        Some(column) => Some(Box::pin(find_languages(api, instances, &template, column.0)).await?),
+        None => None,
+    };
     let text = BatchText {
         channel_template: Some(Box::new(ChosenTemplate {
             template,
@@ -104,10 +109,30 @@ pub(crate) async fn find(
             components,
             replaces_line_breaks: chosen.replace_line_breaks.unwrap_or(false),
             review: Review::of(&seen),
+            languages,
         })),
         ..BatchText::default()
     };
     Ok((Some(text), file))
+}
+
+async fn find_languages(
+    api: &ApiState,
+    instances: &[Arc<Instance>],
+    fallback: &ChannelTemplate,
+    column: String,
+) -> Answer<Languages> {
+    // A node of 0.5 would drop the translations, and take their queues for unknown time zones.
+    if !api.is_upgraded().await {
+        return Err(problem::languages_await_upgrade().into());
+    }
+    let (directory, mut reads) = (api.directory(), Vec::new());
+    for instance in instances {
+        reads.push(directory.channel_templates(instance.id, Some(&fallback.name)));
+    }
+    let stored = try_join_all(reads).await?;
+    let rules = directory.button_rules(instances[0].account).await?;
+    Ok(Languages::new(column, fallback, &stored, &rules))
 }
 
 /// `has_file` says whether a stored file fills the header.

@@ -9,6 +9,7 @@ use zajil_contract::channel_templates::{
 };
 use zajil_contract::route::Nothing;
 use zajil_contract::words::AuditAction;
+use zajil_model::batch::cohort::UsedLanguages;
 use zajil_model::channel_template::{ChannelTemplate, TemplateCategory, TemplateDraft};
 use zajil_model::opt_out::button::{ButtonRules, DeclaredButton, is_same_label};
 use zajil_model::problem::{self, Problem};
@@ -29,21 +30,50 @@ pub(super) struct ChosenButton {
     scope: Option<OptOutScope>,
 }
 
-/// Returns the stop buttons of a batch's template, and warns if it should have one.
+/// Returns the stop buttons of a batch's template in the languages that it uses, and warns if it
+/// should have one.
 pub(crate) async fn of_batch(
     api: &ApiState,
     batch: &BatchRecord,
+    used: UsedLanguages,
     warnings: &mut Vec<Problem>,
 ) -> Answer<Option<Vec<StopButton>>> {
     let Some(chosen) = &batch.text.channel_template else {
         return Ok(None);
     };
     let rules = api.directory().button_rules(batch.account).await?;
-    let buttons = show_stop_buttons(&rules, &chosen.template);
+    let templates = batch.text.used_templates(used);
+    let buttons = Vec::from_iter(
+        templates
+            .iter()
+            .flat_map(|one| show_stop_buttons(&rules, one)),
+    );
+    warnings.extend(unrecognized_translations(&rules, &templates));
     if buttons.is_empty() && chosen.template.category == TemplateCategory::Marketing {
         warnings.push(problem::stop_button_missing());
     }
     Ok(Some(buttons))
+}
+
+/// Warns of buttons that do not opt out, although the same button of another language does.
+pub(crate) fn unrecognized_translations(
+    rules: &ButtonRules,
+    templates: &[&ChannelTemplate],
+) -> Vec<Problem> {
+    let (mut stop_positions, mut others) = (Vec::new(), Vec::new());
+    for template in templates {
+        let stops = rules.stop_buttons(template);
+        for (at, label) in template.quick_replies().into_iter().enumerate() {
+            if stops.iter().any(|stop| stop.label == label) {
+                stop_positions.push(at);
+            } else {
+                others.push((at, label, &template.language));
+            }
+        }
+    }
+    others.retain(|(at, ..)| stop_positions.contains(at));
+    let warn = |(_, label, language)| problem::translated_button_does_not_stop(label, language);
+    others.into_iter().map(warn).collect()
 }
 
 pub(super) fn show_stop_buttons(

@@ -77,7 +77,13 @@ pub(super) async fn send_bulk(call: &Call<SendBulk>) -> Answer<Reply<BulkSent>> 
     let last_attempt = last_expiry(&bulk.items, &delivery, call.now());
     let (sender, mut code_ttl) = (instance.as_ref(), None);
     let (shared, file) = match (bulk.template, sender) {
-        (Some(chosen), Some(instance)) => {
+        (Some(mut chosen), Some(instance)) => {
+            if chosen.language_column.take().is_some() {
+                report.add_error(
+                    "channel_template.language_column",
+                    problem::language_column_needs_batch(),
+                );
+            }
             let instances = from_ref(instance);
             let text = shared::find(call, instances, chosen, bulk.media, &mut report);
             let (text, choice) = text.await?;

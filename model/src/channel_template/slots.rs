@@ -97,10 +97,13 @@ impl TemplateSlots {
         self.slots.iter().any(|slot| slot.key == name)
     }
 
-    /// Whether both templates need the same parameters. Their texts may differ.
+    /// Whether both templates need the same parameters. Their texts may differ, and so may the order
+    /// of named variables.
     pub fn has_same_variables(&self, other: &Self) -> bool {
         let others = |slots: &Self| (slots.unsupported, slots.cards, slots.has_expiration);
-        others(self) == others(other) && self.required().eq(other.required())
+        others(self) == others(other)
+            && self.required().count() == other.required().count()
+            && self.required().all(|slot| other.slots.contains(slot))
     }
 
     /// Returns the kind of file that the header shows.

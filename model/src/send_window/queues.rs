@@ -46,7 +46,7 @@ impl Queues {
         match queue {
             Queue::High => Some(&self.high),
             Queue::Normal => Some(&self.normal),
-            Queue::Part(_) | Queue::Zone(..) => self.parts.get(&queue),
+            Queue::Part(_) | Queue::Cohort(..) => self.parts.get(&queue),
         }
     }
 
@@ -54,7 +54,7 @@ impl Queues {
         match queue {
             Queue::High => &mut self.high,
             Queue::Normal => &mut self.normal,
-            Queue::Part(_) | Queue::Zone(..) => self.parts.entry(queue).or_default(),
+            Queue::Part(_) | Queue::Cohort(..) => self.parts.entry(queue).or_default(),
         }
     }
 
@@ -222,7 +222,10 @@ impl Queues {
         let mut fits = QUEUE_CAP.saturating_sub(state.len);
         if queue.lane() == Lane::Bulk {
             let beside_others = BULK_CAP.saturating_sub(self.bulk_len);
-            fits = fits.min(beside_others.max(MIN_WINDOW.saturating_sub(state.len)));
+            // Cohorts divide one window among them. Each keeps its share, even while the rows of a
+            // paused translation fill the rest.
+            let least = queue.cohort().map_or(MIN_WINDOW, |_| target);
+            fits = fits.min(beside_others.max(least.saturating_sub(state.len)));
         }
         target.saturating_sub(state.ready.len()).min(fits)
     }

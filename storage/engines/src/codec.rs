@@ -21,7 +21,7 @@ mod imported;
 pub(crate) mod outcomes;
 pub(crate) mod varint;
 
-use zajil_model::zone::Zone;
+use zajil_model::batch::cohort::Cohort;
 
 use varint::Reader;
 
@@ -246,10 +246,10 @@ pub(crate) fn put_queue(out: &mut Vec<u8>, queue: Queue) {
             out.push(2);
             varint::put(out, batch.get());
         }
-        Queue::Zone(batch, zone) => {
+        Queue::Cohort(batch, cohort) => {
             out.push(3);
             varint::put(out, batch.get());
-            out.extend(zone.0.to_be_bytes());
+            out.extend(cohort.0.to_be_bytes());
         }
     }
 }
@@ -259,9 +259,9 @@ pub(crate) fn read_queue(reader: &mut Reader<'_>) -> Result<Queue, StoreError> {
         0 => Queue::High,
         1 => Queue::Normal,
         2 => Queue::Part(read_batch(reader)?),
-        3 => Queue::Zone(
+        3 => Queue::Cohort(
             read_batch(reader)?,
-            Zone(u16::from_be_bytes(reader.array()?)),
+            Cohort(u16::from_be_bytes(reader.array()?)),
         ),
         other => return Err(reader.fault(format!("queue {other}"))),
     })

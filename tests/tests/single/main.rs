@@ -17,6 +17,7 @@ mod cloud_edited_templates;
 mod cloud_holds;
 mod cloud_isolation;
 mod cloud_kills;
+mod cloud_languages;
 mod cloud_login_codes;
 mod cloud_media;
 mod cloud_messages;

@@ -41,7 +41,29 @@ pub(crate) fn samples() -> Vec<ChannelTemplate> {
             Utility,
             &[body("Your order {{1}} is on its way.")],
         ),
+        winter_offer(
+            "ar",
+            "مرحباً {{1}}، خصم {{2}} على تشكيلة الشتاء هذا الأسبوع.",
+            ["أرني العروض", "إيقاف العروض"],
+        ),
+        winter_offer(
+            "en_US",
+            "Hello {{1}}, our winter collection is {{2}} off this week.",
+            ["Show me", "Stop offers"],
+        ),
     ]
+}
+
+fn winter_offer(language: &str, text: &str, labels: [&str; 2]) -> ChannelTemplate {
+    let buttons = labels.map(|label| json!({ "type": "QUICK_REPLY", "text": label }));
+    let components = [
+        json!({ "type": "BODY", "text": text }),
+        json!({ "type": "BUTTONS", "buttons": buttons }),
+    ];
+    ChannelTemplate {
+        language: language.into(),
+        ..sample("winter_offer", Marketing, &components)
+    }
 }
 
 fn sample(name: &str, category: TemplateCategory, components: &[Value]) -> ChannelTemplate {

@@ -36,6 +36,7 @@ impl Batches {
         view.results.clone_from(&totals.results);
         view.by_instance.clone_from(&totals.by_instance);
         view.skipped.clone_from(&totals.skipped);
+        view.languages.clone_from(&totals.languages);
         view.failures = self.failures(&totals.failures).await?;
         Ok(())
     }
@@ -46,7 +47,8 @@ impl Batches {
         let (mut totals, mut by_instance) = (Totals::default(), BTreeMap::new());
         let mut pages = self.row_pages(campaign.batch(), None);
         while let Some(rows) = pages.next().await? {
-            for best in campaign.best_of(&rows).await? {
+            let best_rows = campaign.best_of(&rows).await?;
+            for (row, best) in rows.iter().zip(best_rows) {
                 let (state, status) = (best.state, best.state.status as usize);
                 let of_instance: &mut StatusCounts =
                     by_instance.entry(best.chunk.instance).or_default();
@@ -58,6 +60,15 @@ impl Batches {
                 totals.held_back += u64::from(state.held_back);
                 for result in state.results.all() {
                     totals.results.add(result, 1);
+                }
+                // A follow-up can have other languages, so a row counts for its first one.
+                if let Some(language) = row.chunk.queue.language() {
+                    let sums = totals.languages.entry(language).or_default();
+                    sums.counts[status] += 1;
+                    sums.skipped += u64::from(state.is_skipped());
+                    for result in state.results.all() {
+                        sums.results.add(result, 1);
+                    }
                 }
                 if let Some(failure) = state.final_failure() {
                     totals.failures.add(FailureCount {

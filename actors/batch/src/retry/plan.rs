@@ -215,15 +215,18 @@ impl Batches {
         let Some(chosen) = &plan.source.text.channel_template else {
             return Ok(());
         };
-        let (directory, sent) = (&self.0.ports.directory, &chosen.template);
-        let slots = TemplateSlots::of(sent);
+        let (directory, name) = (&self.0.ports.directory, &chosen.template.name);
+        let used = self.used_languages(&plan.source).await?;
         for sender in &plan.senders {
             let stored = directory
-                .channel_templates(sender.instance, Some(&sent.name))
+                .channel_templates(sender.instance, Some(name))
                 .await?;
-            let current = stored.iter().find(|now| now.language == sent.language);
-            if current.is_some_and(|now| !slots.has_same_variables(&TemplateSlots::of(now))) {
-                return Err(problem::retry_template_changed().into());
+            for sent in plan.source.text.used_templates(used) {
+                let slots = TemplateSlots::of(sent);
+                let current = stored.iter().find(|now| now.language == sent.language);
+                if current.is_some_and(|now| !slots.has_same_variables(&TemplateSlots::of(now))) {
+                    return Err(problem::retry_template_changed().into());
+                }
             }
         }
         Ok(())

@@ -11,8 +11,7 @@ use zajil_storage::{Append, Entry, RowWrite, StoreError, WriteResult};
 use super::{BlockLock, LocalUpload};
 use crate::chunks::{chunk, groups};
 use crate::record::Progress;
-use crate::row_conversion::ConvertedRows;
-use crate::zones::RowZones;
+use crate::row_conversion::{ConvertedRows, RowCohorts};
 use crate::{BatchError, SHOWN_REFUSALS, part_append, store};
 
 impl LocalUpload {
@@ -26,7 +25,7 @@ impl LocalUpload {
             progress,
             messages,
             refused,
-            zones,
+            cohorts,
             cells,
             receipt,
             ..
@@ -48,14 +47,14 @@ impl LocalUpload {
             .collect();
         if self.ports.shard_router.ownership().is_alone() {
             list_rows.extend(cells);
-            self.append_block(messages, &zones, &progress, list_rows, block)
+            self.append_block(messages, &cohorts, &progress, list_rows, block)
                 .await?;
         } else {
             // Cells and the receipt come first, so that every counted row has them.
             if !cells.is_empty() {
                 self.ports.rows.write(cells).await?;
             }
-            self.append_parts(messages, &zones, &progress, list_rows)
+            self.append_parts(messages, &cohorts, &progress, list_rows)
                 .await?;
         }
         self.cache.taken = taken;
@@ -73,7 +72,7 @@ impl LocalUpload {
     async fn append_parts(
         &mut self,
         messages: FxHashMap<InstanceId, Vec<(u64, Message)>>,
-        zones: &RowZones,
+        cohorts: &RowCohorts,
         progress: &Progress,
         refused_rows: Vec<RowWrite>,
     ) -> Result<(), BatchError> {
@@ -81,7 +80,7 @@ impl LocalUpload {
             self.record.next_number(&self.shared.progress.lock()),
             self.record.next_number(progress),
         );
-        part_append::append_parts(&self.batches, &self.record, messages, zones, block).await?;
+        part_append::append_parts(&self.batches, &self.record, messages, cohorts, block).await?;
         // Store the progress last. If this write does not happen, the client repeats the block, and
         // only missing rows are added.
         let before = self.cache.progress_row.take();
@@ -104,7 +103,7 @@ impl LocalUpload {
     async fn append_block(
         &self,
         messages: FxHashMap<InstanceId, Vec<(u64, Message)>>,
-        zones: &RowZones,
+        cohorts: &RowCohorts,
         progress: &Progress,
         list_rows: Vec<RowWrite>,
         block: &BlockLock,
@@ -114,7 +113,7 @@ impl LocalUpload {
         let mut instances = Vec::new();
         for (instance, messages) in messages {
             instances.push(instance);
-            for group in groups(messages, zones).1 {
+            for group in groups(messages, cohorts).1 {
                 let of = (self.record.account, batch);
                 let (chunk, _) = chunk(&self.ports, of, instance, self.next, group).await?;
                 let chunk = Arc::new(chunk);

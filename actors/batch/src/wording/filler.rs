@@ -20,6 +20,9 @@ pub(crate) struct Filler<'w> {
     columns: Vec<String>,
     /// The texts of the wording with a column for each placeholder. `None` before the first row.
     bound: Option<Result<Vec<BoundTemplate>, BindError>>,
+    language_column: Option<usize>,
+    /// The language cell of the last row, if it has chosen no translation.
+    pub(crate) unmatched_language: Option<String>,
 }
 
 impl<'w> Filler<'w> {
@@ -29,6 +32,8 @@ impl<'w> Filler<'w> {
             batch,
             columns: Vec::new(),
             bound: None,
+            language_column: None,
+            unmatched_language: None,
         }
     }
 
@@ -41,8 +46,10 @@ impl<'w> Filler<'w> {
         if self.bound.is_none() || !self.columns.iter().eq(names()) {
             self.columns = names().cloned().collect();
             self.bound = None;
+            let translations = self.wording.translations();
+            self.language_column = translations.and_then(|all| all.column_among(&self.columns));
         }
-        let (wording, batch) = (self.wording, self.batch);
+        let (wording, batch) = (self.wording_of(row)?, self.batch);
         let bound = self.bound.get_or_insert_with(|| {
             let columns: Vec<&str> = row.iter().map(|(name, _)| name.as_str()).collect();
             let defaults: Vec<&str> = batch.iter().map(|(name, _)| name.as_str()).collect();
@@ -58,6 +65,17 @@ impl<'w> Filler<'w> {
                 .filter(|value| allows_gaps || !value.trim().is_empty())
         };
         fill(wording, texts.iter().map(|text| text.render(cell)))
+    }
+
+    fn wording_of(&mut self, row: &Values) -> Result<&'w Wording, RowErrors> {
+        let Some(translations) = self.wording.translations() else {
+            return Ok(self.wording);
+        };
+        let cell = self.language_column.map_or("", |at| row[at].1.trim());
+        let chosen = translations.choose(cell);
+        self.unmatched_language = chosen.is_none().then(|| cell.to_owned());
+        let chosen = chosen.map_or(Ok(self.wording), Result::as_ref);
+        chosen.map_err(|problem| vec![problem.clone()])
     }
 }
 
@@ -107,6 +125,7 @@ fn fill(
             variables,
             parameters,
             replaces_line_breaks,
+            ..
         } => {
             let texts = texts.map(|text| text.map(|text| spaced(text, *replaces_line_breaks)));
             (
@@ -120,6 +139,7 @@ fn fill(
             language,
             pattern,
             replaces_line_breaks,
+            ..
         } => {
             let texts = texts.map(|text| text.map(|text| spaced(text, *replaces_line_breaks)));
             (name, language, fill_components(pattern, texts)?)

@@ -147,7 +147,9 @@ impl InstanceState {
 impl Delayed {
     pub(super) fn new(queue: Queue, until: Timestamp, now: Timestamp) -> Self {
         match queue {
-            Queue::Part(_) | Queue::Zone(..) => Self::InQueue(until.min(now + ROW_CHECK_INTERVAL)),
+            Queue::Part(_) | Queue::Cohort(..) => {
+                Self::InQueue(until.min(now + ROW_CHECK_INTERVAL))
+            }
             Queue::High | Queue::Normal => {
                 // All are checked at the same times, so that they come back in their order.
                 let step = MESSAGE_CHECK_INTERVAL.as_secs() as i64;

@@ -77,7 +77,7 @@ pub(super) const fn single(queue: Queue) -> Option<Lane> {
     match queue {
         Queue::High => Some(Lane::High),
         Queue::Normal => Some(Lane::Normal),
-        Queue::Part(_) | Queue::Zone(..) => None,
+        Queue::Part(_) | Queue::Cohort(..) => None,
     }
 }
 

@@ -18,7 +18,7 @@ use zajil_model::refusal::Reason;
 use zajil_model::time::Timestamp;
 use zajil_model::verdict::Count;
 use zajil_model::wait::WaitStatus;
-use zajil_storage::{MessageRecord, StoreError, ZoneBacklog};
+use zajil_storage::{CohortBacklog, MessageRecord, StoreError};
 use zajil_transport::{OpenError, Transport};
 
 use crate::actor::daily_cap::CapReservationWritten;
@@ -47,7 +47,7 @@ pub enum InstanceMsg {
     /// could not be stored.
     Part(BatchId, Box<PartState>, oneshot::Sender<bool>),
     /// State of a batch part, as read from the store. `None` if the batch does not exist.
-    PartRead(BatchId, Option<Box<(PartState, Vec<ZoneBacklog>)>>),
+    PartRead(BatchId, Option<Box<(PartState, Vec<CohortBacklog>)>>),
     /// A requested wake-up.
     Due,
     /// Messages that were read ahead from a queue.

@@ -55,8 +55,8 @@ impl PartStatus {
         self.state.as_ref()
     }
 
-    pub(super) fn has_zones(&self) -> bool {
-        self.state().is_some_and(|state| state.rules.has_zones)
+    pub(super) fn has_cohorts(&self) -> bool {
+        self.state().is_some_and(|state| state.rules.has_cohorts)
     }
 
     /// Whether no row is going to be sent.
@@ -107,10 +107,10 @@ impl PartStatus {
         self.state()?.rules.ends_at
     }
 
-    /// Whether the state or the zones have to be read from the store, after the batch has sent a state.
+    /// Whether the state or the cohorts have to be read from the store, after the batch has sent a state.
     pub(super) fn needs_read(&self) -> bool {
         let has_work = self.is_in(PartPhase::Running) || self.ends_at().is_some();
-        has_work && (!self.was_read || self.has_zones())
+        has_work && (!self.was_read || self.has_cohorts())
     }
 
     pub(super) const fn was_read(&self) -> bool {

@@ -11,7 +11,7 @@ use zajil_actors_records::batch_parts::PartState;
 use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::message::{MessageRef, Queue};
 use zajil_model::time::Timestamp;
-use zajil_storage::ZoneBacklog;
+use zajil_storage::CohortBacklog;
 
 use crate::actor::InstanceState;
 use crate::actor::part_status::{Gate, PartChange};
@@ -52,15 +52,18 @@ impl InstanceState {
     pub(super) fn on_part_read(
         &mut self,
         batch: BatchId,
-        part: Option<Box<(PartState, Vec<ZoneBacklog>)>>,
+        part: Option<Box<(PartState, Vec<CohortBacklog>)>>,
     ) {
         match part.map(|part| *part) {
-            Some((part, zones)) => {
+            Some((part, cohorts)) => {
                 self.inbox
-                    .on_part_read(batch, &zones, self.cancelled.purged());
+                    .on_part_read(batch, &cohorts, self.cancelled.purged());
                 self.update_part(batch, Some(part), None);
-                // A zone that was forgotten may have been open then.
-                for queue in zones.iter().map(|counts| Queue::Zone(batch, counts.zone)) {
+                // A cohort that was forgotten may have been open then.
+                for queue in cohorts
+                    .iter()
+                    .map(|counts| Queue::Cohort(batch, counts.cohort))
+                {
                     self.window.set_paused(queue, self.inbox.is_held(queue));
                 }
             }
@@ -76,7 +79,7 @@ impl InstanceState {
         }
     }
 
-    /// Opens and closes zones, and ends parts and their waits, when it is time.
+    /// Opens and closes cohorts, and ends parts and their waits, when it is time.
     pub(super) fn follow_parts(&mut self, now: Timestamp) {
         for batch in self.inbox.outdated_parts(now) {
             self.update_part(batch, None, None);
@@ -142,7 +145,7 @@ impl InstanceState {
         for (queue, gate) in &gates {
             self.window.set_paused(*queue, *gate != Gate::Open);
             if matches!(gate, Gate::Closed(_)) {
-                // For hours, its rows would take the place of open zones.
+                // For hours, its rows would take the place of open cohorts.
                 self.window.evict(*queue, now);
             }
         }

@@ -58,11 +58,11 @@ impl InstanceState {
         if !self.inbox.may_read(now) {
             return;
         }
-        // The zones of a part share its turns, and so its place in the window.
-        let of_zone = (target / self.inbox.busy_zones().max(1)).max(MIN_WINDOW);
+        // The cohorts of a part share its turns, and so its place in the window.
+        let of_cohort = (target / self.inbox.busy_cohorts().max(1)).max(MIN_WINDOW);
         let room = |queue: Queue| {
             self.window
-                .free_capacity(queue, queue.zone().map_or(target, |_| of_zone))
+                .free_capacity(queue, queue.cohort().map_or(target, |_| of_cohort))
         };
         for queue_read in self.inbox.begin_reads(room, &self.me.handle) {
             self.me.read_queue(queue_read, self.reads.begin());

@@ -99,7 +99,7 @@ impl ActorContext {
         });
     }
 
-    /// Reads the state of a part from the row of its batch, and the zones in which it has rows.
+    /// Reads the state of a part from the row of its batch, and the cohorts in which it has rows.
     pub(super) fn read_part(&self, batch: BatchId) {
         let (context, send) = (self.context.clone(), self.sender());
         let (shard, instance) = (self.handle.shard(), self.id());
@@ -117,12 +117,12 @@ impl ActorContext {
                     batch: Some(batch),
                     ..TotalsFilter::default()
                 };
-                let zones = if part.rules.has_zones {
-                    store.totals(filter).await?.zones
+                let cohorts = if part.rules.has_cohorts {
+                    store.totals(filter).await?.cohorts
                 } else {
                     Vec::new()
                 };
-                Ok(Some(Box::new((part, zones))))
+                Ok(Some(Box::new((part, cohorts))))
             };
             match read.await {
                 Ok(part) => send(InstanceMsg::PartRead(batch, part)),

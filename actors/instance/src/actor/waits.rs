@@ -4,6 +4,8 @@
 use std::time::Duration;
 
 use zajil_actors_records::batch_parts::{PartContent, PartOutlook};
+use zajil_model::batch::cohort::LanguageIndex;
+use zajil_model::hold::Hold;
 use zajil_model::instance::SessionState;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::{MessageRef, Purpose};
@@ -67,6 +69,21 @@ impl InstanceState {
     }
 
     pub(super) fn outlook(&self, content: &PartContent) -> PartOutlook {
+        let (holds, now) = (self.holds.saved(), self.me.now());
+        let common = holds.of_content(&content.held(), now);
+        let mut outlook = self.outlook_under(common, content);
+        for (index, language) in (0..).map(LanguageIndex).zip(&content.languages) {
+            let hold = holds.of_content(&content.held_in(Some(language)), now);
+            if hold != common {
+                outlook
+                    .held_languages
+                    .push((index, self.outlook_under(hold, content)));
+            }
+        }
+        outlook
+    }
+
+    fn outlook_under(&self, hold: Option<&Hold>, content: &PartContent) -> PartOutlook {
         let (now, mono, status) = (self.me.now(), self.me.mono(), self.me.handle.status());
         let is_limited = content.template.is_some() || self.session.budget().is_some();
         let is_marketing = content.purpose == Purpose::Marketing;
@@ -78,7 +95,6 @@ impl InstanceState {
                 Place::Granted
             }
         };
-        let hold = self.holds.saved().of_content(&content.held(), now);
         let rows = MessageFacts {
             position: Position::Queued,
             hold,
@@ -109,6 +125,7 @@ impl InstanceState {
             is_rated_low: status.quality.rating.as_deref() == Some(LOW_RATING),
             opt_outs: self.me.totals.opt_outs(),
             faults: self.faults.current(now),
+            held_languages: Vec::new(),
         }
     }
 

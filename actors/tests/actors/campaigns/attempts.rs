@@ -226,7 +226,7 @@ async fn draft_of_0_4_finds_the_originals_of_its_rows() {
         upto: 3,
         from: 0,
         rows: (0..).zip(copies.map(|row| row.message().clone())).collect(),
-        zones: Default::default(),
+        cohorts: Default::default(),
     };
     append.execute(batches).await.unwrap();
     plan.rows.clear();

@@ -195,6 +195,7 @@ async fn rows_without_a_parameter_of_the_template_name_it() {
         parameters: vec![("1".to_owned(), "{{name}}".to_owned())],
         components: None,
         replaces_line_breaks: false,
+        languages: None,
         review: Default::default(),
     }));
     let created = fixture.batches.create(account, new).await.unwrap();

@@ -146,7 +146,7 @@ pub(super) fn rows(group: &Group) -> Vec<RowWrite> {
 pub(crate) fn parts(group: &Group) -> impl Iterator<Item = (BatchId, InstanceId)> {
     group.iter().flatten().filter_map(|entry| match entry {
         Entry::Accept(chunk) => match chunk.queue {
-            Queue::Part(batch) | Queue::Zone(batch, _) => Some((batch, chunk.instance)),
+            Queue::Part(batch) | Queue::Cohort(batch, _) => Some((batch, chunk.instance)),
             Queue::High | Queue::Normal => None,
         },
         _ => None,

@@ -37,6 +37,8 @@ pub struct BatchPause {
 /// An edit of the template since the batch was created. The batch sends nothing until you accept it.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct TemplateChange {
+    /// The translation that was edited, if the batch has a `language_column`.
+    pub language: Option<String>,
     /// The text that was reviewed, with a line for each part and each button.
     pub before: String,
     /// The text that the template has now.
@@ -56,6 +58,8 @@ pub struct TemplateChange {
 pub struct BatchWait {
     /// The instance.
     pub instance: InstanceName,
+    /// Set if only the rows in this language wait, because WhatsApp has paused their translation.
+    pub language: Option<String>,
     /// Number of its rows without a final status.
     pub rows: u64,
     /// The number of new people in 24 hours, if this limit causes the wait.
@@ -90,4 +94,7 @@ pub struct FailedRows {
     /// Whether a retry takes such rows only if `reasons` names them.
     #[serde(default)]
     pub retryable_on_request: bool,
+    /// Seconds for which WhatsApp asks you to wait between such a failure and its retry.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retry_wait_seconds: Option<u64>,
 }

@@ -9,6 +9,7 @@ use zajil_model::problem::{self, Problem};
 
 use super::{MAX_STOP_BUTTONS, StopButtonChoice};
 use crate::json::JsonValue;
+use crate::lists::ListName;
 use crate::schema;
 use crate::sends::Parameters;
 use crate::validate::field;
@@ -34,6 +35,9 @@ request_body! {
         /// Whether line breaks, tabs and runs of spaces in a row's value become one space. WhatsApp
         /// allows none in templates, so by default such a row is refused.
         replace_line_breaks: Option<bool>,
+        /// Only for batches: the column that chooses the translation of each row, with values such
+        /// as `ar`, `Arabic` or `en-GB`. Rows for which the template has none get `language`.
+        language_column: Option<ListName>,
     }
 }
 

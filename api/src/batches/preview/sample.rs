@@ -1,17 +1,38 @@
 //! Sample messages of a preview, as their recipients would get them.
 
-use zajil_actors::batch::ChosenTemplate;
-use zajil_contract::batches::{Sample, SampleButton, SampleFile};
+use std::cmp::Reverse;
+
+use zajil_actors::batch::{BatchPreview, BatchText};
+use zajil_contract::batches::{FallbackValue, PreviewLanguage, Sample, SampleButton, SampleFile};
+use zajil_model::batch::cohort::LanguageIndex;
 use zajil_model::channel_template::{Component, LinkButton, TemplateComponents};
 use zajil_model::message::{MediaKind, MediaMessage, Message, Payload};
 use zajil_model::template::Template;
 
-/// `template` is the approved template, if the batch sends one.
-pub(super) fn show_sample(
-    row: u64,
-    message: &Message,
-    template: Option<&ChosenTemplate>,
-) -> Sample {
+pub(super) fn show_languages(preview: &BatchPreview) -> Vec<PreviewLanguage> {
+    let text = &preview.record().text;
+    let mut shown = Vec::from_iter(preview.languages.iter().filter_map(|(index, counted)| {
+        let notes = (*index == LanguageIndex::FALLBACK).then(|| preview.notes());
+        let values = notes
+            .into_iter()
+            .flat_map(|notes| notes.fallback_values.clone());
+        Some(PreviewLanguage {
+            language: text.template_in(*index)?.language.to_string(),
+            rows: counted.rows,
+            fallback_rows: notes.map_or(0, |notes| notes.fallback_rows),
+            fallback_values: values
+                .map(|(value, rows)| FallbackValue { value, rows })
+                .collect(),
+            sample: show_sample(counted.sample.0, &counted.sample.1, text),
+        })
+    }));
+    shown.sort_by_key(|language| Reverse(language.rows));
+    shown
+}
+
+pub(super) fn show_sample(row: u64, message: &Message, text: &BatchText) -> Sample {
+    let language = text.language_of(&message.payload);
+    let template = text.template_in(language.unwrap_or(LanguageIndex::FALLBACK));
     let mut sample = Sample {
         row,
         recipient: message.recipient.to_string(),
@@ -20,9 +41,9 @@ pub(super) fn show_sample(
         buttons: Vec::new(),
     };
     match (&message.payload, template) {
-        (Payload::Template(values), Some(chosen)) => {
+        (Payload::Template(values), Some(template)) => {
             let given = TemplateComponents::parse(values.components.as_deref().unwrap_or_default());
-            let template = chosen.template.components();
+            let template = template.components();
             let stored = values.header.as_deref().map(show_stored_file);
             let linked = given.file_links().into_iter().map(show_linked_file);
             sample.text = filled(&template, &given);

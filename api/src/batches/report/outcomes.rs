@@ -3,7 +3,7 @@
 use zajil_actors::batch::BatchRecord;
 use zajil_actors::engine::MessageRecord;
 use zajil_contract::time::ApiTime;
-use zajil_model::message::ListPosition;
+use zajil_model::message::{ListPosition, Payload};
 use zajil_model::results::Charge;
 use zajil_model::time::Timestamp;
 use zajil_model::zone::Zone;
@@ -34,11 +34,12 @@ pub(super) const REPORT_HEADER: [&str; 19] = [
     "billed_country",
 ];
 
-/// Comes behind the columns of the list, so that these keep the positions that they were released
-/// with.
-pub(super) const LAST_BUTTON: &str = "last_button";
+/// These come behind the columns of the list, so that those keep the positions that they were
+/// released with. Only a batch with a language column has the second one.
+const LAST_COLUMNS: [&str; 2] = ["last_button", "template_language"];
 
 pub(super) struct OutcomeColumns {
+    pub(super) last_header: &'static [&'static str],
     names: InstanceNames,
     buttons: ButtonLabels,
     write_time: Box<dyn Fn(Timestamp) -> String + Send + Sync>,
@@ -47,7 +48,11 @@ pub(super) struct OutcomeColumns {
 impl OutcomeColumns {
     /// With a zone, times are written for spreadsheets.
     pub(super) fn new(batches: &[BatchRecord], zone: Option<Zone>) -> Self {
+        let has_languages = batches
+            .iter()
+            .any(|batch| batch.text.language_column().is_some());
         Self {
+            last_header: &LAST_COLUMNS[..=usize::from(has_languages)],
             names: sender_names(batches),
             buttons: ButtonLabels::of_all(batches),
             write_time: match zone {
@@ -57,11 +62,16 @@ impl OutcomeColumns {
         }
     }
 
-    pub(super) fn last_button(&self, record: &MessageRecord) -> String {
+    pub(super) fn last_of(&self, record: &MessageRecord) -> impl Iterator<Item = String> {
         let button = record.state.results.last_button();
-        button
-            .map(|key| self.buttons.label(key))
-            .unwrap_or_default()
+        let button = button.map(|key| self.buttons.label(key));
+        let language = match &record.message().payload {
+            Payload::Template(template) => template.language.to_string(),
+            _ => String::new(),
+        };
+        [button.unwrap_or_default(), language]
+            .into_iter()
+            .take(self.last_header.len())
     }
 
     /// `listed` is the row of the batch, and `record` the message that counts for it.

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use zajil_model::batch::cohort::Cohort;
 use zajil_model::failure_counts::FailureCounts;
 use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::lifecycle::Status;
 use zajil_model::message::Queue;
 use zajil_model::time::Day;
-use zajil_model::zone::Zone;
 use zajil_storage::query::{Totals, TotalsFilter, add_counts};
-use zajil_storage::{QueueBacklog, StatusCounts, StoreError, ZoneBacklog};
+use zajil_storage::{CohortBacklog, QueueBacklog, StatusCounts, StoreError};
 
 use super::chunk_cache::ChunkSource;
 use super::key::{self, QueueKey};
@@ -110,7 +110,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             queue: Queue::Part(batch),
         }];
         keys.extend(
-            self.counts_by_day(&[zones_of(instance, batch)], false)?
+            self.counts_by_day(&[cohorts_of(instance, batch)], false)?
                 .into_keys()
                 .map(|(key, _)| key),
         );
@@ -126,7 +126,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
                 Some(batch) => Vec::from_iter(group.iter().flat_map(|instance| {
                     [
                         span(*instance, [Queue::Part(batch); 2]),
-                        zones_of(*instance, batch),
+                        cohorts_of(*instance, batch),
                     ]
                 })),
                 None => group.iter().copied().map(all_queues_of).collect(),
@@ -152,16 +152,19 @@ fn span(instance: InstanceId, queues: [Queue; 2]) -> QueueSpan {
     queues.map(|queue| QueueKey { instance, queue })
 }
 
-fn zones_of(instance: InstanceId, batch: BatchId) -> QueueSpan {
+fn cohorts_of(instance: InstanceId, batch: BatchId) -> QueueSpan {
     span(
         instance,
-        [0, u16::MAX].map(|zone| Queue::Zone(batch, Zone(zone))),
+        [0, u16::MAX].map(|cohort| Queue::Cohort(batch, Cohort(cohort))),
     )
 }
 
 fn all_queues_of(instance: InstanceId) -> QueueSpan {
     let newest = BatchId::new(key::highest().get()).expect("below the limit");
-    span(instance, [Queue::High, Queue::Zone(newest, Zone(u16::MAX))])
+    span(
+        instance,
+        [Queue::High, Queue::Cohort(newest, Cohort(u16::MAX))],
+    )
 }
 
 fn add_instance(
@@ -172,7 +175,7 @@ fn add_instance(
 ) {
     let [first, last] = all_queues_of(instance);
     let counts_by_day = counts_by_day.range((first, Day(i32::MIN))..=(last, Day(i32::MAX)));
-    let (mut zones, mut all_skipped) = (BTreeMap::new(), 0);
+    let (mut cohorts, mut all_skipped) = (BTreeMap::new(), 0);
     let (mut sum, mut failures) = (StatusCounts::default(), FailureCounts::default());
     let is_inside =
         |day| filter.from.is_none_or(|from| day >= from) && filter.to.is_none_or(|to| day < to);
@@ -203,19 +206,23 @@ fn add_instance(
         totals.held_back += of_day.held_back;
         failures.add_all(&of_day.failures);
         totals.results.add_all(&of_day.results);
-        if let Some(zone) = key.queue.zone() {
-            let empty = ZoneBacklog {
+        if let Some(language) = key.queue.language() {
+            let sums = totals.languages.entry(language).or_default();
+            sums.add(&of_day.counts, of_day.failures.skipped(), &of_day.results);
+        }
+        if let Some(cohort) = key.queue.cohort() {
+            let empty = CohortBacklog {
                 instance,
-                zone,
+                cohort,
                 unsettled: 0,
                 processing: 0,
             };
-            zones.entry(zone).or_insert(empty).add(&of_day.counts);
+            cohorts.entry(cohort).or_insert(empty).add(&of_day.counts);
         }
     }
     totals
-        .zones
-        .extend(zones.into_values().filter(|zone| zone.unsettled > 0));
+        .cohorts
+        .extend(cohorts.into_values().filter(|cohort| cohort.unsettled > 0));
     if all_skipped > 0 {
         totals.skipped.insert(instance, all_skipped);
     }

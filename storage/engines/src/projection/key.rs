@@ -3,10 +3,10 @@
 //! The first byte of a key is its kind. Numbers are big-endian, so that keys are sorted by number.
 //! The search index has keys of its own, which begin with `X`.
 
+use zajil_model::batch::cohort::Cohort;
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
 use zajil_model::time::{Day, Timestamp};
-use zajil_model::zone::Zone;
 use zajil_storage::{FeedKey, FeedStream, RowKey, Table};
 
 use crate::kv::{KeyRange, KvSpace, after_prefix};
@@ -74,10 +74,10 @@ fn put_queue(out: &mut Vec<u8>, key: QueueKey) {
             out.push(2);
             out.extend(batch.get().to_be_bytes());
         }
-        Queue::Zone(batch, zone) => {
+        Queue::Cohort(batch, cohort) => {
             out.push(3);
             out.extend(batch.get().to_be_bytes());
-            out.extend(zone.0.to_be_bytes());
+            out.extend(cohort.0.to_be_bytes());
         }
     }
 }
@@ -105,8 +105,11 @@ fn read_queue(bytes: &[u8]) -> Option<(QueueKey, &[u8])> {
         ),
         3 => {
             let batch = BatchId::new(read_u64(bytes.get(9..)?)?)?;
-            let (zone, rest) = bytes[17..].split_first_chunk()?;
-            (Queue::Zone(batch, Zone(u16::from_be_bytes(*zone))), rest)
+            let (cohort, rest) = bytes[17..].split_first_chunk()?;
+            (
+                Queue::Cohort(batch, Cohort(u16::from_be_bytes(*cohort))),
+                rest,
+            )
         }
         _ => return None,
     };

@@ -5,7 +5,7 @@ use zajil_model::batch::freshness::Freshness;
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::message::{MessageRef, Queue};
 use zajil_model::time::Timestamp;
-use zajil_storage::ZoneBacklog;
+use zajil_storage::CohortBacklog;
 
 use super::{Inbox, InboxQueue, NEVER};
 use crate::actor::part_status::{Gate, PartChange, PartStatus};
@@ -15,7 +15,7 @@ impl Inbox {
     pub(in crate::actor) fn gate(&self, queue: Queue) -> Gate {
         match (queue, queue.batch().and_then(|_| self.queues.get(&queue))) {
             (_, Some(entry)) => entry.gate,
-            (Queue::Zone(..), None) => Gate::Held,
+            (Queue::Cohort(..), None) => Gate::Held,
             (_, None) => Gate::Open,
         }
     }
@@ -78,12 +78,12 @@ impl Inbox {
 
     /// Continues with the new rows of a part. `was_purged` says whether this actor has cancelled
     /// all queues. If so, the readers have skipped to the id of the cancel, and the new rows may
-    /// have lower ids. Returns whether the state or the zones of the part have to be read.
+    /// have lower ids. Returns whether the state or the cohorts of the part have to be read.
     pub(crate) fn part_grew(&mut self, batch: BatchId, was_purged: bool) -> bool {
         let part = self.part(batch);
         // For a cancelled part, reading the state repeats the cancel, which then covers the new rows.
         let is_known = part.was_read() && !part.is_in(PartPhase::Cancelled);
-        let has_zones = part.has_zones();
+        let has_cohorts = part.has_cohorts();
         for (_, InboxQueue { reader, .. }) in self.queues_of(batch) {
             if was_purged && is_known {
                 // Reading from the start adds no duplicates: messages that were read and still wait
@@ -92,7 +92,7 @@ impl Inbox {
             }
             reader.read_on();
         }
-        !is_known || has_zones
+        !is_known || has_cohorts
     }
 
     pub(crate) fn begin_part_read(&mut self, batch: BatchId) {
@@ -104,19 +104,19 @@ impl Inbox {
     pub(crate) fn on_part_read(
         &mut self,
         batch: BatchId,
-        zones: &[ZoneBacklog],
+        cohorts: &[CohortBacklog],
         purged: Option<MessageId>,
     ) {
-        self.forget_ended_zones();
+        self.forget_ended_cohorts();
         let mut new = Vec::from_iter(self.part(batch).on_read().then_some(Queue::Part(batch)));
-        for zone in zones {
-            let queue = Queue::Zone(batch, zone.zone);
+        for cohort in cohorts {
+            let queue = Queue::Cohort(batch, cohort.cohort);
             if !self.queues.contains_key(&queue) {
                 self.queues
                     .entry(queue)
                     .or_default()
                     .reader
-                    .set_unseen(zone.processing);
+                    .set_unseen(cohort.processing);
                 new.push(queue);
             }
         }
@@ -199,7 +199,7 @@ impl Inbox {
         let timed = self
             .queues
             .iter()
-            .filter(|(queue, entry)| queue.zone().is_none() && entry.changes_at.is_some());
+            .filter(|(queue, entry)| queue.cohort().is_none() && entry.changes_at.is_some());
         timed.filter_map(|(queue, _)| queue.batch()).collect()
     }
 
@@ -207,21 +207,21 @@ impl Inbox {
         Some(self.gates_valid.as_ref()?.end)
     }
 
-    /// Returns the number of zones that are open and have unread rows.
-    pub(crate) fn busy_zones(&self) -> usize {
-        let zones = self
+    /// Returns the number of cohorts that are open and have unread rows.
+    pub(crate) fn busy_cohorts(&self) -> usize {
+        let cohorts = self
             .queues
             .iter()
-            .filter(|(queue, _)| queue.zone().is_some());
-        zones
+            .filter(|(queue, _)| queue.cohort().is_some());
+        cohorts
             .filter(|(_, entry)| entry.gate == Gate::Open && !entry.reader.is_at_end())
             .count()
     }
 
-    /// An actor may run for months, and a batch may have hundreds of zones.
-    fn forget_ended_zones(&mut self) {
+    /// An actor may run for months, and a batch may have hundreds of cohorts.
+    fn forget_ended_cohorts(&mut self) {
         self.queues.retain(|queue, entry| {
-            let Queue::Zone(batch, _) = queue else {
+            let Queue::Cohort(batch, _) = queue else {
                 return true;
             };
             let is_scanned = entry.gate != Gate::Cancelled || entry.reader.next_expiry().is_none();

@@ -9,6 +9,7 @@ use zajil_actors::engine::Engine;
 use zajil_actors::webhooks::NewEndpoint;
 use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome};
 use zajil_model::channel_template::{ChannelTemplate, TemplateCategory, TemplateStatus};
+use zajil_model::column::Columns;
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::instance::Instance;
 use zajil_model::lease::NodeId;
@@ -126,6 +127,7 @@ fn offer(plan: &Plan, instances: &[Arc<Instance>]) -> NewBatch {
         parameters: Vec::new(),
         components: None,
         replaces_line_breaks: false,
+        languages: None,
         review: Default::default(),
     }));
     new
@@ -147,6 +149,7 @@ async fn create_drafts(
             phone: phone(person),
             name: None,
             label: None,
+            columns: Columns::default(),
             group_id: Some(GROUP),
         };
         engine.directory().create_contact(account, new)

@@ -1,6 +1,7 @@
-//! Paragraphs for people about the zones, the replies and the cost of a batch or a preview.
+//! Paragraphs for people about the zones, languages, replies and cost of a batch or a preview.
 
-use zajil_contract::batches::{BatchDetail, Cost, CostItem, TimeZoneRows};
+use zajil_contract::batches::{BatchDetail, Cost, CostItem, LanguageResults, TimeZoneRows};
+use zajil_contract::words::Status;
 
 use crate::output::{self, Column, shown, shown_time};
 
@@ -10,6 +11,26 @@ const SHOWN: usize = 12;
 const ZONES: &[Column<TimeZoneRows>] = &[
     ("time zone", |zone| shown(&zone.time_zone)),
     ("rows to send", |zone| shown(&zone.rows)),
+];
+
+const LANGUAGES: &[Column<LanguageResults>] = &[
+    ("language", |one| shown(&one.language)),
+    ("rows", |one| shown(&one.rows)),
+    ("sent", |one| shown(&one.by_status.of(&Status::Sent))),
+    ("delivered", |one| {
+        shown(&one.by_status.of(&Status::Delivered))
+    }),
+    ("read", |one| shown(&one.by_status.of(&Status::Read))),
+    ("failed", |one| {
+        shown(&one.shown_counts().of(&Status::Failed))
+    }),
+    ("replied", |one| shown(&one.replies)),
+    ("opted out", |one| shown(&one.opt_outs)),
+    ("tapped", |one| {
+        let taps = one.button_taps.iter();
+        let taps = taps.map(|taps| format!("{} \"{}\"", taps.count, shown(&taps.button)));
+        Vec::from_iter(taps).join(", ")
+    }),
 ];
 
 const COST: &[Column<CostItem>] = &[
@@ -34,6 +55,10 @@ pub(super) fn zones(zones: &[TimeZoneRows], is_running: bool) -> Option<String> 
         |zone| zone.opens_at.map_or("at the start".to_owned(), shown_time)
     };
     table(zones, &[ZONES, &[("open", open)]].concat())
+}
+
+pub(super) fn languages(batch: &BatchDetail) -> Option<String> {
+    table(&batch.languages, LANGUAGES)
 }
 
 pub(super) fn replies(batch: &BatchDetail) -> Option<String> {

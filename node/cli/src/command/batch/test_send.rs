@@ -23,7 +23,7 @@ pub struct TestArgs {
     #[arg(required = true, value_name = "PHONE")]
     pub recipients: Vec<String>,
     /// Row of the list whose values fill in the message. The first row is 0 [default: the first
-    /// row].
+    /// row, or the first of each language].
     #[arg(long)]
     pub row: Option<u32>,
 }

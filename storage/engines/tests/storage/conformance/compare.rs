@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use zajil_model::batch::cohort::Cohort;
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::{MessageState, Status};
 use zajil_model::message::Queue;
 use zajil_model::time::{Day, Timestamp};
-use zajil_model::zone::Zone;
 use zajil_storage::{
     DayFilter, ExpiryRange, ListFilter, ListRequest, MessageRecord, StoreError, Totals,
     TotalsFilter,
@@ -21,14 +21,14 @@ pub(crate) const INSTANCES: u64 = 3;
 
 /// Queues in random histories.
 pub(crate) fn queues() -> [Queue; 6] {
-    let zone = |of, number| Queue::Zone(part(of).batch().unwrap(), Zone(number));
+    let cohort = |of, number| Queue::Cohort(part(of).batch().unwrap(), Cohort(number));
     [
         Queue::High,
         Queue::Normal,
         part(0),
         part(1),
-        zone(0, 300),
-        zone(1, 0),
+        cohort(0, 2_348),
+        cohort(1, 0),
     ]
 }
 

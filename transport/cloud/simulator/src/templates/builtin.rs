@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 /// Returns the templates in Meta's format, without ids.
-pub(super) fn templates() -> [Value; 9] {
+pub(super) fn templates() -> [Value; 11] {
     [
         json!({
             "name": "autumn_offer", "language": "en_US", "category": "MARKETING",
@@ -81,6 +81,28 @@ pub(super) fn templates() -> [Value; 9] {
             "name": "hello_world", "language": "en_US", "category": "UTILITY",
             "status": "APPROVED", "parameter_format": "POSITIONAL",
             "components": [{"type": "BODY", "text": "Hello from a test number."}],
+        }),
+        json!({
+            "name": "winter_offer", "language": "en_US", "category": "MARKETING",
+            "status": "APPROVED", "parameter_format": "POSITIONAL",
+            "components": [
+                {"type": "BODY", "text": "Hello {{1}}, our winter collection is {{2}} off this week."},
+                {"type": "BUTTONS", "buttons": [
+                    {"type": "QUICK_REPLY", "text": "Show me"},
+                    {"type": "QUICK_REPLY", "text": "Stop offers"},
+                ]},
+            ],
+        }),
+        json!({
+            "name": "winter_offer", "language": "ar", "category": "MARKETING",
+            "status": "APPROVED", "parameter_format": "POSITIONAL",
+            "components": [
+                {"type": "BODY", "text": "مرحباً {{1}}، خصم {{2}} على تشكيلة الشتاء هذا الأسبوع."},
+                {"type": "BUTTONS", "buttons": [
+                    {"type": "QUICK_REPLY", "text": "أرني العروض"},
+                    {"type": "QUICK_REPLY", "text": "إيقاف العروض"},
+                ]},
+            ],
         }),
     ]
 }

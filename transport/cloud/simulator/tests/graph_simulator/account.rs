@@ -104,7 +104,7 @@ async fn last_template_page_has_no_next_link() {
         path = next.strip_prefix(&graph.url).unwrap().to_owned();
     }
 
-    assert_eq!(pages, [3, 3, 3]);
+    assert_eq!(pages, [3, 3, 3, 2]);
     graph.stop().await;
 }
 

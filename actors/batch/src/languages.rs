@@ -1,0 +1,93 @@
+//! The templates of a batch in all its languages. A batch without a language column has only one.
+
+use std::iter::once;
+use std::sync::Arc;
+
+use zajil_model::batch::cohort::{LanguageIndex, UsedLanguages};
+use zajil_model::batch::review::Review;
+use zajil_model::channel_template::{ChannelTemplate, TemplateVersion};
+use zajil_model::message::Payload;
+use zajil_storage::StoreError;
+use zajil_tasks::boxed;
+
+use super::{BatchRecord, BatchText, Batches, ChosenTemplate, store};
+
+impl BatchText {
+    pub fn language_column(&self) -> Option<&str> {
+        Some(&self.channel_template.as_ref()?.languages.as_ref()?.column)
+    }
+
+    /// Returns the template in each language, beginning with the fallback.
+    pub fn templates(&self) -> impl Iterator<Item = &ChannelTemplate> {
+        self.reviews().map(|(template, _)| template)
+    }
+
+    pub fn template_in(&self, language: LanguageIndex) -> Option<&ChannelTemplate> {
+        self.templates().nth(language.0.into())
+    }
+
+    pub fn used_templates(&self, used: UsedLanguages) -> Vec<&ChannelTemplate> {
+        let all = (0..).map(LanguageIndex).zip(self.templates());
+        all.filter_map(|(index, template)| used.has(index).then_some(template))
+            .collect()
+    }
+
+    /// Returns `None` without a language column, and for a row that has a text of its own.
+    pub fn language_of(&self, payload: &Payload) -> Option<LanguageIndex> {
+        let (Payload::Template(sent), Some(_)) = (payload, self.language_column()) else {
+            return None;
+        };
+        let mut all = (0..).map(LanguageIndex).zip(self.templates());
+        all.find_map(|(index, template)| (template.language == sent.language).then_some(index))
+    }
+
+    pub(super) fn reviews(&self) -> impl Iterator<Item = (&ChannelTemplate, &Review)> {
+        self.channel_template
+            .iter()
+            .flat_map(|chosen| chosen.reviews())
+    }
+
+    pub(super) fn reviews_mut(&mut self) -> Vec<(&mut ChannelTemplate, &mut Review)> {
+        let Some(chosen) = self.channel_template.as_deref_mut() else {
+            return Vec::new();
+        };
+        let others = chosen
+            .languages
+            .iter_mut()
+            .flat_map(|all| &mut all.translations);
+        let others = others.map(|one| (&mut one.template, &mut one.review));
+        once((&mut chosen.template, &mut chosen.review))
+            .chain(others)
+            .collect()
+    }
+}
+
+impl ChosenTemplate {
+    pub(super) fn reviewed_versions(&self) -> Arc<[TemplateVersion]> {
+        self.reviews()
+            .flat_map(|(_, review)| review.versions.iter().copied())
+            .collect()
+    }
+
+    fn reviews(&self) -> impl Iterator<Item = (&ChannelTemplate, &Review)> {
+        let others = self.languages.iter().flat_map(|all| &all.translations);
+        once((&self.template, &self.review)).chain(others.map(|one| (&one.template, &one.review)))
+    }
+}
+
+impl BatchRecord {
+    pub(super) fn has_cohorts(&self) -> bool {
+        self.has_zones || self.text.language_column().is_some()
+    }
+}
+
+impl Batches {
+    #[boxed]
+    pub async fn used_languages(&self, record: &BatchRecord) -> Result<UsedLanguages, StoreError> {
+        if record.text.language_column().is_none() {
+            return Ok(UsedLanguages::default());
+        }
+        let progress = store::PROGRESS.row(record.id, ()).get(self.store()).await?;
+        Ok(progress.unwrap_or_default().languages)
+    }
+}

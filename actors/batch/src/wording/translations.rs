@@ -1,0 +1,48 @@
+//! Chooses the translation of a row by its cell in the language column.
+
+use zajil_model::column::{are_same, choose_language};
+use zajil_model::problem::Problem;
+
+use super::Wording;
+use crate::{BatchText, ChosenTemplate};
+
+/// The field of all errors about the languages of rows.
+pub(crate) const LANGUAGE_FIELD: &str = "channel_template.language_column";
+
+#[derive(Debug)]
+pub struct Translations {
+    column: String,
+    codes: Vec<Box<str>>,
+    /// For each code: its wording, or why its rows are refused.
+    wordings: Vec<Result<Wording, Problem>>,
+}
+
+impl Translations {
+    pub(super) fn new(text: &BatchText, chosen: &ChosenTemplate) -> Option<Self> {
+        let languages = chosen.languages.as_ref()?;
+        let fitting = text.templates().map(|template| {
+            let wording = Wording::of_template(text, chosen, template, None);
+            (template.language.clone(), Ok(wording))
+        });
+        let unfit = languages.unfit.iter().map(|(code, misfit)| {
+            let problem = misfit.problem(code, &chosen.template.language);
+            (code.clone(), Err(problem.at(LANGUAGE_FIELD)))
+        });
+        let (codes, wordings) = fitting.chain(unfit).unzip();
+        Some(Self {
+            column: languages.column.clone(),
+            codes,
+            wordings,
+        })
+    }
+
+    pub(super) fn column_among(&self, names: &[String]) -> Option<usize> {
+        let exact = names.iter().position(|name| *name == self.column);
+        exact.or_else(|| names.iter().position(|name| are_same(name, &self.column)))
+    }
+
+    /// Returns `None` if the row gets the fallback.
+    pub(super) fn choose(&self, cell: &str) -> Option<&Result<Wording, Problem>> {
+        self.wordings.get(choose_language(cell, &self.codes)?)
+    }
+}

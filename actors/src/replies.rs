@@ -1,9 +1,10 @@
 //! Replies to answer: the people who wrote lately, and whether they have got an answer.
 //!
-//! Receiving and sending store nothing for this. A node derives it from the messages while somebody
+//! No state of a conversation is stored. A node derives it from the messages while somebody
 //! looks, and keeps the result without texts. Whatever a page shows is read again.
 //!
 //! The work is bounded by taking the messages in *stretches*: the latest, or those before a message.
+//! Button taps take no room from other messages in a stretch.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,6 +13,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, BatchId, MessageId};
+use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
@@ -30,7 +32,7 @@ mod refresh;
 
 pub use recent::{Conversation, ReplyState};
 
-/// Stretches that a node keeps. Each takes up to 500 KiB.
+/// Stretches that a node keeps. Each takes up to 1 MiB.
 const MAX_STRETCHES: usize = 200;
 
 /// No channel that has a window for replies has a longer one.
@@ -123,9 +125,17 @@ impl Replies {
         };
         let recent = self.recent(account, query.before, urgency).await?;
         let now = self.node.clock.now();
-        let (expected, _) = recent.lock().page(query, &opt_outs, now);
-        self.check_all(account, &recent, expected).await?;
-        let (shown, next) = recent.lock().page(query, &opt_outs, now);
+        let page_of = |source: &Mutex<RecentReplies>| source.lock().page(query, &opt_outs, now);
+        let (mut source, own) = (&*recent, self.of_person(account, query).await?);
+        // The stretch may be behind, or begin after the person's message.
+        if let Some(own) = &own
+            && newest(&page_of(own).0) > newest(&page_of(source).0)
+        {
+            source = own;
+        }
+        let (expected, _) = page_of(source);
+        self.check_all(account, source, expected).await?;
+        let (shown, next) = page_of(source);
         let mut reads = Vec::new();
         for conversation in &shown {
             reads.push(inbound::find(
@@ -182,4 +192,10 @@ impl Replies {
         }
         waiting
     }
+}
+
+/// Returns a key that is greater for a later message. Every written message ranks above a tap.
+fn newest(conversations: &[Conversation]) -> Option<(bool, Timestamp, MessageId)> {
+    let key = |one: &Conversation| (one.state != ReplyState::Tapped, one.written_at, one.latest);
+    conversations.iter().map(key).max()
 }

@@ -7,6 +7,7 @@ use zajil_contract::causes::Cause;
 use zajil_contract::channel_templates::{
     ListChannelTemplates, ListedChannelTemplate, SyncChannelTemplates,
 };
+use zajil_contract::time::ApiTime;
 use zajil_model::channel_template::{ChannelTemplate, TemplateSlots};
 use zajil_model::instance::Instance;
 use zajil_model::opt_out::button::ButtonRules;
@@ -67,6 +68,7 @@ fn show_channel_template(
             .collect(),
         components: template.components(),
         stop_buttons: Some(stop_buttons::show_stop_buttons(rules, template)),
+        edited_at: template.details.edited_at.map(ApiTime),
     }
 }
 

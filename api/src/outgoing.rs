@@ -223,6 +223,7 @@ pub(crate) fn message(
         copy_of: None,
         extra_fields: delivery.extra_fields,
         is_login_code: delivery.is_login_code,
+        last_seen: None,
     }
 }
 

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use zajil_actors::directory::Contact;
 use zajil_actors::engine::{ListFilter, ListRequest, MessageRecord};
 use zajil_actors::inbound::{self, InboundRecord};
 use zajil_contract::json::JsonValue;
@@ -27,13 +28,16 @@ use crate::error::{Answer, ApiError};
 use crate::instances::lookup::{InstanceNames, instances_of};
 use crate::opt_outs::{possible, show_opt_out};
 use crate::outgoing::channel_rules::channel_of;
-use crate::person_name::name_of;
+use crate::person_name::{contacts_of, name_among};
 use crate::router::Router;
 use crate::state::ApiState;
 
 mod by_sending;
 mod erase;
 mod export;
+mod unseen;
+
+pub(crate) use unseen::require_all_seen;
 
 /// Number of a person's latest messages whose instances are checked for an open window.
 const LATEST_MESSAGES: usize = 50;
@@ -52,13 +56,7 @@ async fn get_person(call: &Call<GetPerson>) -> Answer<PersonDetail> {
     let address = field::stored_address(&call.id, country);
     let address = address.map_err(|error| ApiError::field("address", error))?;
     let (account, instances) = (call.account, instances_of(call).await?);
-    let search = Search {
-        api: call,
-        account,
-        addresses: call.identity().addresses_of(account, &address).await?,
-        ids: instances.iter().map(|instance| instance.id).collect(),
-        names: InstanceNames::of(&instances),
-    };
+    let search = Search::of(call, &address, &instances).await?;
     let (messages, next_cursor) = match order {
         Order::BySending(cursor) => search.page_by_sending(cursor, limit).await?,
         Order::ById(before) => {
@@ -85,8 +83,11 @@ async fn get_person(call: &Call<GetPerson>) -> Answer<PersonDetail> {
         reached.await.map(|reached| reached.contains(&true))
     };
     let capped = is_capped(true).await?;
+    let contacts = contacts_of(call, &search.addresses).await?;
+    let groups = BTreeSet::from_iter(contacts.iter().flat_map(Contact::groups));
     Ok(PersonDetail {
-        name: name_of(call, &search.addresses, named).await?,
+        name: name_among(contacts, named),
+        group_ids: groups.into_iter().collect(),
         moved_to: Box::pin(new_address(call, &address)).await?,
         written_to,
         addresses: search.addresses.iter().map(Address::to_string).collect(),
@@ -155,7 +156,18 @@ struct Search<'a> {
     names: InstanceNames,
 }
 
-impl Search<'_> {
+impl<'a> Search<'a> {
+    async fn of(caller: &'a Caller, person: &Address, instances: &[Arc<Instance>]) -> Answer<Self> {
+        let account = caller.account;
+        Ok(Self {
+            api: caller,
+            account,
+            addresses: caller.identity().addresses_of(account, person).await?,
+            ids: instances.iter().map(|instance| instance.id).collect(),
+            names: InstanceNames::of(instances),
+        })
+    }
+
     /// Returns at most `limit` messages with ids below `before`, newest first, and the id below
     /// which more follow.
     async fn page(

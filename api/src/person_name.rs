@@ -1,5 +1,6 @@
 //! Finds the name under which a person is shown.
 
+use zajil_actors::directory::Contact;
 use zajil_actors::inbound::InboundRecord;
 use zajil_model::access::Permission;
 use zajil_model::address::Address;
@@ -13,18 +14,22 @@ pub(crate) async fn name_of(
     addresses: &[Address],
     latest: Option<&InboundRecord>,
 ) -> Answer<Option<String>> {
-    let contacts = match &caller.identity {
-        Identity::Key(key, _) if !key.may(Permission::ManageContacts) => Vec::new(),
-        _ => {
-            caller
-                .directory()
-                .contacts_of(caller.account, addresses)
-                .await?
-        }
-    };
+    Ok(name_among(contacts_of(caller, addresses).await?, latest))
+}
+
+/// Returns none to an API key that may not read contacts.
+pub(crate) async fn contacts_of(caller: &Caller, addresses: &[Address]) -> Answer<Vec<Contact>> {
+    if matches!(&caller.identity, Identity::Key(key, _) if !key.may(Permission::ManageContacts)) {
+        return Ok(Vec::new());
+    }
+    let directory = caller.directory();
+    Ok(directory.contacts_of(caller.account, addresses).await?)
+}
+
+pub(crate) fn name_among(contacts: Vec<Contact>, latest: Option<&InboundRecord>) -> Option<String> {
     let own = latest.and_then(|record| record.message.sender.name.as_deref());
     let names = contacts.into_iter().filter_map(|contact| contact.name);
-    Ok(names
+    names
         .chain(own.map(str::to_owned))
-        .find(|name| !name.trim().is_empty()))
+        .find(|name| !name.trim().is_empty())
 }

@@ -9,6 +9,7 @@ use zajil_contract::sends::SentShort;
 use zajil_contract::validate::ValidationReport;
 use zajil_contract::words::Status;
 use zajil_model::address::Address;
+use zajil_model::id::MessageId;
 use zajil_model::instance::Instance;
 use zajil_model::message::{Lane, Payload, Purpose};
 use zajil_model::problem;
@@ -24,6 +25,7 @@ use crate::outgoing::{
     self, DeliveryOptions, RecipientRef, SendPlan, TextSource, find_address, find_content,
     find_instance, first_status,
 };
+use crate::people::require_all_seen;
 use crate::router::Router;
 use crate::state::ApiState;
 
@@ -76,6 +78,7 @@ pub(crate) struct SendDraft {
     pub(crate) lane: Lane,
     pub(crate) delivery: DeliveryOptions,
     pub(crate) client_ref: Option<Box<str>>,
+    pub(crate) last_seen: Option<MessageId>,
     /// See [`ChannelRules::is_relayed`].
     pub(crate) is_relayed: bool,
     /// Meta's format has no place for warnings, so it refuses a login code that cannot leave.
@@ -153,6 +156,9 @@ pub(crate) async fn send<T>(
     rules.check(&mut message).await?;
     if !has_open_window {
         return Err(problem::no_open_window().into());
+    }
+    if let Some(seen) = draft.last_seen {
+        message.last_seen = Some(Box::pin(require_all_seen(call, &recipient, seen)).await?);
     }
     call.warn(rules.warning(&message));
     match draft.refuse_code {

@@ -104,6 +104,7 @@ impl MessageGenerator {
             copy_of: None,
             extra_fields: None,
             is_login_code: false,
+            last_seen: None,
         }
     }
 

@@ -155,6 +155,11 @@ impl InboundMessage {
         *self.kind != *Self::NOTICE && !self.is_echo()
     }
 
+    /// Whether the person chose a button or a row of a list, instead of writing.
+    pub const fn is_tap(&self) -> bool {
+        self.selected.is_some()
+    }
+
     pub fn is_echo(&self) -> bool {
         self.origin == Origin::Echo
     }

@@ -20,12 +20,13 @@ mod retention;
 pub mod tables;
 pub mod votes;
 pub mod window;
+pub mod without_taps;
 mod write;
 
 pub use by_person::of_person;
 pub use earlier::{index_earlier, is_indexed};
 pub use list::{InboundQuery, count, list};
-pub use recent::since;
+pub use recent::{since, since_without_taps};
 pub use tables::dismissal_row;
 pub use votes::votes;
 pub use window::last_written;
@@ -89,6 +90,7 @@ pub async fn delete(
     let mut rows = vec![
         tables::message_row(account, record.id).delete(),
         of_instance.delete(),
+        without_taps::id_row(account, record.id).delete(),
     ];
     rows.extend(earlier::deletions(account, record).chain(votes::delete(record)));
     rows.extend(window::deletions(record));

@@ -1,12 +1,12 @@
-//! Converts what earlier versions stored: the opt-outs and inbound messages of 0.1 and 0.2, and the
-//! retries, follow-ups and a default of accounts up to 0.4.
+//! Converts what earlier versions stored: the opt-outs and inbound messages of 0.1 and 0.2, the
+//! retries, follow-ups and a default of accounts up to 0.4, and the recent replies of 0.5.
 
 use zajil_storage::{DiskPressure, StoreError};
 use zajil_tasks::boxed;
 
 use super::Engine;
 use crate::directory::{Account, DirectoryError};
-use crate::inbound;
+use crate::inbound::{self, without_taps};
 
 mod ambiguous_words;
 
@@ -30,7 +30,22 @@ impl Engine {
             }
         }
         let has_attempts = Box::pin(self.convert_attempts()).await?;
-        Ok(result? && has_attempts)
+        let has_replies = Box::pin(self.index_replies()).await?;
+        Ok(result? && has_attempts && has_replies)
+    }
+
+    /// Waits for the end of the upgrade, because a node of 0.5 stores messages without the index.
+    async fn index_replies(&self) -> Result<bool, DirectoryError> {
+        if without_taps::is_complete(self.rows()).await? {
+            return Ok(true);
+        }
+        if !self.0.node.is_upgraded().await || self.rows().disk_pressure() > DiskPressure::None {
+            return Ok(false);
+        }
+        let accounts = self.directory().accounts().await?;
+        let ids = Vec::from_iter(accounts.iter().map(|account| account.id));
+        without_taps::complete(self.rows(), &ids).await?;
+        Ok(true)
     }
 
     /// Deletes rows that a frozen node of 0.4 would still read, so it waits for the end of the

@@ -18,8 +18,8 @@ use crate::rows::read_all;
 /// campaigns and notifications of a week.
 const SEARCHED_MESSAGES: usize = 50;
 
-/// Number of the latest inbound messages among which an echo is searched. Only reactions and the
-/// like can follow the answer to a person's latest question.
+/// Number of the latest inbound messages among which an echo and a tap are searched. Only reactions
+/// and the like can follow the answer to a person's latest question.
 const SEARCHED_ECHOES: usize = 5;
 
 impl Replies {
@@ -52,7 +52,7 @@ impl Replies {
             let channel = self.directory.channels().get(instance.transport);
             conversation.window =
                 channel.and_then(|channel| channel.capabilities(&instance.settings).reply_window);
-            conversation.state = self.state_of(account, &conversation).await?;
+            conversation.state = self.state_of(account, &mut conversation).await?;
         }
         recent.lock().on_checked(&conversation);
         Ok(())
@@ -61,7 +61,7 @@ impl Replies {
     async fn state_of(
         &self,
         account: AccountId,
-        conversation: &Conversation,
+        conversation: &mut Conversation,
     ) -> Result<ReplyState, StoreError> {
         let dismissal = inbound::dismissal_row(account, conversation.latest);
         if dismissal.get(&*self.node.store).await?.is_some() {
@@ -74,6 +74,7 @@ impl Replies {
             .await?;
         let (store, of) = (&*self.node.store, (account, None));
         let latest = inbound::of_person(store, of, &addresses, None, SEARCHED_ECHOES).await?;
+        conversation.add_last_tap(&latest, self.node.clock.now());
         if latest
             .iter()
             .any(|record| is_echoed_answer(record, conversation))
@@ -113,6 +114,9 @@ fn is_echoed_answer(record: &InboundRecord, conversation: &Conversation) -> bool
 fn state_after(sent: &MessageRecord, conversation: &Conversation) -> ReplyState {
     let message = sent.message();
     let is_answer = sent.chunk.batch().is_none()
+        && message
+            .last_seen
+            .is_none_or(|seen| seen >= conversation.latest)
         && match message.payload.kind() {
             "template" => !conversation.was_open(sent.chunk.created_at),
             "edit" => false,

@@ -19,6 +19,7 @@ use crate::opt_outs::SuppressionSet;
 pub(super) const LISTED_FOR: Duration = Duration::from_secs(7 * 86_400);
 
 /// Number of the messages in a stretch: more than a small team answers in a window of a day.
+/// Taps do not count. A stretch has them only while they are among this many latest messages.
 pub(super) const MAX_MESSAGES: usize = 2_000;
 
 /// People whom every refresh checks: the first page, which is answered first, through any node.
@@ -79,6 +80,8 @@ pub struct Conversation {
 pub(super) struct RecentReplies {
     /// Each message as a conversation of its own, or `None` if it asks for no answer.
     messages: BTreeMap<MessageId, Option<Conversation>>,
+    /// Those of the messages that are taps.
+    taps: BTreeSet<MessageId>,
     pub(super) read_at: Timestamp,
     pub(super) all_read_at: Timestamp,
     /// The work of the last refresh, in checks of a conversation.
@@ -97,6 +100,7 @@ impl RecentReplies {
             if matches!(words.read_message(message), Some(Wish::Stop(_))) {
                 stops.insert((message.sender.main_address(), message.at.as_seconds()));
             }
+            self.taps.extend(message.is_tap().then_some(record.id));
             self.messages
                 .entry(record.id)
                 .or_insert_with(|| Conversation::of(record, words));
@@ -107,11 +111,7 @@ impl RecentReplies {
             known.may_be_opt_out = known.may_be_opt_out
                 && !stops.contains(&(known.sender.main_address(), known.written_at.as_seconds()));
         }
-        self.messages
-            .retain(|id, _| now.since(id.tick().time()) < LISTED_FOR);
-        while self.messages.len() > MAX_MESSAGES {
-            self.messages.pop_first();
-        }
+        self.trim(now);
     }
 
     pub(super) fn on_checked(&mut self, checked: &Conversation) {
@@ -120,12 +120,13 @@ impl RecentReplies {
         {
             (known.state, known.window) = (checked.state, checked.window);
             known.checked_at = checked.checked_at;
+            (known.opened_at, known.batch) = (checked.opened_at, checked.batch);
         }
     }
 
     pub(super) fn earlier(&self) -> Option<MessageId> {
         let oldest = self.messages.keys().next().copied();
-        oldest.filter(|_| self.messages.len() == MAX_MESSAGES)
+        oldest.filter(|_| self.messages.len() - self.taps.len() == MAX_MESSAGES)
     }
 
     /// Chooses whom a refresh checks, and adds to its cost.
@@ -179,6 +180,18 @@ impl RecentReplies {
             .map(|last| last.position(now));
         (page, next)
     }
+
+    fn trim(&mut self, now: Timestamp) {
+        let oldest_tap = self.messages.keys().nth_back(MAX_MESSAGES - 1).copied();
+        self.messages.retain(|id, _| {
+            now.since(id.tick().time()) < LISTED_FOR
+                && (Some(*id) >= oldest_tap || !self.taps.contains(id))
+        });
+        self.taps.retain(|id| self.messages.contains_key(id));
+        while self.messages.len() - self.taps.len() > MAX_MESSAGES {
+            self.messages.pop_first();
+        }
+    }
 }
 
 impl Conversation {
@@ -203,6 +216,23 @@ impl Conversation {
 
     pub(super) fn may_change(&self) -> bool {
         self.state < ReplyState::Delivered
+    }
+
+    /// Takes the window and the batch from the person's last tap, which the taps of other people
+    /// may have pushed out of the stretch. `latest` has the newest message first.
+    pub(super) fn add_last_tap(&mut self, latest: &[InboundRecord], now: Timestamp) {
+        let Some(tap) = latest.iter().find(|record| {
+            record.message.is_tap()
+                && record.message.group.is_none()
+                && self.instances.contains(&record.instance)
+                && now.since(record.received_at) < LISTED_FOR
+        }) else {
+            return;
+        };
+        if tap.message.at > self.opened_at {
+            (self.opened_at, self.batch) = (tap.message.at, tap.batch.or(self.batch));
+        }
+        self.batch = self.batch.or(tap.batch);
     }
 
     fn add_earlier(&mut self, message: &Self) {
@@ -237,7 +267,7 @@ impl Conversation {
             // The account lets "cancel" stop all messages, but the order must still be cancelled.
             Some(Wish::Stop(_)) => false,
             Some(_) => true,
-            None => message.selected.is_some() || words.may_be_keyword(&message),
+            None => message.is_tap() || words.may_be_keyword(&message),
         };
         let asks = message.is_by_person()
             && message.group.is_none()
@@ -245,7 +275,7 @@ impl Conversation {
             && (is_ambiguous || !matches!(wish, Some(Wish::Stop(_) | Wish::Start(_))));
         asks.then(|| Self {
             latest: record.id,
-            state: if message.selected.is_some() {
+            state: if message.is_tap() {
                 ReplyState::Tapped
             } else {
                 ReplyState::Unanswered

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use zajil_model::id::{AccountId, MessageId};
 
 use super::recent::{LISTED_FOR, MAX_MESSAGES, RecentReplies};
-use super::{Replies, Stretch};
+use super::{Replies, ReplyQuery, Stretch};
 use crate::directory::DirectoryError;
 use crate::inbound::{self, InboundRecord};
 use crate::runtime::read_cache::Lifetime;
@@ -22,6 +22,9 @@ const READ_ALL_EVERY: Duration = Duration::from_secs(900);
 
 /// Number of messages that are as much work to read as one check.
 const MESSAGES_PER_CHECK: usize = 100;
+
+/// Number of the messages that are read for one person: more than anybody taps after a question.
+const MESSAGES_OF_PERSON: usize = 50;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Urgency {
@@ -73,6 +76,25 @@ impl Replies {
         current.unwrap_or(Ok(known))
     }
 
+    /// Reads the replies of the person in a query, however many other people have written since.
+    pub(super) async fn of_person(
+        &self,
+        account: AccountId,
+        query: &ReplyQuery,
+    ) -> Result<Option<Mutex<RecentReplies>>, DirectoryError> {
+        if query.person.is_empty() {
+            return Ok(None);
+        }
+        let (store, of) = (&*self.node.store, (account, None));
+        let records =
+            inbound::of_person(store, of, &query.person, query.before, MESSAGES_OF_PERSON).await?;
+        let recent = Mutex::<RecentReplies>::default();
+        self.find_simulated(account, &recent, &records).await?;
+        let (words, _) = self.directory.opt_out_rules(account).await?;
+        recent.lock().add(records, &words, self.node.clock.now());
+        Ok(Some(recent))
+    }
+
     async fn refresh(
         self,
         Stretch { account, before }: Stretch,
@@ -85,8 +107,13 @@ impl Replies {
         } else {
             now.min(recent.lock().read_at) - OVERLAP
         };
-        let records =
-            inbound::since(&*self.node.store, account, from, before, MAX_MESSAGES).await?;
+        let store = &*self.node.store;
+        let mut records = inbound::since(store, account, from, before, MAX_MESSAGES).await?;
+        let taps = records.iter().filter(|one| one.message.is_tap()).count();
+        if records.len() == MAX_MESSAGES && taps > 0 {
+            let oldest = records.last().map(|record| record.id);
+            records.extend(inbound::since_without_taps(store, account, from, oldest, taps).await?);
+        }
         self.find_simulated(account, &recent, &records).await?;
         let (words, _) = self.directory.opt_out_rules(account).await?;
         let opt_outs = self.opt_outs.list().suppressions(account).await?;

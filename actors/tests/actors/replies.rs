@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use zajil_actors::engine::Engine;
 use zajil_actors::inbound::{self, InboundRecord};
+use zajil_actors::replies::{ReplyPage, ReplyQuery};
 use zajil_model::id::{MessageId, Tick};
-use zajil_model::inbound::InboundMessage;
+use zajil_model::inbound::{InboundMessage, Selected};
 use zajil_model::lifecycle::Status;
 use zajil_model::wait::WaitDetail;
 use zajil_storage::{RowKey, RowWrite, Table};
@@ -41,6 +42,27 @@ impl World {
         report(&self.engine, &self.instance, messages)
             .await
             .unwrap();
+    }
+
+    async fn report_taps(&self, people: std::ops::Range<usize>) {
+        let mut taps = self.texts_of(people, "Code");
+        for tap in &mut taps {
+            let (id, title) = ("1".into(), "Code".into());
+            tap.selected = Some(Selected { id, title });
+        }
+        self.report_all(taps).await;
+    }
+
+    async fn replies(&self) -> ReplyPage {
+        let query = ReplyQuery {
+            before: None,
+            batches: Vec::new(),
+            person: Vec::new(),
+            after: None,
+            limit: 20,
+        };
+        let page = self.engine.replies().page(self.account, &query).await;
+        page.unwrap()
     }
 
     async fn stored_count(&self) -> usize {
@@ -378,4 +400,60 @@ async fn replies_are_stored_while_requests_keep_all_workers_busy() {
 
     sending.shutdown_background();
     assert_eq!(faults.appends(), before + 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn restarted_node_finds_questions_without_reading_more_taps() {
+    let (faults, mut world) = faulty_world().await;
+    assert_eq!(world.engine.convert_earlier_data().await, Ok(true));
+    world.report_all(world.texts_of(0..33, "Size?")).await;
+    let mut costs = Vec::new();
+    for people in [100..2_200, 2_200..4_300, 4_300..6_400] {
+        sleep(Duration::from_secs(60)).await;
+        world.report_taps(people).await;
+        world.crash_and_restart().await;
+        let before = faults.read_cost();
+
+        let waiting = world.replies().await.waiting;
+
+        assert_eq!((waiting.unanswered, waiting.earlier), (33, None));
+        costs.push(faults.read_cost() - before);
+    }
+    assert!(costs[2] < costs[0] + 2_000, "{costs:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn question_stored_without_the_index_is_found_behind_taps() {
+    let mut world = World::new(per_second(100.0)).await;
+    world.report_all(world.texts_of(0..1, "Size?")).await;
+    let id = world.messages_of_person(0).await[0].id;
+    let slot = id.tick().time().as_seconds().unsigned_abs() / 60;
+    let entry = inbound::without_taps::IDS.row((world.account, slot), id);
+    assert_eq!(entry.get(world.engine.rows()).await, Ok(Some(())));
+    world.store.write(vec![entry.delete()]).await.unwrap();
+    world.report_taps(1..2_001).await;
+    assert_eq!(world.replies().await.waiting.unanswered, 1);
+
+    assert_eq!(world.engine.convert_earlier_data().await, Ok(true));
+    world.crash_and_restart().await;
+
+    assert_eq!(world.replies().await.waiting.unanswered, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn answer_closes_only_what_its_author_has_seen() {
+    let world = World::new(per_second(100.0)).await;
+    for question in ["Do you ship?", "New address"] {
+        world.report_all(world.texts_of(1..2, question)).await;
+        sleep(Duration::from_secs(1)).await;
+    }
+    let questions = world.messages_of_person(1).await;
+
+    for (seen, waiting) in [(&questions[1], 1), (&questions[0], 0)] {
+        let mut answer = text("+966500000001", "Yes");
+        answer.last_seen = Some(seen.id);
+        world.send(vec![answer]).await;
+
+        assert_eq!(world.replies().await.waiting.unanswered, waiting);
+    }
 }

@@ -97,6 +97,7 @@ pub(crate) fn text(recipient: &str, content: &str) -> Message {
         copy_of: None,
         extra_fields: None,
         is_login_code: false,
+        last_seen: None,
     }
 }
 

@@ -342,6 +342,7 @@ impl Customers {
             copy_of: None,
             extra_fields: None,
             is_login_code: false,
+            last_seen: None,
         };
         Post {
             instance: Arc::clone(&self.managed[number].instance),

@@ -18,7 +18,8 @@ routes! {
     /// have only tapped a button come last. A STOP, reactions and messages in groups are left out,
     /// but whatever else a person writes before or after their STOP is listed. Once the account has
     /// a real instance, messages to simulated ones are left out. A list covers 2,000 messages, and
-    /// `earlier` leads to the next list.
+    /// `earlier` leads to the next list. Taps do not count toward that number, and are listed only
+    /// while they are among the latest 2,000 messages. `address` finds a person in any list.
     ListReplies {
         list_replies: GET "/replies",
         access: User(Viewer),

@@ -265,6 +265,7 @@ fn message() -> Message {
         copy_of: None,
         extra_fields: None,
         is_login_code: false,
+        last_seen: None,
     }
 }
 

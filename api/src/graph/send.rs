@@ -142,6 +142,7 @@ async fn send_message(
         lane,
         delivery,
         client_ref: client_ref.map(Box::from),
+        last_seen: None,
         is_relayed,
         refuse_code: Some(refuse_code),
     };

@@ -11,7 +11,7 @@ use super::Search;
 use crate::error::Answer;
 
 /// Messages that are sorted together. They are stored by id, and every page reads this many.
-const SORTED_TOGETHER: usize = 100;
+pub(super) const SORTED_TOGETHER: usize = 100;
 
 impl Search<'_> {
     /// The cursor has the id below which the sorted messages lie, and the first of them to show.

@@ -84,6 +84,7 @@ fn draft(record: &MessageRecord, body: DraftBody, purpose: Purpose) -> SendDraft
             ..DeliveryOptions::default()
         },
         client_ref: None,
+        last_seen: None,
         is_relayed: false,
         refuse_code: None,
     }

@@ -90,6 +90,7 @@ impl<'a> TypedSend<'a> {
             lane: options.priority.unwrap_or(Lane::Normal),
             delivery,
             client_ref: options.client_ref.map(|text| text.0),
+            last_seen: options.last_seen_id,
             is_relayed: false,
             refuse_code: None,
         };

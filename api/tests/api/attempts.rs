@@ -152,6 +152,18 @@ async fn all_rows_are_sent_again_with_a_warning() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn follow_up_has_no_warning_of_a_second_message() {
+    let server = TestServer::new().await;
+    let (first, _) = retried(&server).await;
+    let follow_up = create(&server, batch("Hi")).await;
+
+    let taken = take(&server, follow_up, rows_of(first, "delivered")).await;
+
+    assert_ne!(taken.data()["taken"], 0);
+    assert!(!taken.has_cause("rows_repeated"));
+}
+
+#[tokio::test(start_paused = true)]
 async fn rest_that_was_sent_by_an_exclusion_is_not_advised() {
     let server = TestServer::new().await;
     let first = cancelled(&server, GUESTS).await;

@@ -8,7 +8,7 @@ use zajil_model::access::Permission;
 use zajil_transport::TransportEvent;
 
 use crate::stops::{OMAR, SARA, decide, receive, send, write};
-use crate::support::TestServer;
+use crate::support::{TestResponse, TestServer, text};
 
 const HOUR: u64 = 3_600;
 const NOURA: &str = "+966501234569";
@@ -254,14 +254,28 @@ async fn name_of_a_contact_needs_its_permission() {
 
 /// Stores this many messages, from so many people in turn.
 async fn crowd(server: &TestServer, messages: u64, people: u64) {
+    crowd_with(server, messages, people, &Value::Null).await;
+}
+
+async fn crowd_of_taps(server: &TestServer, taps: u64) {
+    crowd_with(server, taps, taps, &json!({ "id": "1", "title": "Code" })).await;
+}
+
+async fn crowd_with(server: &TestServer, messages: u64, people: u64, selected: &Value) {
+    let kind = if selected.is_null() {
+        "sticker"
+    } else {
+        "button"
+    };
     let instances = server.engine.directory().instances(server.account, None, 1);
     let instance = instances.await.unwrap().remove(0);
     let event = |index: &u64| {
         let message = json!({
-            "kind": "sticker",
+            "kind": kind,
+            "selected": selected,
             "at": server.engine.clock().now(),
             "sender": { "phone": 966_501_110_000 + index % people },
-            "channel_id": index.to_string(),
+            "channel_id": format!("{kind} {index}"),
         });
         TransportEvent::Inbound(serde_json::from_value(message).unwrap())
     };
@@ -282,12 +296,15 @@ async fn people_before_the_latest_messages_are_announced_and_listed() {
     write(&server, SARA, "Size?", 0).await;
     write(&server, OMAR, "Wrong number", 0).await;
     crowd(&server, 2_000, 10).await;
+    crowd_of_taps(&server, 50).await;
 
     let latest = get(&server, "/replies").await;
     assert_eq!(
         latest["counts"],
         json!({ "unanswered": 10, "missed": 0, "is_partial": true, "possible_opt_outs": 1 })
     );
+    let alone = get(&server, "/replies?address=%2B966501234567").await;
+    assert_eq!(alone["data"][0]["state"], "unanswered");
     let path = format!("/replies?before={}", latest["earlier"]);
     let earlier = get(&server, &path).await;
     assert_eq!(earlier["data"][0]["address"], SARA);
@@ -313,4 +330,61 @@ async fn count_soon_follows_answers_in_a_long_queue() {
     assert_eq!(count_after(2).await, 200);
     send(&server, "+966501110199", "service").await;
     assert_eq!(count_after(12).await, 199);
+}
+
+#[tokio::test(start_paused = true)]
+async fn taps_push_out_neither_a_question_nor_its_window() {
+    let server = TestServer::with_window_of_a_day().await;
+    let tap = json!({ "kind": "button", "selected": { "id": "1", "title": "Code" } });
+    write(&server, SARA, "Size?", HOUR).await;
+    assert_eq!(listed(&server).await, ["Size? unanswered"]);
+    write(&server, OMAR, "Price?", 25 * HOUR).await;
+    receive(&server, OMAR, 0, tap).await;
+
+    crowd_of_taps(&server, 2_050).await;
+
+    let page = get(&server, "/replies").await;
+    let states = [0, 1, 2].map(|at| &page["data"][at]["state"]);
+    assert_eq!(states, ["unanswered", "unanswered", "tapped"]);
+    assert_eq!(page["counts"]["unanswered"], 2);
+    assert!(page["counts"]["is_partial"] == false && page["earlier"].is_null());
+}
+
+async fn last_id(server: &TestServer) -> Value {
+    server.get(&format!("/people/{SARA}")).await.data()["messages"][0]["id"].take()
+}
+
+async fn answer(server: &TestServer, last_seen: &Value) -> TestResponse {
+    let mut message = text("Yes");
+    (message["recipient"], message["last_seen_id"]) = (json!(SARA), last_seen.clone());
+    server.post("/messages/send", message).await
+}
+
+#[tokio::test(start_paused = true)]
+async fn answer_is_refused_after_customer_or_colleague_wrote() {
+    let server = TestServer::with_window_of_a_day().await;
+    write(&server, SARA, "Do you ship?", 9).await;
+    let first = last_id(&server).await;
+    write(&server, SARA, "New address", 0).await;
+    let second = last_id(&server).await;
+
+    let refused = answer(&server, &first).await;
+    assert_eq!(refused.status, 409);
+    let latest = refused.cause("unseen_messages")["values"]["latest"].take();
+    assert_eq!(latest, json!(second.to_string()));
+    assert!(
+        answer(&server, &json!(7))
+            .await
+            .has_cause("unseen_messages")
+    );
+    assert_eq!(
+        answer(&server, &json!("x")).await.invalid_fields(),
+        ["last_seen_id"]
+    );
+    assert_eq!(listed(&server).await, ["New address unanswered"]);
+
+    let colleagues = answer(&server, &second).await.data()["message_id"].take();
+    assert_eq!(listed(&server).await, ["New address answered"]);
+    assert!(answer(&server, &second).await.has_cause("unseen_messages"));
+    assert_eq!(answer(&server, &colleagues).await.status, 201);
 }

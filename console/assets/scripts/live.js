@@ -26,7 +26,9 @@ export async function keepLive() {
     if (status === 403 || status === 404) return location.reload();
     showEnded(status === 401);
     stale.hidden = status === 200 || status === 401;
-    if (status === 200 && page) update(all("[data-live], [data-follows]", page).filter(mayChange));
+    if (status !== 200 || !page) continue;
+    keepLastSeen(page);
+    update(all("[data-live], [data-follows]", page).filter(mayChange));
   }
 }
 
@@ -41,4 +43,15 @@ function isBusy() {
  */
 function mayChange(part) {
   return !document.getElementById(part.id)?.querySelector("[data-selection] [name=id]:checked");
+}
+
+/**
+ * Somebody who is writing an answer may overlook a new message, so it does not count as seen.
+ * @param {Document} fresh
+ */
+function keepLastSeen(fresh) {
+  const inputs = all("#answer textarea, #answer [type=file]");
+  const seen = document.getElementById("last-seen")?.getAttribute("value");
+  if (seen && inputs.some((input) => "value" in input && input.value))
+    fresh.getElementById("last-seen")?.setAttribute("value", seen);
 }

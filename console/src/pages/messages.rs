@@ -130,6 +130,37 @@ pub(crate) async fn form(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn send(visit: &Visit) -> Outcome {
+    super::people::ask_again(visit, Box::pin(send_composed(visit)).await).await
+}
+
+pub(crate) async fn cancel(visit: &Visit) -> Outcome {
+    let next = format!("/console/messages/{}", visit.id);
+    let call = CancelMessage::call(&visit.id);
+    visit.submit(call, "cancel", &next).await
+}
+
+/// Fills in the messages of a page. It reads the templates of each number once.
+#[derive(Default)]
+pub(super) struct Previews {
+    templates: BTreeMap<u64, Vec<ListedChannelTemplate>>,
+    /// Whether a template was edited after its message, so that the preview has other words.
+    pub(super) has_edited_template: bool,
+}
+
+impl Previews {
+    pub(super) async fn of(&mut self, visit: &Visit, id: u64) -> Result<Preview, Failure> {
+        let message = visit.api().get(GetMessage::call(id)).await?;
+        let known = self.templates.entry(message.instance.id).or_default();
+        if known.is_empty() {
+            *known = templates::of(visit, &message.instance.name).await?;
+        }
+        let edited_at = template_of(&message, known).and_then(|template| template.edited_at);
+        self.has_edited_template |= edited_at > Some(message.created_at);
+        Ok(preview(&message, known))
+    }
+}
+
+async fn send_composed(visit: &Visit) -> Outcome {
     let composer = Composer::submitted(visit).await?;
     let (api, form) = (visit.api(), &visit.form);
     let (instance, recipient) = (form.text("instance"), form.text("recipient"));
@@ -141,6 +172,7 @@ pub(crate) async fn send(visit: &Visit) -> Outcome {
         let message = TemplateRequest::fields()
             .instance(instance)
             .recipient(recipient)
+            .last_seen_id(form.number("last_seen_id"))
             .name(&template.name)
             .language(&template.language)
             .parameters(values);
@@ -150,6 +182,7 @@ pub(crate) async fn send(visit: &Visit) -> Outcome {
         let message = MediaRequest::fields()
             .instance(instance)
             .recipient(recipient)
+            .last_seen_id(form.number("last_seen_id"))
             .media_id(id)
             .caption(form.optional("content"));
         let reply = api.call(SendMedia::call(message)).await?;
@@ -158,41 +191,28 @@ pub(crate) async fn send(visit: &Visit) -> Outcome {
         let message = TextRequest::fields()
             .instance(instance)
             .recipient(recipient)
+            .last_seen_id(form.number("last_seen_id"))
             .content(form.optional("content"));
         let reply = api.call(SendMessage::call(message)).await?;
         lead_to_message(visit, &reply, reply.data.message_id)
     }
 }
 
-pub(crate) async fn cancel(visit: &Visit) -> Outcome {
-    let next = format!("/console/messages/{}", visit.id);
-    let call = CancelMessage::call(&visit.id);
-    visit.submit(call, "cancel", &next).await
-}
-
-/// Fills in the messages of a page. It reads the templates of each number once.
-#[derive(Default)]
-pub(super) struct Previews(BTreeMap<u64, Vec<ListedChannelTemplate>>);
-
-impl Previews {
-    pub(super) async fn of(&mut self, visit: &Visit, id: u64) -> Result<Preview, Failure> {
-        let message = visit.api().get(GetMessage::call(id)).await?;
-        let known = self.0.entry(message.instance.id).or_default();
-        if known.is_empty() {
-            *known = templates::of(visit, &message.instance.name).await?;
-        }
-        Ok(preview(&message, known))
-    }
-}
-
 /// A template that has been deleted is shown by its name.
 fn preview(message: &MessageDetail, templates: &[ListedChannelTemplate]) -> Preview {
     let payload = &message.payload;
-    let template = templates.iter().find(|template| {
-        payload["name"] == *template.name && payload["language"] == *template.language
-    });
-    let components = template.map(|template| &template.components);
+    let components = template_of(message, templates).map(|template| &template.components);
     Preview::of_message(message.message_type.as_str(), payload, components).with_file_of(message)
+}
+
+fn template_of<'a>(
+    message: &MessageDetail,
+    templates: &'a [ListedChannelTemplate],
+) -> Option<&'a ListedChannelTemplate> {
+    let payload = &message.payload;
+    templates.iter().find(|template| {
+        payload["name"] == *template.name && payload["language"] == *template.language
+    })
 }
 
 /// A message that was begun in a conversation leads back to it.

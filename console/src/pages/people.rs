@@ -1,67 +1,51 @@
 //! The page of one person: the conversation, an answer, and their export and erasure.
 
 mod conversation;
+mod unseen;
 
 use askama::Template;
 use http::HeaderValue;
 use zajil_client::Client;
+use zajil_contract::contacts::ListContactGroups;
 use zajil_contract::media::{GetMediaContent, UploadMedia};
 use zajil_contract::people::{ErasePerson, ExportPerson};
 use zajil_contract::route::encoded;
 use zajil_contract::sends::{MediaRequest, SendMedia, SendMessage, TextRequest};
 
+use super::contacts::group_name;
 use crate::failure::{Failure, Outcome};
 use crate::security::own_page;
 use crate::view::notice::Notice;
 use crate::visit::Visit;
 pub(super) use conversation::Conversation;
+pub(super) use unseen::ask_again;
 
 #[derive(Template)]
 #[template(path = "messages/person.html")]
 struct PersonPage<'a> {
     visit: &'a Visit,
     conversation: Conversation<'a>,
+    /// Ids and names.
+    groups: Vec<(i64, String)>,
 }
 
 pub(crate) async fn show(visit: &Visit) -> Outcome {
     let read = Conversation::read(visit, &visit.id, visit.form.optional("cursor"));
     let conversation = Box::pin(read).await?;
+    let (ids, mut groups) = (conversation.group_ids(), Vec::new());
+    if !ids.is_empty() && !visit.is_poll() {
+        let all = visit.api().get(ListContactGroups::call()).await?;
+        groups.extend(ids.iter().map(|id| (*id, group_name(id, &all))));
+    }
     visit.render(&PersonPage {
         visit,
         conversation,
+        groups,
     })
 }
 
-/// Sends a text, or a file with the text as its caption.
 pub(crate) async fn answer(visit: &Visit) -> Outcome {
-    let (form, own) = (
-        &visit.form,
-        format!("/console/people/{}", encoded(&visit.id)),
-    );
-    let next = form.optional("back").map_or(&*own, own_page);
-    let (instance, recipient) = (form.optional("instance"), form.optional("recipient"));
-    if let Some(id) = Box::pin(store_attachment(visit)).await? {
-        let message = MediaRequest::fields()
-            .instance(instance)
-            .recipient(recipient)
-            .media_id(id)
-            .caption(form.optional("content"));
-        let sent = visit.submit(SendMedia::call(message), "send", next).await;
-        return sent.map_err(|failure| {
-            failure
-                .at("caption", "content")
-                .at("media_id", "attachment")
-        });
-    }
-    if !form.has("content") {
-        let why = visit.translate("Write a message or attach a file.");
-        return Err(Failure::field("content", why));
-    }
-    let message = TextRequest::fields()
-        .instance(instance)
-        .recipient(recipient)
-        .content(form.optional("content"));
-    visit.submit(SendMessage::call(message), "send", next).await
+    ask_again(visit, Box::pin(send_answer(visit)).await).await
 }
 
 /// A POST, because it writes to the audit log.
@@ -84,6 +68,40 @@ pub(crate) async fn erase(visit: &Visit) -> Outcome {
 /// show it nevertheless.
 pub(crate) async fn file(visit: &Visit) -> Outcome {
     visit.api().download(GetMediaContent::call(&visit.id)).await
+}
+
+/// Sends a text, or a file with the text as its caption.
+async fn send_answer(visit: &Visit) -> Outcome {
+    let (form, own) = (
+        &visit.form,
+        format!("/console/people/{}", encoded(&visit.id)),
+    );
+    let next = form.optional("back").map_or(&*own, own_page);
+    let (instance, recipient) = (form.optional("instance"), form.optional("recipient"));
+    if let Some(id) = Box::pin(store_attachment(visit)).await? {
+        let message = MediaRequest::fields()
+            .instance(instance)
+            .recipient(recipient)
+            .last_seen_id(form.number("last_seen_id"))
+            .media_id(id)
+            .caption(form.optional("content"));
+        let sent = visit.submit(SendMedia::call(message), "send", next).await;
+        return sent.map_err(|failure| {
+            failure
+                .at("caption", "content")
+                .at("media_id", "attachment")
+        });
+    }
+    if !form.has("content") {
+        let why = visit.translate("Write a message or attach a file.");
+        return Err(Failure::field("content", why));
+    }
+    let message = TextRequest::fields()
+        .instance(instance)
+        .recipient(recipient)
+        .last_seen_id(form.number("last_seen_id"))
+        .content(form.optional("content"));
+    visit.submit(SendMessage::call(message), "send", next).await
 }
 
 /// Returns the id of the file that came with the form, if any.

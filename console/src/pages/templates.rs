@@ -88,11 +88,15 @@ async fn chosen(visit: &Visit) -> Result<ListedChannelTemplate, Failure> {
 }
 
 fn can_be_edited(template: &ListedChannelTemplate) -> bool {
-    template.category != TemplateCategory::Authentication
+    fits_editor(template)
         && !matches!(
             template.status,
             TemplateStatus::Pending | TemplateStatus::Disabled | TemplateStatus::Archived
         )
+}
+
+fn fits_editor(template: &ListedChannelTemplate) -> bool {
+    template.category != TemplateCategory::Authentication
         && fields::EditorFields::of(&template.components).is_some()
 }
 

@@ -36,5 +36,6 @@ pub fn message(recipient: Address, text: &str) -> Message {
         copy_of: None,
         extra_fields: None,
         is_login_code: false,
+        last_seen: None,
     }
 }

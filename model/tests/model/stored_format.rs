@@ -31,6 +31,7 @@ fn text() -> Message {
         copy_of: None,
         extra_fields: None,
         is_login_code: false,
+        last_seen: None,
     }
 }
 

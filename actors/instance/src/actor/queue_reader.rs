@@ -333,6 +333,7 @@ mod tests {
                 copy_of: None,
                 extra_fields: None,
                 is_login_code: false,
+                last_seen: None,
             }],
         })
     }

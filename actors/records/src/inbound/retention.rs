@@ -5,8 +5,8 @@ use zajil_model::id::AccountId;
 use zajil_model::time::Day;
 use zajil_storage::{RowStore, StoreError};
 
-use super::earlier;
 use super::tables::{self, ALL_INSTANCES, BY_INSTANCE, COUNTS, DAYS, DISMISSED, MESSAGES, SLOTS};
+use super::{earlier, without_taps};
 
 /// Deletes all that is filed under the old [days](DAYS) of an account.
 pub(super) fn delete_old_days(sweep: Sweep<'_>, account: AccountId) -> Swept<'_> {
@@ -30,6 +30,7 @@ async fn delete_before(
             }
             SLOTS.delete_partition(store, slots).await?;
         }
+        without_taps::delete_day(store, account, day).await?;
         let slots = (account, day, ALL_INSTANCES);
         for (slot, ()) in SLOTS.scan(slots).entries(store).await? {
             MESSAGES.delete_partition(store, (account, slot)).await?;

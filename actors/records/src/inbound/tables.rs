@@ -21,6 +21,9 @@ pub(super) type Slot = u64;
 /// In [`SLOTS`], stands for all instances of the account. No instance has this id.
 pub(super) const ALL_INSTANCES: u64 = 0;
 
+/// In [`SLOTS`], stands for the account's messages that are not button taps. No id is this large.
+pub(super) const WITHOUT_TAPS: u64 = u64::MAX;
+
 pub const MESSAGES: TypedTable<(AccountId, Slot), MessageId, InboundRecord> = TypedTable::new(
     Table::Inbound,
     "inbound message",
@@ -38,7 +41,7 @@ pub const BY_INSTANCE: TypedTable<(InstanceId, Slot), MessageId, ()> = TypedTabl
 )
 .prefixed("instance");
 
-/// Slots with messages, by the number of an instance or [`ALL_INSTANCES`].
+/// Slots with messages, by the number of an instance, [`ALL_INSTANCES`] or [`WITHOUT_TAPS`].
 pub const SLOTS: TypedTable<(AccountId, Day, u64), Slot, ()> = TypedTable::plain(
     Table::Inbound,
     "slot of inbound messages",

@@ -11,7 +11,7 @@ use zajil_tasks::boxed;
 use super::tables::{
     ALL_INSTANCES, BY_INSTANCE, COUNTS, DAYS, SLOTS, Slot, day_of, message_row, slot_of,
 };
-use super::{InboundRecord, by_person, votes, window};
+use super::{InboundRecord, by_person, votes, window, without_taps};
 
 /// Twice the numbers of the largest sender, in less than a megabyte.
 const MAX_KNOWN: usize = 10_000;
@@ -24,6 +24,8 @@ pub struct KnownInbound {
     counts: Cache<(InstanceId, Epoch, Day), u64>,
     /// The last slot that is listed for each account.
     slots: Cache<AccountId, Slot>,
+    /// The same for the messages that are not taps.
+    slots_without_taps: Cache<AccountId, Slot>,
 }
 
 impl Default for KnownInbound {
@@ -31,6 +33,7 @@ impl Default for KnownInbound {
         Self {
             counts: Cache::new(MAX_KNOWN),
             slots: Cache::new(MAX_KNOWN),
+            slots_without_taps: Cache::new(MAX_KNOWN),
         }
     }
 }
@@ -72,6 +75,10 @@ impl NewMessages<'_> {
         let count = before + self.records.iter().filter(is_listed).count() as u64;
         group.rows.push(row.put(&count));
         self.add_messages(&mut group.rows, day);
+        let listed = self.known.slots_without_taps.get(&account);
+        group
+            .rows
+            .extend(without_taps::rows(account, self.records, listed));
         Ok(count)
     }
 
@@ -82,6 +89,10 @@ impl NewMessages<'_> {
             self.known
                 .slots
                 .insert_written(self.instance.account, slot_of(last.id));
+        }
+        if let Some(last) = self.records.iter().rfind(|record| !record.message.is_tap()) {
+            let slots = &self.known.slots_without_taps;
+            slots.insert_written(self.instance.account, slot_of(last.id));
         }
     }
 

@@ -83,6 +83,7 @@ async fn accept(node: &Node, instance: InstanceId, ids: ReservedIds) {
         copy_of: None,
         extra_fields: None,
         is_login_code: false,
+        last_seen: None,
     };
     let chunk = Chunk {
         account: account(),

@@ -8,6 +8,7 @@ use zajil_model::problem::{self, Problem};
 use super::StopButton;
 use crate::causes::Cause;
 use crate::instances::InstanceName;
+use crate::time::ApiTime;
 use crate::words::{TemplateCategory, TemplateStatus};
 
 /// A template that is stored at a channel, such as WhatsApp.
@@ -48,6 +49,9 @@ pub struct ListedChannelTemplate {
     pub components: TemplateComponents,
     /// The quick replies that opt a person out.
     pub stop_buttons: Option<Vec<StopButton>>,
+    /// Time at which Zajil last found that the template was edited.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub edited_at: Option<ApiTime>,
 }
 
 /// A new status or category of a template.

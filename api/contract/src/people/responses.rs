@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+use zajil_model::time::Timestamp;
 
 use crate::contacts::Contact;
 use crate::inbound::Inbound;
@@ -47,6 +48,9 @@ pub struct PersonDetail {
     pub messages: Vec<PersonMessage>,
     /// Pass this as `cursor` to get older messages.
     pub next_cursor: Option<String>,
+    /// Groups of their contact. An API key gets them only with `manage_contacts`.
+    #[serde(default)]
+    pub group_ids: Vec<i64>,
 }
 
 /// The time in which an instance may answer a person.
@@ -105,6 +109,22 @@ impl PersonMessage {
         self.left_at
             .or(self.written_at.filter(is_late))
             .unwrap_or(self.created_at)
+    }
+
+    /// Orders messages as Zajil has got them. Ids alone do not, because those of a busy number run
+    /// ahead of the clock.
+    pub const fn arrival(&self) -> (Timestamp, u64) {
+        (self.created_at.0, self.id)
+    }
+
+    /// Returns what was written after the message `last_seen`, oldest first and without the messages
+    /// of batches. If that message is not among them, nothing counts as seen.
+    pub fn unseen(mut messages: Vec<Self>, last_seen: u64) -> Vec<Self> {
+        let seen = messages.iter().find(|message| message.id == last_seen);
+        let seen = seen.map(Self::arrival);
+        messages.retain(|message| message.batch_id.is_none() && Some(message.arrival()) > seen);
+        messages.sort_by_key(Self::arrival);
+        messages
     }
 }
 

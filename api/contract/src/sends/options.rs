@@ -1,6 +1,6 @@
 //! The options that all requests to send a message have, declared once.
 
-use zajil_model::id::ContactId;
+use zajil_model::id::{ContactId, MessageId};
 use zajil_model::message::{Lane, OnAmbiguous, Purpose};
 use zajil_model::phone::Country;
 use zajil_model::time::Timestamp;
@@ -11,12 +11,12 @@ use crate::validate::values::{IdOrName, WrittenAddress};
 /// Defines a request to send a message: its own fields, and the options.
 ///
 /// Every such request has `send_at`, `ttl`, `on_ambiguous` and `purpose`. A request for one message
-/// has the groups `sender`, `recipient`, `quote` and `reference` as well. Others name their groups
-/// after `with`.
+/// has the groups `sender`, `recipient`, `quote`, `reference` and `answer` as well. Others name
+/// their groups after `with`.
 macro_rules! send_request {
     ($(#[$($about:tt)*])* pub struct $name:ident { $($own:tt)* }) => {
         $crate::sends::options::send_request! {
-            with sender recipient quote reference;
+            with sender recipient quote reference answer;
             $(#[$($about)*])* pub struct $name { $($own)* }
         }
     };
@@ -73,6 +73,17 @@ macro_rules! send_request {
                 #[schema(max_length = 128)]
                 client_ref: Option<$crate::sends::ClientRef>,
             ] [$($taken)* client_ref]
+        }
+    };
+    (@add [answer $($rest:ident)*] $about:tt $name:ident $body:tt [$($fields:tt)*] [$($taken:ident)*]) => {
+        $crate::sends::options::send_request! {
+            @add [$($rest)*] $about $name $body [
+                $($fields)*
+                /// For an answer: the id of the last message, to or from the recipient, that its
+                /// author has seen. If there is a newer one outside of batches, the request is
+                /// refused with `unseen_messages`. An API key also needs `read_messages`.
+                last_seen_id: Option<zajil_model::id::MessageId>,
+            ] [$($taken)* last_seen_id]
         }
     };
     (@add [] [$(#[$($about:tt)*])*] $name:ident [$($body:lifetime)?] [$($fields:tt)*] [$($taken:ident)*]) => {
@@ -134,4 +145,5 @@ pub struct SendOptions {
     pub purpose: Option<Purpose>,
     pub reply_to: Option<ReplyTo>,
     pub client_ref: Option<ClientRef>,
+    pub last_seen_id: Option<MessageId>,
 }

@@ -7,6 +7,7 @@ use zajil_contract::batches::{
 };
 use zajil_contract::causes::{Cause, code};
 use zajil_contract::overview::{CampaignDetail, GetCampaign};
+use zajil_contract::time::ApiTime;
 use zajil_contract::words::{BatchState, ErrorCode, Status};
 
 use crate::failure::{Failure, Outcome};
@@ -46,6 +47,8 @@ struct Ending {
     count: u64,
     is_possible: bool,
     is_proposed: bool,
+    /// Whether WhatsApp still asks for a wait.
+    must_wait: bool,
 }
 
 pub(crate) async fn form(visit: &Visit) -> Outcome {
@@ -122,13 +125,20 @@ pub(crate) async fn create(visit: &Visit) -> Outcome {
 impl Attempt {
     async fn read(visit: &Visit, detail: BatchDetail) -> Self {
         let mut attempt = Self {
-            endings: endings(&detail),
+            endings: endings(&detail, visit.now()),
             detail,
             warnings: Vec::new(),
             problem: None,
         };
         if attempt.is_counted() {
             attempt.problem = attempt.count_what_is_left(visit).await.err();
+        }
+        // A retry that can start at once would leave out the messages that must wait.
+        let is_due = |ending: &Ending| ending.is_proposed && !ending.must_wait;
+        if attempt.endings.iter().any(is_due) {
+            for ending in &mut attempt.endings {
+                ending.is_proposed = is_due(ending);
+            }
         }
         attempt
     }
@@ -163,8 +173,9 @@ impl Attempt {
     }
 }
 
-fn endings(campaign: &BatchDetail) -> Vec<Ending> {
-    let mut all = of_failures(&campaign.failures);
+fn endings(campaign: &BatchDetail, now: ApiTime) -> Vec<Ending> {
+    let waited = now.0.since(campaign.batch.ended_at.unwrap_or(now).0);
+    let mut all = of_failures(&campaign.failures, waited.as_secs());
     all.extend(
         [Status::Expired, Status::Cancelled, Status::Unknown].map(|status| Ending {
             reason: status.to_string(),
@@ -172,6 +183,7 @@ fn endings(campaign: &BatchDetail) -> Vec<Ending> {
             count: campaign.by_status.of(&status),
             is_possible: status != Status::Unknown || campaign.retryable_unknown > 0,
             is_proposed: status == Status::Expired,
+            must_wait: false,
         }),
     );
     all.retain(|ending| ending.count > 0);
@@ -180,7 +192,7 @@ fn endings(campaign: &BatchDetail) -> Vec<Ending> {
 }
 
 /// Rows without a code are named by their reason. That takes all its codes, so they are one choice.
-fn of_failures(failures: &[FailedRows]) -> Vec<Ending> {
+fn of_failures(failures: &[FailedRows], waited_seconds: u64) -> Vec<Ending> {
     let mut all: Vec<Ending> = Vec::new();
     for rows in failures {
         let lacks_code =
@@ -194,6 +206,7 @@ fn of_failures(failures: &[FailedRows]) -> Vec<Ending> {
             count: rows.count,
             is_possible: rows.retryable || rows.retryable_on_request,
             is_proposed: rows.retryable,
+            must_wait: rows.retry_wait_seconds > Some(waited_seconds),
         };
         let is_same = |known: &&mut Ending| {
             known.reason == new.reason && known.is_possible == new.is_possible
@@ -202,6 +215,7 @@ fn of_failures(failures: &[FailedRows]) -> Vec<Ending> {
             Some(known) => {
                 known.count += new.count;
                 known.is_proposed &= new.is_proposed;
+                known.must_wait &= new.must_wait;
             }
             None => all.push(new),
         }

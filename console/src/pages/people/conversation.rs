@@ -39,6 +39,9 @@ pub(crate) struct Conversation<'a> {
     open_windows: Vec<OpenWindow>,
     reply: Option<RecentReply>,
     bubbles: Vec<Bubble>,
+    /// The newest message of this page, which an answer names. Empty if there is none.
+    last_seen_id: String,
+    has_edited_template: bool,
     /// Whether simulated messages were left out of this page.
     hides_simulated: bool,
     /// The page that follows "Mark as done". Empty to stay on this one.
@@ -85,6 +88,8 @@ impl<'a> Conversation<'a> {
                 .before(visit.form.optional("before"));
             reply = visit.list_replies(call.per_page(1)).await?.data.pop();
         }
+        let newest = person.messages.iter().max_by_key(|line| line.arrival());
+        let last_seen_id = newest.map(|line| line.id.to_string()).unwrap_or_default();
         let (mut open_windows, all) = (OpenWindow::all(&person, &channels), person.messages.len());
         // The answer belongs to the number that got the question, even after a tap on another one.
         let is_question = |line: &&PersonMessage| reply.as_ref().is_some_and(|it| it.id == line.id);
@@ -111,6 +116,8 @@ impl<'a> Conversation<'a> {
             open_windows,
             reply,
             bubbles,
+            last_seen_id,
+            has_edited_template: previews.has_edited_template,
             hides_simulated,
             after_done: String::new(),
         })
@@ -126,6 +133,10 @@ impl<'a> Conversation<'a> {
 
     pub(crate) const fn has_name(&self) -> bool {
         self.person.name.is_some()
+    }
+
+    pub(super) fn group_ids(&self) -> &[i64] {
+        &self.person.group_ids
     }
 
     /// The page of the person.
@@ -149,10 +160,11 @@ impl<'a> Conversation<'a> {
         let mut numbers = self.person.written_to.iter().chain(used);
         let number = numbers.find(|number| !self.channels.is_unreal(number));
         format!(
-            "/console/messages/new?recipient={}&instance={}&back={}",
+            "/console/messages/new?recipient={}&instance={}&back={}&last_seen_id={}",
             encoded(self.address()),
             encoded(number.map_or("", |number| &number.name)),
-            encoded(&self.back())
+            encoded(&self.back()),
+            self.last_seen_id
         )
     }
 
@@ -174,9 +186,9 @@ impl<'a> Conversation<'a> {
         })
     }
 
-    fn has_template(&self) -> bool {
-        let mut types = self.bubbles.iter().map(|bubble| &*bubble.line.message_type);
-        types.any(|kind| MessageType::from(kind) == MessageType::Template)
+    /// Whether a message of the person needs to say which number has received it.
+    fn names_receiver(&self, number: &InstanceName) -> bool {
+        self.channels.by_number.len() > 1 || self.channels.of(number) == SIMULATOR
     }
 
     fn number_label(&self, number: &InstanceName) -> String {

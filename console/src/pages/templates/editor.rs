@@ -23,6 +23,8 @@ use crate::visit::Visit;
 struct EditorPage<'a> {
     visit: &'a Visit,
     existing: Option<ListedChannelTemplate>,
+    /// The template from which one in another language starts.
+    original: Option<ListedChannelTemplate>,
     fields: EditorFields,
     file: Option<Media>,
     account: AccountSettings,
@@ -41,7 +43,11 @@ pub(crate) async fn form(visit: &Visit) -> Outcome {
                 button.kind = ButtonKind::OptOut;
             }
         }
-        page.existing = Some(template);
+        if visit.form.has("translate") {
+            page.original = Some(template);
+        } else {
+            page.existing = Some(template);
+        }
     }
     visit.render(&page)
 }
@@ -96,6 +102,7 @@ impl<'a> EditorPage<'a> {
         Ok(Self {
             visit,
             existing: None,
+            original: None,
             fields,
             file,
             account,

@@ -33,6 +33,7 @@ fn chunk(texts: &[&str]) -> Arc<Chunk> {
         copy_of: None,
         extra_fields: None,
         is_login_code: false,
+        last_seen: None,
     };
     Arc::new(Chunk {
         account: AccountId::new(1).unwrap(),

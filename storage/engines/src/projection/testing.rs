@@ -95,6 +95,7 @@ pub(crate) fn chunk(at: Timestamp, number: u64) -> Arc<Chunk> {
         copy_of: None,
         extra_fields: None,
         is_login_code: false,
+        last_seen: None,
     };
     let instance = InstanceId::new(3).expect("small");
     Arc::new(Chunk {

@@ -7,6 +7,7 @@ use zajil_tests::cloud_api::{CloudScenario, instance_request};
 use zajil_tests::wait::{eventually, seconds};
 
 use super::browser::{Browser, PERSON};
+use super::settings::value_of;
 use crate::meta_posts::{echo, post_twice};
 
 const SUPPORT: &str = "200000000000002";
@@ -116,5 +117,34 @@ async fn possible_opt_out_is_decided_with_one_post() -> Result<()> {
         assert_eq!(person["opt_outs"][0]["scope"], scope);
         assert!(!user.get(path).await.text().contains(digits));
     }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn answer_asks_again_after_a_colleague_has_answered() -> Result<()> {
+    let ((scenario, user), path) = (start().await?, format!("/console/people/{PERSON}"));
+    scenario
+        .cloud_api
+        .receive_text(PERSON, "Do you ship?")
+        .await;
+    sees(&user, &path, "Do you ship?").await;
+    let opened = user.get(&path).await.text();
+    assert!(opened.contains("Mark as done"));
+    let answer = async |page: &str, text: &str| {
+        let (instance, seen) = (scenario.instance, value_of(page, "last_seen_id"));
+        let fields = format!("instance={instance}&last_seen_id={seen}&content={text}&key={text}");
+        let form = format!("{fields}&recipient=%2B{}", &PERSON[1..]);
+        user.post(&format!("{path}/answer"), &form).await
+    };
+    // A repeated request does not stumble over its own message.
+    for _ in 0..2 {
+        answer(&opened, "Certainly").await.expect_status(303);
+    }
+
+    let asked = answer(&opened, "Never").await.expect_status(409).text();
+
+    assert!(asked.contains("Your team wrote:") && asked.contains("Certainly"));
+    answer(&asked, "Never").await.expect_status(303);
+    eventually(seconds(30), 2, async || scenario.cloud_api.ledger().len()).await;
     Ok(())
 }

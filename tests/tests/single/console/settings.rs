@@ -334,6 +334,12 @@ async fn rejected_picture_template_is_edited_with_errors_at_fields() -> Result<(
     shop.save("/templates/editor", &format!("{edit}&{file}&body=Welcome."))
         .await;
     assert_has(&shop.page(&list).await, "Welcome.");
+
+    let editor = format!("/templates/editor?{named}&template=fair+(en)&translate=on");
+    let translation = shop.page(&editor).await;
+    assert_has(&translation, "Welcome.</textarea>");
+    assert_eq!(value_of(&translation, "name"), "fair");
+    assert!(!translation.contains(r#"name="exists""#));
     Ok(())
 }
 
@@ -350,7 +356,10 @@ async fn retry_takes_only_the_chosen_failures() -> Result<()> {
         .await;
     shop.await_value(&batch, "/state", json!("finished")).await;
 
-    assert_has(&shop.page(&retry).await, r#"value="131000" checked"#);
+    let choice = shop.page(&retry).await;
+    assert_has(&choice, r#"value="131000" checked"#);
+    assert_has(&choice, r#"value="131049">"#);
+    assert_has(&choice, "retry them separately");
     shop.post(&retry, "").await.expect_status(422);
     for (at, (code, rows, waits)) in [(131_049, 2, true), (131_000, 1, false)]
         .into_iter()

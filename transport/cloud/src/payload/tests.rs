@@ -28,6 +28,7 @@ fn message(to: &str, payload: Payload) -> Message {
         copy_of: None,
         extra_fields: None,
         is_login_code: false,
+        last_seen: None,
     }
 }
 

@@ -335,6 +335,7 @@ pub(crate) fn frame_with(id: u32, payload: Payload) -> Outbound {
         copy_of: None,
         extra_fields: None,
         is_login_code: false,
+        last_seen: None,
     };
     let chunk = Chunk {
         account: AccountId::new(1).unwrap(),

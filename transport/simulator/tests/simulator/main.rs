@@ -66,6 +66,7 @@ fn frames(instance: InstanceId, first: u64, count: u64) -> Vec<Outbound> {
         copy_of: None,
         extra_fields: None,
         is_login_code: false,
+        last_seen: None,
     };
     let chunk = Arc::new(Chunk {
         account: AccountId::new(1).unwrap(),

@@ -116,6 +116,7 @@ pub(crate) fn message(number: u64) -> Message {
         copy_of: None,
         extra_fields: None,
         is_login_code: false,
+        last_seen: None,
     }
 }
 

@@ -1,0 +1,148 @@
+//! Index of the inbound messages that are not button taps. A campaign can bring a million taps, and
+//! the list of replies must find the questions between them without reading the taps.
+
+use std::cmp::Reverse;
+
+use zajil_actors_runtime::rows::{Kept, Personal, SCAN_ROWS, ScannedRow, TypedRow, TypedTable};
+use zajil_model::id::{AccountId, MessageId};
+use zajil_model::time::Day;
+use zajil_storage::{DiskPressure, RowStore, RowWrite, StoreError, Table};
+use zajil_tasks::boxed;
+
+use super::InboundRecord;
+use super::tables::{
+    self, ALL_INSTANCES, DAYS, MESSAGES, SLOTS, Slot, WITHOUT_TAPS, day_of, slot_of,
+};
+
+/// Number of the days that [`complete`] indexes: all that the week of the list of replies touches.
+const COMPLETED_DAYS: usize = 8;
+
+pub const IDS: TypedTable<(AccountId, Slot), MessageId, ()> = TypedTable::plain(
+    Table::Inbound,
+    "id of an inbound message that is not a tap",
+    Kept::With(&DAYS.declaration),
+    Personal::No,
+)
+.prefixed("without_taps");
+
+/// Says that [`complete`] has ended. Until then, readers do without the index.
+pub const COMPLETE: TypedTable<(), (), ()> = TypedTable::plain(
+    Table::Meta,
+    "mark of the index of messages without taps",
+    Kept::Forever("one row says that a step was done"),
+    Personal::No,
+)
+.prefixed("without_taps");
+
+#[boxed]
+pub async fn is_complete(store: &dyn RowStore) -> Result<bool, StoreError> {
+    Ok(COMPLETE.row((), ()).get(store).await?.is_some())
+}
+
+/// Indexes the recent messages that version 0.5 has stored, so no such node may be left. It can be
+/// repeated.
+#[boxed]
+pub async fn complete(store: &dyn RowStore, accounts: &[AccountId]) -> Result<(), StoreError> {
+    for &account in accounts {
+        let days = tables::days(store, account, None).await?;
+        for day in days.into_iter().rev().take(COMPLETED_DAYS) {
+            let slots = SLOTS.scan((account, day, ALL_INSTANCES));
+            for (slot, ()) in slots.entries(store).await? {
+                index_slot(store, account, slot).await?;
+            }
+        }
+    }
+    COMPLETE.row((), ()).set(store, &()).await
+}
+
+pub(super) fn id_row(account: AccountId, id: MessageId) -> TypedRow<()> {
+    IDS.row((account, slot_of(id)), id)
+}
+
+/// Returns the entries for some messages. `listed` is a slot that the index is known to have.
+pub(super) fn rows(
+    account: AccountId,
+    records: &[InboundRecord],
+    mut listed: Option<Slot>,
+) -> Vec<RowWrite> {
+    let mut rows = Vec::new();
+    for record in records.iter().filter(|record| !record.message.is_tap()) {
+        let slot = slot_of(record.id);
+        if listed.replace(slot) != Some(slot) {
+            let list = (account, day_of(record.id), WITHOUT_TAPS);
+            rows.push(SLOTS.row(list, slot).put(&()));
+        }
+        rows.push(id_row(account, record.id).put(&()));
+    }
+    rows
+}
+
+/// Reads on if an entry has no message, as after an erasure by version 0.5.
+pub(super) async fn of_slot(
+    store: &dyn RowStore,
+    partition: (AccountId, Slot),
+    before: Option<MessageId>,
+    wanted: usize,
+) -> Result<Vec<InboundRecord>, StoreError> {
+    let mut scan = IDS.scan(partition).reversed().after(before);
+    let (mut records, page) = (Vec::new(), wanted.min(SCAN_ROWS));
+    while records.len() < wanted
+        && let Some(entries) = scan.next(store, page).await?
+    {
+        let ids = entries.iter().filter_map(ScannedRow::sort).collect();
+        let found = MESSAGES.scan(partition).at(store, ids).await?;
+        records.extend(found.into_iter().map(|(_, record)| record));
+        if entries.len() < page {
+            break;
+        }
+    }
+    records.sort_unstable_by_key(|record| Reverse(record.id));
+    Ok(records)
+}
+
+pub(super) async fn delete_day(
+    store: &dyn RowStore,
+    account: AccountId,
+    day: Day,
+) -> Result<(), StoreError> {
+    let list = (account, day, WITHOUT_TAPS);
+    for (slot, ()) in SLOTS.scan(list).entries(store).await? {
+        IDS.delete_partition(store, (account, slot)).await?;
+    }
+    SLOTS.delete_partition(store, list).await
+}
+
+async fn index_slot(
+    store: &dyn RowStore,
+    account: AccountId,
+    slot: Slot,
+) -> Result<(), StoreError> {
+    let mut scan = MESSAGES.scan((account, slot));
+    while let Some(found) = scan.next(store, SCAN_ROWS).await? {
+        // A damaged message cannot be shown either.
+        let records = Vec::from_iter(found.iter().filter_map(|row| row.value().ok()));
+        store.disk_pressure().refuse_from(DiskPressure::Exhausted)?;
+        store.write(rows(account, &records, None)).await?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use zajil_actors_runtime::rows::testing::{ONE, THREE, TWO, assert_key, id};
+
+    use super::*;
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let entry = IDS.row((id(1), 2), id(3)).key;
+        assert_key(
+            &entry,
+            Table::Inbound,
+            &[b"without_taps", ONE, TWO],
+            &[THREE],
+        );
+        let mark = COMPLETE.row((), ()).key;
+        assert_key(&mark, Table::Meta, &[b"without_taps"], &[]);
+    }
+}

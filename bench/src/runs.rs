@@ -12,6 +12,7 @@ mod accept;
 mod backlog;
 mod campaign;
 mod console;
+mod contacts;
 mod cql;
 mod failover;
 mod handoff;
@@ -73,6 +74,11 @@ const OF_SINGLE_NODES: &[Benchmark] = &[
         name: "console",
         what: "pages at 10,000 instances and ten million messages; sending beside twenty open tabs",
         run: |run| Box::pin(console::run(run)),
+    },
+    Benchmark {
+        name: "contacts",
+        what: "import a million contacts and filter them, beside an upload of the same rows",
+        run: |run| Box::pin(contacts::run(run)),
     },
     Benchmark {
         name: "campaign",

@@ -25,6 +25,12 @@ pub trait RowStore: Send + Sync + fmt::Debug {
     /// Fails with [`StoreError::Full`] as [`DiskPressure::admit`] says.
     async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError>;
 
+    /// Whether a conditional write changes all its partitions in one step. A database needs
+    /// requests for each partition, and readers see the rows of one partition after the other.
+    fn writes_partitions_at_once(&self) -> bool {
+        true
+    }
+
     /// Tells how full the disk is. The disks of a database are not seen.
     fn disk_pressure(&self) -> DiskPressure {
         DiskPressure::None

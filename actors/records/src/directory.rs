@@ -51,7 +51,7 @@ pub use accounts::stored_accounts;
 pub use campaign_settings::CampaignSettings;
 pub use contacts::groups::ContactGroup;
 pub use contacts::import::{ContactImport, ImportOptions, ImportOutcome};
-pub use contacts::members::GroupMembers;
+pub use contacts::members::ContactScan;
 pub use contacts::membership::Membership;
 pub(crate) use instances::instance_shards;
 pub use instances::{InstanceFeeds, check_instance_name, stored_instances};

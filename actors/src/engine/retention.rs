@@ -29,7 +29,8 @@ struct Run<'a> {
 
 impl Engine {
     /// Finishes erasures, deletes the rows of this node's shards whose lifetime has ended, and
-    /// scrubs the store. Also spreads the contacts of accounts that have grown large.
+    /// scrubs the store. Also spreads the contacts of accounts that have grown large, and forgets
+    /// the names of columns that no contact has.
     ///
     /// # Errors
     /// The last failure, after everything else is done. The next call deletes the rest.
@@ -68,6 +69,8 @@ impl Engine {
         for account in run.owned_accounts() {
             let spread = self.directory().spread_contacts(account).await;
             run.note("spread contacts", spread);
+            let forgotten = self.directory().forget_unused_columns(account).await;
+            run.note("forget unused columns", forgotten);
         }
         if run.owns(SHARED_TABLES) {
             let scrub = Box::pin(async move { Ok(store.scrub().await?) });

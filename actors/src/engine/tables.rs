@@ -138,6 +138,7 @@ const RECORDS: &[Declaration] = &[
     inbound::tables::SLOTS.declaration,
     inbound::votes::VOTES.declaration,
     inbound::window::WINDOWS.declaration,
+    inbound::without_taps::IDS.declaration,
     instance::actor::daily_cap::RESERVATIONS.declaration,
     marketing_cap::earlier::CLOSED.declaration,
     marketing_cap::earlier::pages::PAGES.declaration,
@@ -203,6 +204,7 @@ const SETTINGS: &[Declaration] = &[
 const CONTACT_INDEXES: &[Declaration] = &[
     directory::contacts::COUNTS.declaration,
     directory::contacts::PHONES.declaration,
+    directory::contacts::columns::NAMES.declaration,
     directory::contacts::earlier::ALL_INDEXED.declaration,
     directory::contacts::earlier::PROGRESS.declaration,
     directory::contacts::generations::STARTS.declaration,
@@ -234,6 +236,7 @@ const BOOKKEEPING: &[Declaration] = &[
     runtime::shard_router::ownership_store::OWNERS.declaration,
     runtime::stored_format::UPGRADED.declaration,
     upgrade::FORMAT_5.declaration,
+    inbound::without_taps::COMPLETE.declaration,
 ];
 
 /// Each of [`META_ROWS`], such as the epoch of a store or the hold after a restore.

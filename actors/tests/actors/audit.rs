@@ -9,6 +9,7 @@ use crate::support::{World, per_second, phone, text};
 use zajil_actors::audit::{AuditFilter, AuditLine};
 use zajil_actors::directory::NewContact;
 use zajil_actors::people::Erased;
+use zajil_model::column::Columns;
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowKey, RowWrite, Table};
 
@@ -167,6 +168,7 @@ async fn retention_deletes_links_only_for_an_unfinished_erasure() {
         phone: phone(SARA),
         name: None,
         label: None,
+        columns: Columns::default(),
         group_id: None,
     };
     world

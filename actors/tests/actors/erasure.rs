@@ -10,6 +10,7 @@ use tokio::time::sleep;
 use zajil_actors::batch::{RowSource, UploadRow};
 use zajil_actors::directory::NewContact;
 use zajil_actors::idempotency::{IdempotencyStatus, Scope};
+use zajil_model::column::Columns;
 use zajil_model::erasure::GONE_AFTER_RETENTION;
 use zajil_model::lifecycle::Status;
 use zajil_storage::Store;
@@ -23,11 +24,12 @@ const SARA: &str = "+966501234567";
 const RETENTION: Duration = Duration::from_secs(45 * 86_400);
 
 /// Without a repeated part, so that compression leaves their middle as it is.
-const SECRETS: [&str; 4] = [
+const SECRETS: [&str; 5] = [
     "q8Zk1vXw7Lp3",
     "Hj5TnB2yRc9M",
     "e4GsW6uAo0Df",
     "Ki7PzC1xNb8V",
+    "Yt2mJ9dQh5Ew",
 ];
 
 impl World {
@@ -54,6 +56,7 @@ impl World {
             phone: phone(SARA),
             name: Some(SECRETS[2].to_owned()),
             label: None,
+            columns: Columns::from_iter([("Street", SECRETS[4])]),
             group_id: None,
         };
         self.engine
@@ -172,10 +175,10 @@ async fn no_file_has_the_person_after_the_stated_time() {
     // With the bytes beside them, up to three at each end can become a reference of LZ4.
     let middles = SECRETS.map(|secret| &secret.as_bytes()[3..secret.len() - 3]);
     let found = |path: &Path| middles.map(|middle| occurrences(path, middle) > 0);
-    assert_eq!(found(&data), [true; 4]);
+    assert_eq!(found(&data), [true; 5]);
     assert_eq!(
         found(&data.join("projection/keyspaces")),
-        [false, true, true, true]
+        [false, true, true, true, true]
     );
 
     world.erase_sara().await;
@@ -195,12 +198,12 @@ async fn no_file_has_the_person_after_the_stated_time() {
             .unwrap();
     }
 
-    assert_eq!(found(&data), [false; 4]);
+    assert_eq!(found(&data), [false; 5]);
     assert!(suppresses(&world.engine, world.account, SARA).await);
     world.engine.drain(Duration::from_secs(5)).await;
     let (backup, copy) = (folder.path().join("backup"), folder.path().join("copy"));
     store.backup(&backup).await.unwrap();
-    assert_eq!(found(&backup), [false; 4]);
+    assert_eq!(found(&backup), [false; 5]);
     let forms = [SARA.as_bytes(), &phone(SARA).digits().to_be_bytes()];
     assert_eq!(
         forms.map(|number| occurrences(&data.join("log"), number)),
@@ -254,7 +257,11 @@ async fn expired_bytes_are_gone_after_a_stop_without_an_erasure() {
         sleep(Duration::from_millis(10)).await;
     }
     let found = SECRETS.map(|secret| occurrences(folder.path(), &secret.as_bytes()[3..9]) > 0);
-    assert_eq!(found, [false, false, true, false], "only the contact stays");
+    assert_eq!(
+        found,
+        [false, false, true, false, true],
+        "only the contact stays"
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -311,6 +318,7 @@ async fn contact_and_refused_row_that_are_dated_ahead_are_erased() {
         phone: other,
         name: None,
         label: None,
+        columns: Columns::default(),
         group_id: None,
     };
     engine

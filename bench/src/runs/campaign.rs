@@ -24,7 +24,7 @@ mod floor;
 /// Statuses of each message: `sent`, `delivered` and `read`.
 const STATUSES: u64 = 3;
 
-const TEMPLATE: &str = "autumn_offer";
+pub(super) const TEMPLATE: &str = "autumn_offer";
 
 /// Time without a delivered status after which the run fails.
 const STALL_TIMEOUT: Duration = seconds(60);
@@ -221,7 +221,7 @@ async fn send(
 }
 
 /// Waits until a process has stopped writing. Returns how many bytes it has written.
-async fn await_quiet(process: u32) -> Result<u64> {
+pub(super) async fn await_quiet(process: u32) -> Result<u64> {
     loop {
         let bytes = bytes_written_by(process)?;
         tokio::time::sleep(QUIET).await;

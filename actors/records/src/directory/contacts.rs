@@ -1,23 +1,22 @@
-//! Contacts of an account: their creation and deletion, and an exact count.
+//! Contacts of an account: their unique phone numbers, and an exact count.
 //!
 //! An account can have millions of contacts. Their count is stored, so that a list can contain the
 //! total without a full scan. The count is split over several rows, so that concurrent changes
 //! rarely conflict.
 
 use tokio::sync::{MutexGuard, Semaphore};
-use zajil_actors_runtime::rows::{
-    Export, Kept, MAX_UPDATE_ATTEMPTS, OnErasure, Personal, TypedRow, TypedTable,
-};
+use zajil_actors_runtime::rows::{Export, Kept, OnErasure, Personal, TypedRow, TypedTable};
+use zajil_model::column::Columns;
 use zajil_model::id::{AccountId, ContactId, Shard};
 use zajil_model::phone::Phone;
 use zajil_model::time::Timestamp;
-use zajil_storage::{RowWrite, StoreError, Table, WriteResult};
+use zajil_storage::{StoreError, Table};
 use zajil_tasks::boxed;
 
 use super::{Contact, Directory, DirectoryError, NewContact, check_at_most};
-use crate::directory::already_taken;
 
 mod change;
+pub mod columns;
 pub mod earlier;
 mod find;
 pub mod generations;
@@ -29,7 +28,9 @@ pub(super) mod members;
 pub(super) mod membership;
 mod newest_first;
 pub mod partitions;
+mod portions;
 pub mod restore;
+mod write;
 
 use partitions::{SPREAD, SPREAD_FROM};
 
@@ -55,12 +56,12 @@ pub const COUNTS: TypedTable<AccountId, u64, u64> = TypedTable::plain(
 const COUNT_PARTS: u64 = 16;
 
 /// Number of locks for changes of contact counts. All accounts share these locks.
-const STRIPES: usize = 256;
+const STRIPES: usize = 1_024;
 
 /// Maximum number of concurrent searches. Each reads all contacts of an account.
 const MAX_CONCURRENT_SEARCHES: usize = 2;
 
-/// Rows that a search reads at a time, in all partitions together: about 3 MB.
+/// Number of contacts that one request can read without a noticeable wait.
 const SEARCH_ROWS: usize = 32_000;
 
 /// Maximum length of a name or label, in characters.
@@ -81,9 +82,12 @@ impl ContactLocks {
         }
     }
 
+    /// Each part of an account has a lock of its own. Take several in ascending order of the parts.
     async fn counting(&self, account: AccountId, part: u64) -> MutexGuard<'_, ()> {
-        let stripe = Shard::of(account.get() ^ (part << 56)).number();
-        self.counting[usize::from(stripe) % STRIPES].lock().await
+        let first = u64::from(Shard::of(account.get()).number()) * COUNT_PARTS;
+        self.counting[(first + part) as usize % STRIPES]
+            .lock()
+            .await
     }
 }
 
@@ -116,47 +120,6 @@ fn check(contact: &Contact) -> Result<(), DirectoryError> {
 }
 
 impl Directory {
-    /// Creates a contact. Its phone number is unique in the account.
-    ///
-    /// # Errors
-    /// `Field` if a text is too long or the phone number exists already.
-    #[boxed]
-    pub async fn create_contact(
-        &self,
-        account: AccountId,
-        new: NewContact,
-    ) -> Result<Contact, DirectoryError> {
-        let contact = new.into_contact(self.inner.ids.allocate().await?, self.now());
-        check(&contact)?;
-        self.refuse_other_notation(account, contact.id, contact.phone)
-            .await?;
-        let part = part_of(contact.id);
-        let row = partitions::new_row(self.store(), account, contact.id).await?;
-        let _counting = self.inner.contacts.counting(account, part).await;
-        for _ in 0..MAX_UPDATE_ATTEMPTS {
-            let mut writes = vec![
-                phone_row(account, contact.phone).insert(&contact.id),
-                row.put(&contact),
-                self.update_count(account, part, 1).await?,
-            ];
-            if let Some(group) = contact.group_id {
-                writes.extend(
-                    self.group_index(account, group)
-                        .set(&[contact.id], true)
-                        .await?,
-                );
-            }
-            match self.store().write(writes).await? {
-                WriteResult::Applied => return Ok(contact),
-                WriteResult::Conflict { key, .. } if PHONES.matches(&key) => {
-                    return Err(already_taken("phone_number"));
-                }
-                WriteResult::Conflict { .. } => {}
-            }
-        }
-        Err(DirectoryError::Busy)
-    }
-
     /// Spreads the further contacts of an account over many partitions, if it has many.
     #[boxed]
     pub async fn spread_contacts(&self, account: AccountId) -> Result<(), StoreError> {
@@ -172,79 +135,23 @@ impl Directory {
         Ok(())
     }
 
-    /// # Errors
-    /// `NotFound` if the account has no such contact.
     #[boxed]
-    pub async fn delete_contact(
-        &self,
-        account: AccountId,
-        id: ContactId,
-    ) -> Result<(), DirectoryError> {
-        let (row, _) = partitions::find(self.store(), account, id).await?;
-        let part = part_of(id);
-        let _counting = self.inner.contacts.counting(account, part).await;
-        for _ in 0..MAX_UPDATE_ATTEMPTS {
-            let (contact, version) = row.get_with_version(self.store()).await?;
-            let contact = contact.ok_or(DirectoryError::NotFound("contact"))?;
-            let mut writes = vec![
-                row.delete_version(version),
-                phone_row(account, contact.phone).delete(),
-                self.update_count(account, part, -1).await?,
-            ];
-            for group in contact.groups() {
-                writes.extend(self.group_index(account, group).set(&[id], false).await?);
-            }
-            if self.store().write(writes).await? == WriteResult::Applied {
-                return Ok(());
-            }
-        }
-        Err(DirectoryError::Busy)
-    }
-
-    /// Fails if another contact than `id` has the other notation of a Mexican or Brazilian number.
-    async fn refuse_other_notation(
-        &self,
-        account: AccountId,
-        id: ContactId,
-        phone: Phone,
-    ) -> Result<(), DirectoryError> {
-        let Some(other) = other_notation(phone) else {
-            return Ok(());
-        };
-        match phone_row(account, other).get(self.store()).await? {
-            Some(owner) if owner != id => Err(already_taken("phone_number")),
-            _ => Ok(()),
-        }
-    }
-
-    async fn contact_count(&self, account: AccountId) -> Result<u64, StoreError> {
+    pub async fn contact_count(&self, account: AccountId) -> Result<u64, StoreError> {
         let mut scan = COUNTS.scan(account);
         let rows = scan.next(self.store(), COUNT_PARTS as usize).await?;
         let counts = rows.iter().flatten().filter_map(|row| row.value().ok());
         Ok(counts.sum())
     }
-
-    /// Returns a write that adds `by` to one of the count rows.
-    async fn update_count(
-        &self,
-        account: AccountId,
-        part: u64,
-        by: i64,
-    ) -> Result<RowWrite, StoreError> {
-        let row = COUNTS.row(account, part);
-        let version = row.get_bytes(self.store()).await?;
-        let count = row.decode(&version).unwrap_or(None).unwrap_or(0);
-        Ok(row.replace(version, &count.saturating_add_signed(by)))
-    }
 }
 
 impl NewContact {
-    fn into_contact(self, id: ContactId, created_at: Timestamp) -> Contact {
+    fn without_columns(&self, id: ContactId, created_at: Timestamp) -> Contact {
         Contact {
             id,
             phone: self.phone,
-            name: self.name,
-            label: self.label,
+            name: self.name.clone(),
+            label: self.label.clone(),
+            columns: Columns::default(),
             group_id: self.group_id,
             further_groups: Vec::new(),
             created_at,

@@ -8,6 +8,7 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 pub use zajil_model::access::{DEFAULT_RATE_LIMIT, MAX_RATE_LIMIT, Permission, Role};
 use zajil_model::address_range::AddressRange;
+use zajil_model::column::Columns;
 use zajil_model::id::{AccountId, ContactId, InstanceId, KeyId, TemplateId, UserId};
 use zajil_model::message::OnAmbiguous;
 use zajil_model::phone::{Country, Phone};
@@ -185,6 +186,10 @@ pub struct Contact {
     /// Free text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub label: Option<String>,
+    /// The columns besides the name and the label. Version 0.5 drops them when it changes a contact,
+    /// so callers must give none until all nodes are upgraded.
+    #[serde(default, skip_serializing_if = "Columns::is_empty")]
+    pub columns: Columns,
     /// The first of its [groups](Self::groups), and the only one that version 0.3 knows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group_id: Option<i64>,

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use zajil_model::address_range::AddressRange;
+use zajil_model::column::Columns;
 use zajil_model::id::{AccountId, InstanceId, UserId};
 use zajil_model::instance::{
     DesiredSession, Instance, PhoneLink, SealedSecrets, TransportKind, TransportSettings,
@@ -108,6 +109,8 @@ pub struct NewContact {
     pub name: Option<String>,
     /// Free text of at most 255 characters.
     pub label: Option<String>,
+    /// In an import, an empty text removes the column from an existing contact.
+    pub columns: Columns,
     /// Integer tag that the client chooses.
     pub group_id: Option<i64>,
 }
@@ -118,6 +121,8 @@ pub struct ContactChange {
     pub phone: Option<Phone>,
     pub name: Option<Option<String>>,
     pub label: Option<Option<String>>,
+    /// An empty text removes a column. Columns that are not named stay as they are.
+    pub columns: Columns,
     pub group_id: Option<Option<i64>>,
 }
 

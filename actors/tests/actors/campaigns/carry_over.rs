@@ -12,6 +12,7 @@ use zajil_actors::engine::tables;
 use zajil_actors::restore::{Contacts, OldStore, Part};
 use zajil_actors::webhooks::EndpointChange;
 use zajil_model::batch::{BatchCommand, BatchState};
+use zajil_model::column::Columns;
 use zajil_model::id::BatchId;
 use zajil_model::lifecycle::Status;
 use zajil_model::opt_out::button::DeclaredButton;
@@ -208,6 +209,7 @@ async fn withdrawn_access_stays_withdrawn_and_contacts_return_on_request() {
         phone: phone("+966500000001"),
         name: None,
         label: None,
+        columns: Columns::default(),
         group_id: None,
     };
     let contact = directory.create_contact(account, contact).await.unwrap();

@@ -47,7 +47,7 @@ async fn batch_waits_for_the_disk_says_so_and_resumes() {
 async fn running_imports_end_when_space_gets_low() {
     let store = Arc::new(FaultyStore::default());
     let world = World::on(store.clone(), per_second(10.0)).await;
-    let import = world
+    let mut import = world
         .engine
         .directory()
         .import_contacts(world.account, Default::default());

@@ -1,5 +1,7 @@
 //! Tests of the index of groups: its cost, concurrent changes, crashes, and data of version 0.3.
 
+mod bulk;
+mod columns;
 mod shop;
 
 use std::path::Path;
@@ -34,22 +36,23 @@ async fn cost_of_a_group_is_independent_of_other_contacts() {
 
 #[tokio::test(start_paused = true)]
 async fn concurrent_imports_lose_no_group() {
-    let shop = Shop::indexed().await;
+    for shop in Shop::on_both_stores().await {
+        let imports = [1, 2, 2, 3].map(|group| shop.import(0..200, group));
+        let rows = zajil_tasks::try_join_all(imports).await.unwrap().concat();
 
-    let imports = [1, 2, 2, 3].map(|group| shop.import(0..200, group));
-    let rows = zajil_tasks::try_join_all(imports).await.unwrap().concat();
-
-    assert_eq!(rows.iter().filter(|row| row.is_new).count(), 200);
-    assert_eq!(rows.iter().filter(|row| row.has_joined).count(), 400);
-    for group in 1..=3 {
-        assert_eq!(shop.size(group).await, 200);
+        assert_eq!(rows.iter().filter(|row| row.is_new).count(), 200);
+        assert_eq!(rows.iter().filter(|row| row.has_joined).count(), 400);
+        for group in 1..=3 {
+            assert_eq!(shop.size(group).await, 200);
+        }
+        assert_eq!(shop.directory.contact_count(shop.account).await, Ok(200));
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn crash_after_any_write_leaves_sizes_right() {
     for writes in 0..6 {
-        let shop = Shop::indexed().await;
+        let shop = Shop::on_database().await;
         shop.import(0..3, 1).await.unwrap();
 
         shop.faults.refuse_writes_after(Some(writes));

@@ -4,6 +4,7 @@ use zajil_actors::directory::{
     Contact, ContactChange, ContactFilter, DirectoryError, ImportOptions, NewContact, Page,
     PageRequest,
 };
+use zajil_model::column::Columns;
 use zajil_model::id::AccountId;
 use zajil_model::phone::Phone;
 use zajil_storage::{RowKey, RowWrite, Table};
@@ -15,6 +16,7 @@ fn contact(recipient: Phone, name: &str, group: i64) -> NewContact {
         phone: recipient,
         name: Some(name.to_owned()),
         label: None,
+        columns: Columns::default(),
         group_id: Some(group),
     }
 }
@@ -170,7 +172,7 @@ async fn contacts_of_a_large_account_are_spread_and_still_in_order() {
     let (account, directory) = (node.account("acme").await.id, &node.directory);
     let people =
         |numbers: std::ops::Range<_>| numbers.map(|n| contact(phone(n), "Sara", 1)).collect();
-    let import = directory.import_contacts(account, ImportOptions::default());
+    let mut import = directory.import_contacts(account, ImportOptions::default());
     import.store(people(0..20)).await.unwrap();
     // Lets the account seem to have many more.
     let counts = [&b"contacts"[..], &account.get().to_be_bytes()].concat();

@@ -10,6 +10,7 @@ use zajil_actors::runtime::shard_router::OwnerRequest;
 use zajil_cluster::link::{CallHandler as _, IncomingCall, Reply};
 use zajil_model::batch::BatchRules;
 use zajil_model::batch::audience::Audience;
+use zajil_model::column::Columns;
 use zajil_model::id::{AccountId, BatchId, ContactId, Shard};
 use zajil_model::instance::Instance;
 use zajil_model::lease::NodeId;
@@ -78,6 +79,7 @@ pub(crate) async fn club(
             phone: super::phone(&format!("+96650{n:07}")),
             name: Some(format!("Member {n}")),
             label: None,
+            columns: Columns::default(),
             group_id: Some(5),
         };
         ids.push(directory.create_contact(account, new).await.unwrap().id);

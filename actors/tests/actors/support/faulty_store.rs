@@ -56,6 +56,8 @@ pub(crate) struct FaultyStore {
     inner: Inner,
     pub(crate) list_fault: Mutex<Option<ListFault>>,
     pub(crate) silent_since: Mutex<Option<zajil_model::time::Timestamp>>,
+    /// Makes callers divide their writes as for a database.
+    pub(crate) is_database: Mutex<bool>,
     pub(crate) disk_pressure: Mutex<zajil_storage::DiskPressure>,
     /// Delay of reads of queues and of the schedule, after the data was read. So the result is
     /// outdated.

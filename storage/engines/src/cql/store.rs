@@ -111,6 +111,10 @@ impl RowStore for CqlStore {
         .await
     }
 
+    fn writes_partitions_at_once(&self) -> bool {
+        false
+    }
+
     async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError> {
         self.shared.check()?;
         let (db, key) = (Arc::clone(&self.shared.db), key.clone());

@@ -1,27 +1,75 @@
-//! Changes a contact in one write with the rows that follow from it.
+//! Creates, changes and deletes contacts.
 
 use std::collections::BTreeSet;
 
-use zajil_actors_runtime::rows::MAX_UPDATE_ATTEMPTS;
+use zajil_actors_runtime::rows::{MAX_UPDATE_ATTEMPTS, read_all};
 use zajil_model::id::{AccountId, ContactId};
-use zajil_storage::WriteResult;
+use zajil_model::phone::Phone;
+use zajil_storage::DiskPressure;
 use zajil_tasks::boxed;
 
-use super::{PHONES, check, partitions, phone_row};
-use crate::directory::{Contact, ContactChange, Directory, DirectoryError, already_taken};
+use super::columns::take_fields;
+use super::index::bucket;
+use super::partitions::Placement;
+use super::portions::Portions;
+use super::write::{Edit, Written};
+use super::{check, other_notation, phone_row};
+use crate::directory::{
+    Contact, ContactChange, Directory, DirectoryError, NewContact, already_taken,
+};
+
+/// Returns a contact as it is to be stored, or `None` to delete it.
+type Change<'a> = &'a (dyn Fn(Contact) -> Result<Option<Contact>, DirectoryError> + Sync);
+
+#[derive(Default)]
+pub(super) struct Changed {
+    pub(super) count: u64,
+    /// One of the contacts that exist afterwards, whether or not it has changed.
+    pub(super) contact: Option<Contact>,
+}
 
 impl Directory {
-    /// Changes the given fields of a contact.
+    /// Creates a contact. Its phone number is unique in the account.
     ///
     /// # Errors
-    /// `NotFound` if the account has no such contact, `Field` if the new phone number exists
-    /// already.
+    /// `Field` if a text or a column is over a limit, or the phone number exists already.
+    #[boxed]
+    pub async fn create_contact(
+        &self,
+        account: AccountId,
+        mut new: NewContact,
+    ) -> Result<Contact, DirectoryError> {
+        let [name, label] = take_fields(&mut new.columns);
+        (new.name, new.label) = (name.unwrap_or(new.name), label.unwrap_or(new.label));
+        self.admit_change(account, &mut new.columns).await?;
+        let id = self.inner.ids.allocate().await?;
+        let mut contact = new.without_columns(id, self.now());
+        contact.set_columns(&new.columns)?;
+        check(&contact)?;
+        self.refuse_other_notation(account, id, new.phone).await?;
+        self.note_columns_of(account, id, &new.columns).await?;
+        let row = Placement::read(self.store(), account).await?.new_row(id);
+        let edits = [Edit::create(row, contact.clone())];
+        for _ in 0..MAX_UPDATE_ATTEMPTS {
+            if is_stored(self.write_contacts(account, &edits, Vec::new()).await?)? {
+                self.note_columns_of(account, id, &new.columns).await?;
+                return Ok(contact);
+            }
+        }
+        Err(DirectoryError::Busy)
+    }
+
+    /// Changes the given fields and columns of a contact.
+    ///
+    /// # Errors
+    /// `NotFound` if the account has no such contact. `Field` if a text or a column is over a limit,
+    /// or the new phone number exists already.
     #[boxed]
     pub async fn update_contact(
         &self,
         account: AccountId,
         id: ContactId,
-        change: ContactChange,
+        mut change: ContactChange,
     ) -> Result<Contact, DirectoryError> {
         // A contact keeps its number, even if an earlier version has stored both notations.
         if let Some(phone) = change.phone
@@ -29,70 +77,117 @@ impl Directory {
         {
             self.refuse_other_notation(account, id, phone).await?;
         }
-        let apply = |contact: &mut Contact| {
-            change.apply(contact);
-            Ok(contact.clone())
-        };
-        let changed = self.change_contact(account, id, change.group_id.flatten(), apply);
-        changed.await?.ok_or(DirectoryError::NotFound("contact"))
+        let [name, label] = take_fields(&mut change.columns);
+        (change.name, change.label) = (name.or(change.name), label.or(change.label));
+        self.admit_change(account, &mut change.columns).await?;
+        self.note_columns_of(account, id, &change.columns).await?;
+        let apply = |contact| change.apply(contact).map(Some);
+        let changed = self.change_contacts(account, vec![id], change.group_id.flatten(), &apply);
+        let contact = changed.await?.contact;
+        self.note_columns_of(account, id, &change.columns).await?;
+        contact.ok_or(DirectoryError::NotFound("contact"))
     }
 
-    /// Returns the result of `change`, or `None` if there is no such contact.
-    ///
-    /// The entry in `named_group` is corrected even if the contact stays as it is. A database cannot
-    /// take back half a write on which another one has built, so its repetition completes it.
-    pub(super) async fn change_contact<T>(
+    /// # Errors
+    /// `NotFound` if the account has no such contact.
+    #[boxed]
+    pub async fn delete_contact(
         &self,
         account: AccountId,
         id: ContactId,
-        named_group: Option<i64>,
-        change: impl Fn(&mut Contact) -> Result<T, DirectoryError>,
-    ) -> Result<Option<T>, DirectoryError> {
-        let mut groups = BTreeSet::new();
-        for _ in 0..MAX_UPDATE_ATTEMPTS {
-            let (row, version) = partitions::find(self.store(), account, id).await?;
-            let Some(before) = row.decode(&version)? else {
-                return Ok(None);
-            };
-            let mut after = before.clone();
-            let result = change(&mut after)?;
-            check(&after)?;
-            groups.extend(before.groups().filter(|group| !after.is_in(*group)));
-            groups.extend(after.groups().filter(|group| !before.is_in(*group)));
-            if let Some(group) = named_group.filter(|group| !groups.contains(group))
-                && self.group_index(account, group).has(id).await? != after.is_in(group)
-            {
-                groups.insert(group);
-            }
-            if after == before && groups.is_empty() {
-                return Ok(Some(result));
-            }
-            let mut writes = vec![row.replace(version, &after)];
-            if after.phone != before.phone {
-                writes.push(phone_row(account, before.phone).delete());
-                writes.push(phone_row(account, after.phone).insert(&id));
-            }
-            for &group in &groups {
-                writes.extend(
-                    self.group_index(account, group)
-                        .set(&[id], after.is_in(group))
-                        .await?,
-                );
-            }
-            match self.store().write(writes).await? {
-                WriteResult::Applied => return Ok(Some(result)),
-                WriteResult::Conflict { key, .. } if PHONES.matches(&key) => {
-                    return Err(already_taken("phone_number"));
-                }
-                WriteResult::Conflict { .. } => {}
-            }
+    ) -> Result<(), DirectoryError> {
+        match self.delete_contacts(account, vec![id]).await? {
+            0 => Err(DirectoryError::NotFound("contact")),
+            _ => Ok(()),
         }
-        Err(DirectoryError::Busy)
+    }
+
+    /// Returns how many of the contacts existed. After an error, some of them may be deleted.
+    #[boxed]
+    pub async fn delete_contacts(
+        &self,
+        account: AccountId,
+        ids: Vec<ContactId>,
+    ) -> Result<u64, DirectoryError> {
+        if ids.len() > 1 {
+            // A deletion takes space at first, and the reserve of the disk is for opt-outs.
+            let pressure = self.store().disk_pressure();
+            pressure.refuse_from(DiskPressure::Reserve)?;
+        }
+        let deleted = self.change_contacts(account, ids, None, &|_| Ok(None));
+        Ok(deleted.await?.count)
+    }
+
+    /// Changes those of the contacts that exist, and corrects their entries in `checked_group`.
+    pub(super) async fn change_contacts(
+        &self,
+        account: AccountId,
+        mut ids: Vec<ContactId>,
+        checked_group: Option<i64>,
+        change: Change<'_>,
+    ) -> Result<Changed, DirectoryError> {
+        ids.sort_unstable();
+        ids.dedup();
+        let lanes = Portions::lanes(self.store(), ids, |id| bucket(*id).into());
+        let change_lane = |lane| self.change_lane(account, lane, checked_group, change);
+        let lanes = read_all(lanes.into_iter().map(change_lane)).await?;
+        Ok(Changed {
+            count: lanes.iter().map(|lane| lane.count).sum(),
+            contact: lanes.into_iter().find_map(|lane| lane.contact),
+        })
+    }
+
+    async fn change_lane(
+        &self,
+        account: AccountId,
+        mut lane: Portions<ContactId>,
+        checked_group: Option<i64>,
+        change: Change<'_>,
+    ) -> Result<Changed, DirectoryError> {
+        let (mut changed, mut groups) = (Changed::default(), BTreeSet::from_iter(checked_group));
+        while let Some(ids) = lane.current() {
+            let mut edits = Vec::with_capacity(ids.len());
+            for &mut id in ids {
+                let mut edit = Edit::read(self.store(), account, id).await?;
+                if let Some(contact) = edit.after.take() {
+                    edit.after = change(contact)?;
+                    edit.checked_groups.extend(&groups);
+                    edits.push(edit);
+                }
+            }
+            let is_stored = is_stored(self.write_contacts(account, &edits, Vec::new()).await?)?;
+            for edit in edits {
+                if is_stored {
+                    changed.count += u64::from(edit.after != edit.before);
+                    changed.contact = edit.after;
+                } else if edit.after.is_some() {
+                    groups.extend(edit.changed_groups());
+                }
+            }
+            lane.advance(is_stored)?;
+        }
+        Ok(changed)
+    }
+
+    /// Fails if another contact than `id` has the other notation of a Mexican or Brazilian number.
+    async fn refuse_other_notation(
+        &self,
+        account: AccountId,
+        id: ContactId,
+        phone: Phone,
+    ) -> Result<(), DirectoryError> {
+        let Some(other) = other_notation(phone) else {
+            return Ok(());
+        };
+        match phone_row(account, other).get(self.store()).await? {
+            Some(owner) if owner != id => Err(already_taken("phone_number")),
+            _ => Ok(()),
+        }
     }
 }
 
 impl ContactChange {
-    fn apply(&self, contact: &mut Contact) {
+    fn apply(&self, mut contact: Contact) -> Result<Contact, DirectoryError> {
         if let Some(phone) = self.phone {
             contact.phone = phone;
         }
@@ -105,5 +200,16 @@ impl ContactChange {
         if let Some(group) = self.group_id {
             contact.replace_first_group(group);
         }
+        contact.set_columns(&self.columns)?;
+        check(&contact)?;
+        Ok(contact)
+    }
+}
+
+fn is_stored(written: Written) -> Result<bool, DirectoryError> {
+    match written {
+        Written::All => Ok(true),
+        Written::PhoneTaken => Err(already_taken("phone_number")),
+        Written::Outdated | Written::TooLarge => Ok(false),
     }
 }

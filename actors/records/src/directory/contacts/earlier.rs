@@ -13,7 +13,7 @@ use zajil_model::id::{AccountId, ContactId};
 use zajil_storage::{StoreError, Table, WriteResult};
 use zajil_tasks::boxed;
 
-use super::index::{GroupIndex, MEMBERS, SIZE_PARTITIONS, SIZES, bucket};
+use super::index::{Entry, GroupIndex, MEMBERS, SIZE_PARTITIONS, SIZES, bucket};
 use super::partitions;
 use crate::directory::{Directory, DirectoryError};
 
@@ -113,7 +113,7 @@ impl Directory {
             }
         }
         for ((group, _), ids) in buckets {
-            store_entries(self.group_index(account, group), &ids, true).await?;
+            store_entries(self.group_index(account, group), &ids, Entry::Present).await?;
         }
         Ok(match contacts.last() {
             Some((last, _)) => Progress::Adding { below: Some(*last) },
@@ -181,12 +181,13 @@ impl Directory {
         let age = self.now().since(id.tick().time());
         let mut patience = MAX_CREATION_TIME.saturating_sub(age);
         loop {
-            let corrected = self.change_contact(index.account, id, Some(index.group), |_| Ok(()));
-            if corrected.await?.is_some() || !index.has(id).await? {
+            let keep = |contact| Ok(Some(contact));
+            let corrected = self.change_contacts(index.account, vec![id], Some(index.group), &keep);
+            if corrected.await?.contact.is_some() || !index.has(id).await? {
                 return Ok(());
             }
             if patience.is_zero() {
-                return store_entries(index, &[id], false).await;
+                return store_entries(index, &[id], Entry::Absent).await;
             }
             tokio::time::sleep(CREATION_PAUSE).await;
             patience = patience.saturating_sub(CREATION_PAUSE);
@@ -197,11 +198,12 @@ impl Directory {
 async fn store_entries(
     index: GroupIndex<'_>,
     ids: &[ContactId],
-    is_member: bool,
+    entry: Entry,
 ) -> Result<(), DirectoryError> {
     index.store.disk_pressure().require_none()?;
+    let entries = Vec::from_iter(ids.iter().map(|id| (*id, entry)));
     for _ in 0..MAX_UPDATE_ATTEMPTS {
-        let writes = index.set(ids, is_member).await?;
+        let writes = index.set(&entries).await?;
         if index.store.write(writes).await? == WriteResult::Applied {
             return Ok(());
         }

@@ -1,34 +1,47 @@
-//! Imports rows as contacts, or tells what that would do. Each row is one write, and can be repeated.
+//! Imports rows as contacts, or tells what that would do. An import can be repeated.
 
-use std::collections::BTreeMap;
-use std::time::Duration;
+use std::collections::{BTreeMap, BTreeSet};
 
-use zajil_actors_runtime::rows::{MAX_UPDATE_ATTEMPTS, read_all};
-use zajil_model::id::{AccountId, ContactId};
+use zajil_actors_runtime::rows::read_all;
+use zajil_model::column::Admission;
+use zajil_model::id::AccountId;
 use zajil_model::phone::Phone;
 use zajil_tasks::boxed;
 
-use super::index::by_bucket;
-use crate::directory::{Contact, Directory, DirectoryError, NewContact, already_taken};
+use super::partitions::Placement;
+use super::portions::Portions;
+use crate::directory::{Contact, Directory, DirectoryError, NewContact};
 
-/// People that a preview remembers, to recognise their further rows: about 20 MB.
-const MAX_PREVIEWED: usize = 100_000;
+mod block;
 
-/// In a database, the number of a new contact is taken a few writes before the contact is there.
-const CREATION_PAUSE: Duration = Duration::from_millis(100);
+use block::{Block, Row};
+
+/// Memory in which a preview remembers people, to recognise their further rows: about 100,000
+/// people with ten columns.
+const MAX_PREVIEWED_BYTES: usize = 40 << 20;
+
+/// Approximate memory for a remembered person, without their columns.
+const PREVIEWED_CONTACT_BYTES: usize = 200;
+
+/// Number of dropped columns that a warning can name and still be read.
+const MAX_DROPPED_NAMES: usize = 20;
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ImportOptions {
     pub updates_names: bool,
 }
 
-/// What one row did. All but `is_new` concern a contact that existed.
+/// What one row did. All but `is_new` and `has_dropped_columns` concern a contact that existed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ImportOutcome {
     pub is_new: bool,
     pub has_joined: bool,
     pub cannot_join: bool,
     pub has_other_name: bool,
+    /// The label counts as a column here, but the name does not.
+    pub has_changed_columns: bool,
+    /// Some texts were left out because they were over a limit.
+    pub has_dropped_columns: bool,
 }
 
 #[derive(Debug)]
@@ -36,9 +49,15 @@ pub struct ContactImport<'a> {
     directory: &'a Directory,
     account: AccountId,
     options: ImportOptions,
+    dropped_columns: Vec<String>,
     /// Contacts as they would be, by [`Phone::duplicate_key`].
     previewed: BTreeMap<Phone, Contact>,
+    previewed_bytes: usize,
+    previewed_columns: BTreeSet<String>,
 }
+
+/// The outcome of a row, and the names of the columns for which its contact had no room.
+type Merged = (ImportOutcome, Vec<String>);
 
 impl Directory {
     pub const fn import_contacts(
@@ -50,133 +69,146 @@ impl Directory {
             directory: self,
             account,
             options,
+            dropped_columns: Vec::new(),
             previewed: BTreeMap::new(),
+            previewed_bytes: 0,
+            previewed_columns: BTreeSet::new(),
         }
     }
 }
 
 impl ContactImport<'_> {
-    /// Returns an outcome for each row, in any order. After an error, some rows may be stored.
+    /// Returns an outcome for each row. After an error, some rows may be stored.
     #[boxed]
-    pub async fn store(&self, rows: Vec<NewContact>) -> Result<Vec<ImportOutcome>, DirectoryError> {
-        self.directory.store().disk_pressure().require_none()?;
-        self.directory.spread_contacts(self.account).await?;
-        let find = |phone| self.directory.contact_id(self.account, phone);
-        let ids = read_all(phones(&rows).into_iter().map(find)).await?;
-        // Rows that could conflict take turns: those of one bucket, and those of one new person.
-        let (mut known, mut turns, mut places) = (Vec::new(), Vec::new(), BTreeMap::new());
-        for (row, id) in rows.into_iter().zip(ids) {
-            if let Some(id) = id {
-                known.push((id, row));
-                continue;
-            }
-            let place = *places.entry(row.phone.duplicate_key()).or_insert_with(|| {
-                turns.push(Vec::new());
-                turns.len() - 1
-            });
-            turns[place].push((None, row));
+    pub async fn store(
+        &mut self,
+        mut rows: Vec<NewContact>,
+    ) -> Result<Vec<ImportOutcome>, DirectoryError> {
+        let (directory, account) = (self.directory, self.account);
+        directory.store().disk_pressure().require_none()?;
+        directory.spread_contacts(account).await?;
+        let (admission, refused) = self.admit(&mut rows).await?;
+        let mut used = Vec::from_iter(admission.used.iter().map(|(name, _)| (&**name, None)));
+        directory.note_columns(account, &used).await?;
+        let mut rows = Vec::from_iter(rows.into_iter().map(Row::new));
+        let stored = self.store_rows(&mut rows).await;
+        for ((_, holder), (_, row)) in used.iter_mut().zip(&admission.used) {
+            *holder = rows[*row].id;
         }
-        for bucket in by_bucket(known, |(id, _)| *id) {
-            turns.push(
-                bucket
-                    .into_iter()
-                    .map(|(id, row)| (Some(id), row))
-                    .collect(),
-            );
-        }
-        let store_all = |rows: Vec<(Option<ContactId>, NewContact)>| async move {
-            let mut outcomes = Vec::new();
-            for (id, row) in rows {
-                outcomes.push(self.store_row(id, &row).await?);
-            }
-            Ok::<_, DirectoryError>(outcomes)
-        };
-        Ok(read_all(turns.into_iter().map(store_all)).await?.concat())
+        let noted = directory.note_columns(account, &used).await;
+        stored?;
+        noted?;
+        let outcomes = rows.into_iter().zip(refused);
+        Ok(outcomes
+            .map(|(row, refused)| self.outcome(row.merged, refused))
+            .collect())
     }
 
     /// Like [`store`](Self::store), but changes no contact.
     #[boxed]
     pub async fn preview(
         &mut self,
-        rows: Vec<NewContact>,
+        mut rows: Vec<NewContact>,
     ) -> Result<Vec<ImportOutcome>, DirectoryError> {
         let (directory, account) = (self.directory, self.account);
-        let stored = directory.contacts_by_phone(account, phones(&rows)).await?;
-        if self.previewed.len() >= MAX_PREVIEWED {
-            self.previewed.clear();
+        let (admission, refused) = self.admit(&mut rows).await?;
+        self.previewed_columns
+            .extend(admission.used.into_iter().map(|(name, _)| name));
+        let phones = rows.iter().map(|row| row.phone).collect();
+        let stored = directory.contacts_by_phone(account, phones).await?;
+        if self.previewed_bytes >= MAX_PREVIEWED_BYTES {
+            (self.previewed, self.previewed_bytes) = (BTreeMap::new(), 0);
         }
         let (unused_id, mut outcomes) = (directory.inner.ids.allocate().await?, Vec::new());
-        for (row, stored) in rows.into_iter().zip(stored) {
+        let bytes = |contact: &Contact| PREVIEWED_CONTACT_BYTES + contact.columns.stored_bytes();
+        for ((row, stored), refused) in rows.into_iter().zip(stored).zip(refused) {
             let key = row.phone.duplicate_key();
-            let (outcome, contact) = match self.previewed.remove(&key).or(stored) {
-                Some(mut contact) => (self.options.merge(&row, &mut contact), contact),
-                None => (
-                    ImportOutcome::new_contact(),
-                    row.into_contact(unused_id, directory.now()),
-                ),
-            };
+            let previewed = self.previewed.remove(&key);
+            self.previewed_bytes -= previewed.as_ref().map_or(0, bytes);
+            let known = previewed.or(stored);
+            let is_new = known.is_none();
+            let mut contact =
+                known.unwrap_or_else(|| row.without_columns(unused_id, directory.now()));
+            let merged = self.options.merge(&row, &mut contact, is_new);
+            outcomes.push(self.outcome(merged, refused));
+            self.previewed_bytes += bytes(&contact);
             self.previewed.insert(key, contact);
-            outcomes.push(outcome);
         }
         Ok(outcomes)
     }
 
-    /// Others may create or delete the contact at the same time.
-    async fn store_row(
+    /// Returns the first columns that some row has lost because of a limit.
+    pub fn dropped_columns(&self) -> &[String] {
+        &self.dropped_columns
+    }
+
+    /// Also returns for each row the names of the columns that the account refuses.
+    async fn admit(
         &self,
-        mut id: Option<ContactId>,
-        row: &NewContact,
-    ) -> Result<ImportOutcome, DirectoryError> {
+        rows: &mut [NewContact],
+    ) -> Result<(Admission, Vec<Vec<String>>), DirectoryError> {
+        let columns = Vec::from_iter(rows.iter().map(|row| &row.columns));
+        let previewed = Vec::from_iter(self.previewed_columns.iter().map(|name| (&**name, None)));
+        let admission = self
+            .directory
+            .admit_columns(self.account, &columns, &previewed)
+            .await?;
+        let refused = rows
+            .iter_mut()
+            .map(|row| admission.apply(&mut row.columns))
+            .collect();
+        Ok((admission, refused))
+    }
+
+    async fn store_rows(&self, rows: &mut [Row]) -> Result<(), DirectoryError> {
         let (directory, account) = (self.directory, self.account);
-        for _ in 0..MAX_UPDATE_ATTEMPTS {
-            if let Some(id) = id {
-                let merge = |contact: &mut Contact| Ok(self.options.merge(row, contact));
-                match directory
-                    .change_contact(account, id, row.group_id, merge)
-                    .await?
-                {
-                    Some(outcome) => return Ok(outcome),
-                    None => tokio::time::sleep(CREATION_PAUSE).await,
-                }
-            } else {
-                match directory.create_contact(account, row.clone()).await {
-                    Err(error) if error == already_taken("phone_number") => {}
-                    created => return created.map(|_| ImportOutcome::new_contact()),
-                }
+        let block = Block {
+            directory,
+            account,
+            options: self.options,
+            placement: Placement::read(directory.store(), account).await?,
+        };
+        read_all(rows.iter_mut().map(|row| block.look_up(row))).await?;
+        let lanes = Portions::lanes(directory.store(), Vec::from_iter(rows), |row| row.lane());
+        read_all(lanes.into_iter().map(|lane| block.store(lane))).await?;
+        Ok(())
+    }
+
+    fn outcome(&mut self, merged: Merged, refused: Vec<String>) -> ImportOutcome {
+        let ((mut outcome, left_out), dropped) = (merged, &mut self.dropped_columns);
+        for name in refused.into_iter().chain(left_out) {
+            outcome.has_dropped_columns = true;
+            if dropped.len() < MAX_DROPPED_NAMES && !dropped.contains(&name) {
+                dropped.push(name);
             }
-            id = directory.contact_id(account, row.phone).await?;
         }
-        Err(DirectoryError::Busy)
+        outcome
     }
 }
 
 impl ImportOptions {
-    /// A contact keeps its label, and its number as it was first written.
-    fn merge(self, row: &NewContact, contact: &mut Contact) -> ImportOutcome {
+    /// A contact keeps its number as it was first written.
+    fn merge(self, row: &NewContact, contact: &mut Contact, is_new: bool) -> Merged {
         let has_other_name = row.name.is_some() && row.name != contact.name;
         if has_other_name && self.updates_names {
             contact.name.clone_from(&row.name);
         }
+        let has_other_label = row.label.is_some() && row.label != contact.label;
+        if has_other_label {
+            contact.label.clone_from(&row.label);
+        }
+        let before = contact.columns.clone();
+        let left_out = contact.columns.merge(&row.columns);
         let wanted = row.group_id.filter(|group| !contact.is_in(*group));
         let has_joined = wanted.is_some_and(|group| contact.join(group).is_ok());
-        ImportOutcome {
-            is_new: false,
+        let outcome = ImportOutcome {
+            is_new,
             has_joined,
             cannot_join: wanted.is_some() && !has_joined,
             has_other_name,
-        }
+            has_changed_columns: !is_new && (has_other_label || contact.columns != before),
+            has_dropped_columns: false,
+        };
+        (outcome, left_out)
     }
-}
-
-impl ImportOutcome {
-    fn new_contact() -> Self {
-        Self {
-            is_new: true,
-            ..Self::default()
-        }
-    }
-}
-
-fn phones(rows: &[NewContact]) -> Vec<Phone> {
-    rows.iter().map(|row| row.phone).collect()
 }

@@ -46,23 +46,23 @@ pub(super) struct GroupIndex<'a> {
     pub(super) group: i64,
 }
 
-/// Each belongs to one part of the count of contacts, so new contacts that take turns there do so
-/// here, too.
+/// What a write makes of an entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Entry {
+    /// Like `Present`, for a contact that nobody else can know yet. That saves two reads.
+    New,
+    Present,
+    Absent,
+}
+
+/// Changes in different buckets never conflict over a size. Each bucket belongs to one part of the
+/// count of contacts, so the lock of that part also covers the bucket.
 pub(super) const fn bucket(id: ContactId) -> u16 {
     (id.tick().0 % BUCKETS as u64) as u16
 }
 
 fn stored_bucket(generations: &Generations, id: ContactId) -> u16 {
     generations.of(Some(id)) * BUCKETS + bucket(id)
-}
-
-/// Divides work by bucket. Changes in different buckets never conflict over a size.
-pub(super) fn by_bucket<T>(items: Vec<T>, id_of: impl Fn(&T) -> ContactId) -> Vec<Vec<T>> {
-    let mut buckets = BTreeMap::<_, Vec<_>>::new();
-    for item in items {
-        buckets.entry(bucket(id_of(&item))).or_default().push(item);
-    }
-    buckets.into_values().collect()
 }
 
 impl<'a> GroupIndex<'a> {
@@ -98,18 +98,20 @@ impl<'a> GroupIndex<'a> {
         Ok(row.get_bytes(self.store).await?.is_some())
     }
 
-    /// Returns the writes that add or remove contacts of one bucket. They include entries that are
-    /// right already, so that they conflict with every other change of these.
+    /// Returns the writes that add or remove contacts. They include entries that are right already,
+    /// so that they conflict with every other change of these.
     pub(super) async fn set(
         self,
-        ids: &[ContactId],
-        is_member: bool,
+        entries: &[(ContactId, Entry)],
     ) -> Result<Vec<RowWrite>, StoreError> {
         let generations = &self.generations().await?;
-        let write = |id| async move {
+        let write = |(id, entry)| async move {
             let bucket = stored_bucket(generations, id);
             let row = MEMBERS.row((self.account, self.group, bucket), id);
-            let version = row.get_bytes(self.store).await?;
+            if entry == Entry::New {
+                return Ok((row.put(&ENTRY), bucket, 1));
+            }
+            let (version, is_member) = (row.get_bytes(self.store).await?, entry == Entry::Present);
             let growth = i64::from(is_member) - i64::from(version.is_some());
             let write = if is_member {
                 row.replace(version, &ENTRY)
@@ -119,7 +121,7 @@ impl<'a> GroupIndex<'a> {
             Ok::<_, StoreError>((write, bucket, growth))
         };
         let (mut writes, mut growths) = (Vec::new(), BTreeMap::<u16, i64>::new());
-        for (write, bucket, growth) in read_all(ids.iter().copied().map(write)).await? {
+        for (write, bucket, growth) in read_all(entries.iter().copied().map(write)).await? {
             writes.push(write);
             *growths.entry(bucket).or_default() += growth;
         }
@@ -166,7 +168,7 @@ mod tests {
             group: 2,
         };
 
-        let rows = index.set(&[id(contact)], true).await.unwrap();
+        let rows = index.set(&[(id(contact), Entry::Present)]).await.unwrap();
 
         let (bucket, contact) = ([0, 72], contact.to_be_bytes());
         assert_key(

@@ -1,10 +1,10 @@
-//! Reads the contacts and the sizes of groups.
+//! Scans all contacts or those of a group, and reads the sizes of groups.
 
 use std::collections::BTreeMap;
 
-use zajil_actors_runtime::rows::read_all;
+use zajil_actors_runtime::rows::{SCAN_ROWS, read_all};
 use zajil_model::id::{AccountId, ContactId};
-use zajil_storage::StoreError;
+use zajil_storage::{RowStore, StoreError};
 use zajil_tasks::boxed;
 
 use super::index::GroupIndex;
@@ -16,12 +16,17 @@ use crate::directory::{Contact, Directory};
 /// cheaper than a request for each member.
 pub(super) const DENSE: u64 = 4;
 
-/// Reads the contacts of a group, newest first.
+/// Reads the contacts of an account or of one of its groups, newest first.
 #[derive(derive_more::Debug)]
-#[debug("GroupMembers({:?})", index.group)]
-pub struct GroupMembers<'a> {
-    index: GroupIndex<'a>,
+#[debug("ContactScan(group: {group:?})")]
+pub struct ContactScan<'a> {
+    store: &'a dyn RowStore,
+    account: AccountId,
+    group: Option<i64>,
     source: Source<'a>,
+    position: Option<ContactId>,
+    rows_read: u64,
+    total_rows: u64,
 }
 
 enum Source<'a> {
@@ -34,20 +39,40 @@ impl Directory {
         &self,
         account: AccountId,
         group: i64,
-    ) -> Result<GroupMembers<'_>, StoreError> {
-        let index = self.group_index(account, group);
-        if self.are_groups_indexed(account).await?
-            && index.size().await? * DENSE < self.contact_count(account).await?
+    ) -> Result<ContactScan<'_>, StoreError> {
+        self.scan_contacts(account, Some(group), None).await
+    }
+
+    /// Begins below the contact `before`, such as the [position](ContactScan::position) of an
+    /// earlier scan.
+    #[boxed]
+    pub async fn scan_contacts(
+        &self,
+        account: AccountId,
+        group: Option<i64>,
+        before: Option<ContactId>,
+    ) -> Result<ContactScan<'_>, StoreError> {
+        let (store, count) = (self.store(), self.contact_count(account).await?);
+        if let Some(index) = group.map(|group| self.group_index(account, group))
+            && self.are_groups_indexed(account).await?
+            && let size = index.size().await?
+            && size * DENSE < count
         {
-            return Ok(GroupMembers::of(
-                index,
-                index.entries(None, SEARCH_ROWS).await?,
-            ));
+            return Ok(ContactScan {
+                position: before,
+                total_rows: size,
+                ..ContactScan::of(index, index.entries(before, SEARCH_ROWS).await?)
+            });
         }
-        let all = partitions::all(self.store(), account, None, SEARCH_ROWS).await?;
-        Ok(GroupMembers {
-            index,
+        let all = partitions::all(store, account, before, SEARCH_ROWS).await?;
+        Ok(ContactScan {
+            store,
+            account,
+            group,
             source: Source::AllContacts(all),
+            position: before,
+            rows_read: 0,
+            total_rows: count,
         })
     }
 
@@ -85,43 +110,67 @@ impl Directory {
     }
 }
 
-impl<'a> GroupMembers<'a> {
-    /// Returns none at the end.
+impl<'a> ContactScan<'a> {
+    /// Reads a bounded number of rows, which may include no member of the group. Returns `None` at
+    /// the end.
+    #[boxed]
+    pub async fn next(&mut self) -> Result<Option<Vec<Contact>>, StoreError> {
+        self.read(SCAN_ROWS).await
+    }
+
+    /// Returns fewer than `limit` contacts only at the end.
+    #[boxed]
     pub async fn next_page(&mut self, limit: usize) -> Result<Vec<Contact>, StoreError> {
-        let GroupIndex {
-            store,
-            account,
-            group,
-        } = self.index;
-        let mut members = Vec::new();
-        while members.len() < limit {
-            let wanted = limit - members.len();
-            let read = match &mut self.source {
-                Source::Entries(entries) => {
-                    let get = |(id, _): (ContactId, u16)| partitions::get(store, account, id);
-                    read_all(entries.take(wanted).await?.into_iter().map(get)).await?
-                }
-                Source::AllContacts(all) => {
-                    let rows = all.take(wanted).await?;
-                    rows.into_iter().map(|(_, contact)| Some(contact)).collect()
-                }
-            };
-            if read.is_empty() {
-                break;
-            }
-            members.extend(
-                read.into_iter()
-                    .flatten()
-                    .filter(|contact| contact.is_in(group)),
-            );
+        let mut page = Vec::new();
+        while let Some(contacts) = self.read(limit - page.len()).await? {
+            page.extend(contacts);
         }
-        Ok(members)
+        Ok(page)
+    }
+
+    /// Returns the id of the last row that was read.
+    pub const fn position(&self) -> Option<ContactId> {
+        self.position
+    }
+
+    /// In a large group, this also counts the other contacts that the scan has passed.
+    pub const fn rows_read(&self) -> u64 {
+        self.rows_read
+    }
+
+    /// Returns the [rows that are read](Self::rows_read) from the newest contact to the oldest.
+    pub const fn total_rows(&self) -> u64 {
+        self.total_rows
     }
 
     pub(super) const fn of(index: GroupIndex<'a>, entries: NewestFirst<'a, u16>) -> Self {
         Self {
-            index,
+            store: index.store,
+            account: index.account,
+            group: Some(index.group),
             source: Source::Entries(entries),
+            position: None,
+            rows_read: 0,
+            total_rows: 0,
         }
+    }
+
+    async fn read(&mut self, limit: usize) -> Result<Option<Vec<Contact>>, StoreError> {
+        let (ids, mut contacts): (Vec<_>, Vec<_>) = match &mut self.source {
+            Source::Entries(entries) => {
+                let ids = Vec::from_iter(entries.take(limit).await?.into_iter().map(|(id, _)| id));
+                let get = |id| partitions::get(self.store, self.account, id);
+                let found = read_all(ids.iter().copied().map(get)).await?;
+                (ids, found.into_iter().flatten().collect())
+            }
+            Source::AllContacts(all) => all.take(limit).await?.into_iter().unzip(),
+        };
+        let Some(last) = ids.last() else {
+            return Ok(None);
+        };
+        self.position = Some(*last);
+        self.rows_read += ids.len() as u64;
+        contacts.retain(|contact| self.group.is_none_or(|group| contact.is_in(group)));
+        Ok(Some(contacts))
     }
 }

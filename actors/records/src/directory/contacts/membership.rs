@@ -1,11 +1,10 @@
 //! Puts contacts into groups, and takes them out.
 
-use zajil_actors_runtime::rows::{SCAN_ROWS, read_all};
+use zajil_actors_runtime::rows::SCAN_ROWS;
 use zajil_model::id::{AccountId, ContactId};
 use zajil_model::problem;
 use zajil_tasks::boxed;
 
-use super::index::by_bucket;
 use crate::directory::{Contact, Directory, DirectoryError};
 
 /// The deletion of a contact changes two rows for each of its groups, all in one write.
@@ -69,29 +68,15 @@ impl Directory {
         membership: Membership,
     ) -> Result<u64, DirectoryError> {
         self.store().disk_pressure().require_none()?;
-        let change = move |contact: &mut Contact| {
-            let was_member = contact.is_in(group);
+        let change = |mut contact: Contact| {
             match membership {
                 Membership::Join => contact.join(group)?,
                 Membership::Leave => contact.leave(group),
             }
-            Ok(was_member != contact.is_in(group))
+            Ok(Some(contact))
         };
-        let change_all = |ids: Vec<ContactId>| async move {
-            let mut count = 0;
-            for id in ids {
-                let changed = self
-                    .change_contact(account, id, Some(group), change)
-                    .await?;
-                count += u64::from(changed == Some(true));
-            }
-            Ok::<_, DirectoryError>(count)
-        };
-        let buckets = by_bucket(contacts, |id| *id);
-        Ok(read_all(buckets.into_iter().map(change_all))
-            .await?
-            .into_iter()
-            .sum())
+        let changed = self.change_contacts(account, contacts, Some(group), &change);
+        Ok(changed.await?.count)
     }
 
     /// Takes all contacts out of a group, and returns their number.

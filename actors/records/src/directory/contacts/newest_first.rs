@@ -1,8 +1,6 @@
 //! Merges partitions that are sorted by the ids of contacts.
 
-use std::collections::VecDeque;
-
-use zajil_actors_runtime::rows::{Scan, read_all};
+use zajil_actors_runtime::rows::{Scan, ScannedRow, read_all};
 use zajil_model::id::ContactId;
 use zajil_storage::{RowStore, StoreError};
 
@@ -14,12 +12,16 @@ pub(super) struct NewestFirst<'a, V> {
     /// Those of the current generation that have rows left.
     partitions: Vec<Partition<V>>,
     unread: Vec<Partition<V>>,
+    /// Rows that are newer than all unread ones, the newest last.
+    ready: Vec<Undecoded<V>>,
 }
+
+type Undecoded<V> = (ContactId, ScannedRow<ContactId, V>);
 
 struct Partition<V> {
     generation: u16,
     scan: Scan<ContactId, V>,
-    read_ahead: VecDeque<(ContactId, V)>,
+    read_ahead: Vec<Undecoded<V>>,
     page: usize,
     has_ended: bool,
 }
@@ -35,7 +37,7 @@ impl<'a, V: Send + Sync> NewestFirst<'a, V> {
         let unread = |(generation, scan, page): (u16, Scan<_, _>, usize)| Partition {
             generation,
             scan: scan.reversed().after(before),
-            read_ahead: VecDeque::new(),
+            read_ahead: Vec::new(),
             page: page.max(MIN_PAGE),
             has_ended: false,
         };
@@ -43,35 +45,16 @@ impl<'a, V: Send + Sync> NewestFirst<'a, V> {
             store,
             partitions: Vec::new(),
             unread: scans.into_iter().map(unread).collect(),
+            ready: Vec::new(),
         }
     }
 
     pub(super) async fn next(&mut self) -> Result<Option<(ContactId, V)>, StoreError> {
-        let has_rows = |partition: &Partition<V>| !partition.read_ahead.is_empty();
-        self.partitions.retain(has_rows);
-        while self.partitions.is_empty()
-            && let Some(newest) = self.unread.last().map(|last| last.generation)
-        {
-            let begin = self
-                .unread
-                .partition_point(|other| other.generation < newest);
-            let store = self.store;
-            let fill = |mut partition: Partition<V>| async move {
-                partition.fill(store).await.map(|()| partition)
-            };
-            self.partitions = read_all(self.unread.split_off(begin).into_iter().map(fill)).await?;
-            self.partitions.retain(has_rows);
+        while self.ready.is_empty() && !(self.partitions.is_empty() && self.unread.is_empty()) {
+            self.read_more().await?;
         }
-        let next_id =
-            |partition: &&mut Partition<V>| partition.read_ahead.front().map(|(id, _)| *id);
-        let Some(newest) = self.partitions.iter_mut().max_by_key(next_id) else {
-            return Ok(None);
-        };
-        let row = newest.read_ahead.pop_front();
-        if newest.read_ahead.is_empty() && !newest.has_ended {
-            newest.fill(self.store).await?;
-        }
-        Ok(row)
+        let row = self.ready.pop();
+        row.map(|(id, row)| Ok((id, row.value()?))).transpose()
     }
 
     /// Returns fewer than `limit` rows only at the end.
@@ -91,15 +74,49 @@ impl<'a, V: Send + Sync> NewestFirst<'a, V> {
         }
         Ok(())
     }
+
+    /// Partitions run low at about the same time, so they are read together.
+    async fn read_more(&mut self) -> Result<(), StoreError> {
+        if self.partitions.is_empty() {
+            let newest = self.unread.last().map_or(0, |last| last.generation);
+            let begin = self
+                .unread
+                .partition_point(|other| other.generation < newest);
+            self.partitions = self.unread.split_off(begin);
+        }
+        let store = self.store;
+        read_all(
+            self.partitions
+                .iter_mut()
+                .map(|partition| partition.fill(store)),
+        )
+        .await?;
+        let open = self
+            .partitions
+            .iter()
+            .filter(|partition| !partition.has_ended);
+        let known_to = open
+            .filter_map(|partition| Some(partition.read_ahead.last()?.0))
+            .max();
+        for Partition { read_ahead, .. } in &mut self.partitions {
+            let end = read_ahead.partition_point(|(id, _)| Some(*id) >= known_to);
+            self.ready.extend(read_ahead.drain(..end));
+        }
+        self.ready.sort_by_cached_key(|(id, _)| *id);
+        self.partitions
+            .retain(|partition| !partition.has_ended || !partition.read_ahead.is_empty());
+        Ok(())
+    }
 }
 
 impl<V> Partition<V> {
     async fn fill(&mut self, store: &dyn RowStore) -> Result<(), StoreError> {
-        let rows = self.scan.next(store, self.page).await?.unwrap_or_default();
-        self.has_ended = rows.len() < self.page;
-        for row in rows {
-            let value = row.value()?;
-            self.read_ahead.extend(row.sort().map(|id| (id, value)));
+        while !self.has_ended && self.read_ahead.len() < self.page / 2 {
+            let rows = self.scan.next(store, self.page).await?.unwrap_or_default();
+            self.has_ended = rows.len() < self.page;
+            for row in rows {
+                self.read_ahead.extend(row.sort().map(|id| (id, row)));
+            }
         }
         Ok(())
     }

@@ -4,7 +4,7 @@
 //! their ids. A contact never moves.
 
 use zajil_actors_runtime::rows::{
-    Export, Kept, OnErasure, Personal, TypedRow, TypedTable, Version, bucket_of,
+    Export, Kept, OnErasure, Personal, SCAN_ROWS, TypedRow, TypedTable, Version, bucket_of,
 };
 use zajil_model::id::{AccountId, ContactId};
 use zajil_storage::{RowStore, StoreError, Table};
@@ -16,6 +16,10 @@ use crate::directory::Contact;
 /// Number of contacts from which further ones are spread. ScyllaDB warns of a partition with twice
 /// as many rows.
 pub(super) const SPREAD_FROM: u64 = 50_000;
+
+/// Contacts that are read at a time from each partition of a spread account, at most. With ten
+/// columns, that is about 4 MB for all partitions together.
+const MAX_PAGE: usize = 64;
 
 pub const FIRST: TypedTable<AccountId, ContactId, Contact> = TypedTable::new(
     Table::Contacts,
@@ -40,20 +44,31 @@ pub const SPREAD: TypedTable<AccountId, (), ()> = TypedTable::plain(
 )
 .prefixed("spread");
 
-/// Returns the row for a new contact.
-pub(super) async fn new_row(
-    store: &dyn RowStore,
+/// Tells where the new contacts of an account go.
+pub(super) struct Placement {
     account: AccountId,
-    id: ContactId,
-) -> Result<TypedRow<Contact>, StoreError> {
-    Ok(match SPREAD.row(account, ()).get(store).await? {
-        Some(()) => further_row(
+    /// `None` until the account's contacts are spread.
+    generations: Option<Generations>,
+}
+
+impl Placement {
+    pub(super) async fn read(store: &dyn RowStore, account: AccountId) -> Result<Self, StoreError> {
+        let generations = match SPREAD.row(account, ()).get(store).await? {
+            Some(()) => Some(Generations::read(store, account).await?),
+            None => None,
+        };
+        Ok(Self {
             account,
-            Generations::read(store, account).await?.of(Some(id)),
-            id,
-        ),
-        None => FIRST.row(account, id),
-    })
+            generations,
+        })
+    }
+
+    pub(super) fn new_row(&self, id: ContactId) -> TypedRow<Contact> {
+        match &self.generations {
+            Some(generations) => further_row(self.account, generations.of(Some(id)), id),
+            None => FIRST.row(self.account, id),
+        }
+    }
 }
 
 /// Returns the row that has a contact, if any has, and its content.
@@ -100,10 +115,10 @@ pub(super) async fn all(
     before: Option<ContactId>,
     expected: usize,
 ) -> Result<NewestFirst<'_, Contact>, StoreError> {
-    let mut scans = vec![(0, FIRST.scan(account), expected)];
-    if SPREAD.row(account, ()).get(store).await?.is_some() {
-        let page = expected / usize::from(BUCKETS);
-        let end = (Generations::read(store, account).await?.of(before) + 1) * BUCKETS;
+    let mut scans = vec![(0, FIRST.scan(account), expected.min(SCAN_ROWS))];
+    if let Some(generations) = Placement::read(store, account).await?.generations {
+        let page = MAX_PAGE.min(expected / usize::from(BUCKETS));
+        let end = (generations.of(before) + 1) * BUCKETS;
         scans.extend(
             (0..end).map(|bucket| (bucket / BUCKETS, FURTHER.scan((account, bucket)), page)),
         );

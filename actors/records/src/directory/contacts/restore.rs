@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 
 use zajil_actors_runtime::rows::{FromBytes as _, Versions, carry, encode};
+use zajil_model::column::Columns;
 use zajil_model::id::{AccountId, ContactId};
-use zajil_storage::{RowKey, RowWrite, StoreError, WriteResult};
+use zajil_storage::{RowKey, RowWrite, StoreError};
 use zajil_tasks::boxed;
 
 use super::groups::{ContactGroup, GROUPS};
-use super::partitions::{self, FIRST, FURTHER};
-use super::{part_of, phone_row};
+use super::partitions::{FIRST, FURTHER, Placement};
+use super::write::{Edit, Written};
 use crate::directory::{Contact, Directory, NewContact};
 
 /// Returns whose row this is, if it is that of a contact.
@@ -21,7 +22,7 @@ pub fn contact_of(key: &RowKey) -> Option<(AccountId, ContactId)> {
         .zip(ContactId::from_bytes(&key.sort))
 }
 
-/// Merges [by field](carry::by_field), and counts each membership as a field of its own.
+/// Merges [by field](carry::by_field), and counts each column and each membership as a field.
 pub fn merge(
     base: Option<&Contact>,
     ours: Option<&Contact>,
@@ -35,6 +36,8 @@ pub fn merge(
     })?;
     let mut merged = FIRST.decode(&merged).ok().or_else(|| ours.cloned())?;
     if let (Some(base), Some(ours), Some(theirs)) = (base, ours, theirs) {
+        merged.columns.clone_from(&ours.columns);
+        merged.columns.merge_since(&base.columns, &theirs.columns);
         let mut seen = BTreeSet::new();
         let mut groups = Vec::from_iter(
             [&merged, ours, theirs]
@@ -56,9 +59,10 @@ pub fn unite(ours: &Contact, theirs: &Contact) -> Option<Contact> {
         phone: theirs.phone,
         name: None,
         label: None,
+        columns: Columns::default(),
         group_id: None,
     };
-    let blank = blank.into_contact(theirs.id, theirs.created_at);
+    let blank = blank.without_columns(theirs.id, theirs.created_at);
     merge(Some(&blank), Some(ours), Some(theirs))
 }
 
@@ -92,38 +96,24 @@ impl Directory {
         account: AccountId,
         before: Option<&Contact>,
         after: Option<&Contact>,
-        mut writes: Vec<RowWrite>,
+        writes: Vec<RowWrite>,
     ) -> Result<bool, StoreError> {
         let Some(&Contact { id, .. }) = before.or(after) else {
             return Ok(true);
         };
-        let (mut row, version) = partitions::find(self.store(), account, id).await?;
-        if row.decode(&version)?.as_ref() != before {
+        let mut edit = Edit::read(self.store(), account, id).await?;
+        if edit.before.as_ref() != before {
             return Ok(false);
         }
         if before.is_none() {
-            row = partitions::new_row(self.store(), account, id).await?;
+            edit.row = Placement::read(self.store(), account).await?.new_row(id);
         }
-        writes.push(match after {
-            Some(contact) => row.replace(version, contact),
-            None => row.delete_version(version),
-        });
-        let [old, new] = [before, after].map(|contact| Some(contact?.phone));
-        if old != new {
-            writes.extend(old.map(|phone| phone_row(account, phone).delete()));
-            writes.extend(new.map(|phone| phone_row(account, phone).insert(&id)));
-        }
-        let _counting = self.inner.contacts.counting(account, part_of(id)).await;
-        let growth = i64::from(after.is_some()) - i64::from(before.is_some());
-        if growth != 0 {
-            writes.push(self.update_count(account, part_of(id), growth).await?);
-        }
-        let [old, new] = [before, after]
-            .map(|contact| BTreeSet::from_iter(contact.into_iter().flat_map(Contact::groups)));
-        for group in &old ^ &new {
-            let index = self.group_index(account, group);
-            writes.extend(index.set(&[id], new.contains(&group)).await?);
-        }
-        Ok(self.store().write(writes).await? == WriteResult::Applied)
+        edit.after = after.cloned();
+        let no_columns = Columns::default();
+        let columns = after.map_or(&no_columns, |contact| &contact.columns);
+        self.note_columns_of(account, id, columns).await?;
+        let written = self.write_contacts(account, &[edit], writes).await?;
+        self.note_columns_of(account, id, columns).await?;
+        Ok(written == Written::All)
     }
 }

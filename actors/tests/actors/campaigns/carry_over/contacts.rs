@@ -20,6 +20,7 @@ impl Site {
             phone: number(person),
             name: None,
             label: None,
+            columns: Columns::default(),
             group_id: Some(group),
         };
         let created = self.directory().create_contact(self.world.account, new);
@@ -40,6 +41,15 @@ impl Site {
             .directory()
             .update_contact(self.world.account, id, change);
         changed.await.unwrap();
+    }
+
+    async fn set_columns(&self, id: ContactId, cells: &[(&str, &str)]) {
+        let change = ContactChange {
+            columns: cells.iter().copied().collect(),
+            ..ContactChange::default()
+        };
+        let (directory, account) = (self.directory(), self.world.account);
+        directory.update_contact(account, id, change).await.unwrap();
     }
 
     async fn regroup(&self, id: ContactId, how: Membership, group: i64) {
@@ -151,4 +161,40 @@ async fn erased_people_do_not_return_even_for_a_moment() {
     site.store_parts(parts).await;
 
     assert_eq!(site.members().await, ["2 in {5}"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn columns_of_both_stores_are_merged_one_by_one() {
+    let mut site = Site::new().await;
+    let id = site.add(0, 5).await;
+    site.set_columns(id, &["A", "B", "C", "D", "E"].map(|name| (name, "backup")))
+        .await;
+    site.back_up().await;
+    site.set_columns(id, &[("B", "old"), ("C", "old"), ("D", ""), ("F", "old")])
+        .await;
+    site.set_columns(site.add(1, 5).await, &[("G", "old")])
+        .await;
+    site.restore().await;
+    site.set_columns(id, &[("C", "new"), ("E", "")]).await;
+    site.set_columns(site.add(1, 5).await, &[("A", "new")])
+        .await;
+
+    site.carry_over().await;
+    site.carry_over_and_release().await;
+
+    let (directory, account) = (site.directory(), site.world.account);
+    let found = directory
+        .contacts_by_phone(account, vec![number(0), number(1)])
+        .await
+        .unwrap();
+    let cells = |at: usize| Vec::from_iter(found[at].as_ref().unwrap().cells());
+    assert_eq!(
+        cells(0),
+        [("A", "backup"), ("B", "old"), ("C", "new"), ("F", "old")]
+    );
+    assert_eq!(cells(1), [("A", "new"), ("G", "old")]);
+    assert_eq!(
+        directory.contact_columns(account).await.unwrap(),
+        ["A", "B", "C", "F", "G"]
+    );
 }

@@ -8,6 +8,7 @@ use zajil_actors::directory::{
     Contact, ContactFilter, Directory, DirectoryError, ImportOptions, ImportOutcome, NewContact,
     Page, PageRequest,
 };
+use zajil_model::column::Columns;
 use zajil_model::id::AccountId;
 use zajil_storage::RowKey;
 
@@ -45,15 +46,36 @@ impl Shop {
         shop
     }
 
+    pub(super) async fn on_database() -> Self {
+        let shop = Self::indexed().await;
+        *shop.faults.is_database.lock() = true;
+        shop
+    }
+
+    pub(super) async fn on_both_stores() -> [Self; 2] {
+        [Self::indexed().await, Self::on_database().await]
+    }
+
     pub(super) async fn import(
         &self,
         people: Range<u64>,
         group: i64,
     ) -> Result<Vec<ImportOutcome>, DirectoryError> {
-        let import = self
+        let member = |person| NewContact {
+            group_id: Some(group),
+            ..row(person, &[])
+        };
+        self.store(people.map(member).collect()).await
+    }
+
+    pub(super) async fn store(
+        &self,
+        rows: Vec<NewContact>,
+    ) -> Result<Vec<ImportOutcome>, DirectoryError> {
+        let mut import = self
             .directory
             .import_contacts(self.account, ImportOptions::default());
-        import.store(rows(people, group)).await
+        import.store(rows).await
     }
 
     pub(super) async fn contact(&self, person: u64) -> Contact {
@@ -102,12 +124,13 @@ pub(super) fn is_index(key: &RowKey) -> bool {
     key.partition.starts_with(b"members") || key.partition.starts_with(b"sizes")
 }
 
-fn rows(people: Range<u64>, group: i64) -> Vec<NewContact> {
-    let row = |person| NewContact {
+/// Returns a row for the group 1.
+pub(super) fn row(person: u64, cells: &[(&str, &str)]) -> NewContact {
+    NewContact {
         phone: phone(person),
         name: None,
         label: None,
-        group_id: Some(group),
-    };
-    people.map(row).collect()
+        columns: Columns::from_iter(cells.iter().copied()),
+        group_id: Some(1),
+    }
 }

@@ -39,6 +39,10 @@ impl FaultyStore {
 
 #[boxed]
 impl RowStore for FaultyStore {
+    fn writes_partitions_at_once(&self) -> bool {
+        !*self.is_database.lock()
+    }
+
     fn disk_pressure(&self) -> zajil_storage::DiskPressure {
         *self.disk_pressure.lock()
     }

@@ -2,14 +2,15 @@
 
 use zajil_actors::directory::{self, ContactFilter};
 use zajil_contract::contacts::{
-    Contact, ContactChange, CreateContact, DeleteContact, GetContact, ListContacts, NewContact,
-    ReplaceContact, UpdateContact,
+    Contact, ContactChange, ContactColumns, CreateContact, DeleteContact, GetContact, ListContacts,
+    NewContact, ReplaceContact, UpdateContact,
 };
 use zajil_contract::page::Paged;
 use zajil_contract::route::Nothing;
 use zajil_contract::time::ApiTime;
 use zajil_contract::validate::ValidationReport;
 use zajil_contract::validate::field;
+use zajil_model::column::Columns;
 use zajil_model::id::ContactId;
 use zajil_model::phone::Country;
 
@@ -19,12 +20,18 @@ use crate::error::{Answer, ApiError};
 use crate::page;
 use crate::router::Router;
 
+mod answers;
+mod columns;
 mod export;
 mod group_column;
 mod groups;
 mod import;
+mod layout;
+mod matching;
 mod members;
 mod row;
+mod scan;
+mod selection;
 
 pub(crate) fn serve(router: &mut Router) {
     router
@@ -41,16 +48,23 @@ pub(crate) fn serve(router: &mut Router) {
         .serve(members::add_to_contact_group)
         .serve(members::remove_from_contact_group)
         .serve(members::clear_contact_group)
+        .serve(columns::list_contact_columns)
+        .serve(scan::scan_contacts)
+        .serve(matching::add_matching_contacts)
+        .serve(matching::remove_matching_contacts)
+        .serve(matching::delete_matching_contacts)
         .serve(export::export_contacts)
         .serve(import::import_contacts)
         .serve(import::preview_contact_import);
 }
 
 pub(crate) fn show_contact(contact: directory::Contact) -> Contact {
+    let owned = |(name, text): (&str, &str)| (name.to_owned(), text.to_owned());
     Contact {
         id: contact.id.get(),
         phone_number: contact.phone.to_string(),
         group_ids: contact.groups().collect(),
+        columns: ContactColumns(contact.columns.iter().map(owned).collect()),
         name: contact.name,
         label: contact.label,
         group_id: contact.group_id,
@@ -61,6 +75,7 @@ pub(crate) fn show_contact(contact: directory::Contact) -> Contact {
 /// Parses the phone number. Returns `None` if it is not valid.
 fn check_new_contact(
     body: NewContact,
+    columns: Columns,
     country: Option<Country>,
     report: &mut ValidationReport,
 ) -> Option<directory::NewContact> {
@@ -70,12 +85,14 @@ fn check_new_contact(
         name: body.name.map(|name| name.0),
         label: body.label.map(|label| label.0),
         group_id: body.group_id,
+        columns,
     })
 }
 
 /// Parses the phone number. Reports an error if it is not valid.
 fn check_contact_change(
     body: ContactChange,
+    columns: Columns,
     country: Option<Country>,
     report: &mut ValidationReport,
 ) -> directory::ContactChange {
@@ -88,6 +105,7 @@ fn check_contact_change(
         name: body.name.map(|name| name.map(|name| name.0)),
         label: body.label.map(|label| label.map(|label| label.0)),
         group_id: body.group_id,
+        columns,
     }
 }
 
@@ -100,10 +118,20 @@ async fn list_contacts(call: &Call<ListContacts>) -> Answer<Paged<Contact>> {
     // One more than a page tells whether there is a next one.
     let mut request = page::request(query);
     request.limit += 1;
-    let directory = call.directory();
-    let mut page = directory
-        .contacts(call.account, &filter, query.last_key, request)
-        .await?;
+    let (directory, only) = (call.directory(), call.query.only.as_ref());
+    columns::check_conditions(call, only).await?;
+    let mut only = crate::lists::filter(only, call.query.date_order);
+    let mut page = if only.is_empty() {
+        directory
+            .contacts(call.account, &filter, query.last_key, request)
+            .await?
+    } else {
+        directory
+            .search_contacts(call.account, &filter, &mut only, query.last_key, request)
+            .await?
+    };
+    only.check()?;
+    call.warn(only.warnings());
     let has_more = page.items.len() > query.per_page;
     page.items.truncate(query.per_page);
     let next = page
@@ -123,8 +151,9 @@ async fn list_contacts(call: &Call<ListContacts>) -> Answer<Paged<Contact>> {
 
 async fn create_contact(call: &Call<CreateContact>) -> Answer<Reply<Contact>> {
     let country = default_country(call).await?;
-    let (body, mut report) = call.body_and_report()?;
-    let new = check_new_contact(body, country, &mut report);
+    let (mut body, mut report) = call.body_and_report()?;
+    let columns = columns::check(call, body.columns.take()).await?;
+    let new = check_new_contact(body, columns, country, &mut report);
     call.validate(report)?;
     let new = new.ok_or(ApiError::INTERNAL)?;
     call.run_once(async {
@@ -150,11 +179,12 @@ async fn update_contact(call: &Call<UpdateContact>) -> Answer<Contact> {
 async fn change(
     call: &Context,
     id: ContactId,
-    (body, mut report): (ContactChange, ValidationReport),
+    (mut body, mut report): (ContactChange, ValidationReport),
 ) -> Answer<Contact> {
     let country = default_country(call).await?;
 
-    let change = check_contact_change(body, country, &mut report);
+    let columns = columns::check(call, body.columns.take()).await?;
+    let change = check_contact_change(body, columns, country, &mut report);
     call.validate(report)?;
     let contact = call
         .directory()

@@ -1,9 +1,16 @@
 //! Contacts and their groups.
 
+mod columns;
+pub mod matching;
 mod requests;
 mod responses;
 mod routes;
 
+pub use columns::*;
+pub use matching::{
+    AddMatchingContacts, ContactColumnNames, ContactProgress, ContactScan, DeleteMatchingContacts,
+    ListContactColumns, MatchingContacts, RemoveMatchingContacts, ScanContacts,
+};
 pub use requests::*;
 pub use responses::*;
 pub use routes::*;

@@ -59,7 +59,13 @@ fn empty_texts(value: &mut Value, is_personal: bool, is_erased: &impl Fn(&str) -
             let is_personal =
                 is_personal || fields.values().filter_map(Value::as_str).any(is_erased);
             for (name, field) in fields {
-                if !name.ends_with("_at") && !IMPERSONAL.contains(&name.as_str()) {
+                // The columns of a contact may have any names, also `status` and `born_at`.
+                if let Some(columns) = field
+                    .as_object_mut()
+                    .filter(|_| is_personal && name == "columns")
+                {
+                    columns.clear();
+                } else if !name.ends_with("_at") && !IMPERSONAL.contains(&name.as_str()) {
                     empty_texts(field, is_personal, is_erased);
                 }
             }

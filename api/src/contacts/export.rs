@@ -1,38 +1,40 @@
 //! Route that downloads contacts as CSV, in the columns that an import reads.
 
 use futures_util::stream;
-use zajil_actors::directory::{Contact, ContactFilter, ContactGroup};
+use zajil_actors::directory::{Contact, ContactGroup};
 use zajil_contract::batches::ForExcel;
 use zajil_contract::contacts::ExportContacts;
 use zajil_contract::route::File;
-use zajil_model::id::{AccountId, ContactId};
+use zajil_model::column::are_same;
+use zajil_model::id::ContactId;
 
-use super::group_column;
+use super::selection::Selection;
+use super::{columns, group_column};
 use crate::call::{Call, Reply};
 use crate::error::Answer;
 use crate::lists::csv_text::{CsvText, broken};
 use crate::response::{StreamError, streamed};
-use crate::state::ApiState;
 
-const COLUMNS: [&str; 4] = ["phone", "name", "label", group_column::NAME];
+/// The other columns of the account follow these.
+pub(super) const COLUMNS: [&str; 4] = ["phone", "name", "label", group_column::NAME];
 
 struct Export {
-    api: ApiState,
-    account: AccountId,
-    filter: ContactFilter,
+    selection: Selection,
+    columns: Vec<String>,
     groups: Vec<ContactGroup>,
     before: Option<ContactId>,
     csv: CsvText,
 }
 
 pub(super) async fn export_contacts(call: &Call<ExportContacts>) -> Answer<Reply<File>> {
+    let query = &call.query;
+    let (search, only) = (query.search.as_deref(), query.only.as_ref());
+    let mut selection = Selection::new(call, search, query.group_id, only, query.date_order);
+    columns::check_conditions(call, only).await?;
+    selection.check_dates().await?;
     let export = Export {
-        api: call.api.clone(),
-        account: call.account,
-        filter: ContactFilter {
-            search: call.query.search.as_deref().map(str::to_owned),
-            group_id: call.query.group_id,
-        },
+        selection,
+        columns: call.directory().contact_columns(call.account).await?,
         groups: call.directory().contact_groups(call.account).await?,
         before: None,
         csv: CsvText::new(Some(ForExcel)),
@@ -56,25 +58,38 @@ impl Export {
     /// Returns whether more contacts may follow.
     async fn write_next(&mut self) -> Result<bool, StreamError> {
         if self.before.is_none() {
-            self.csv.write(COLUMNS)?;
+            self.csv.write(
+                COLUMNS
+                    .into_iter()
+                    .chain(self.columns.iter().map(String::as_str)),
+            )?;
         }
-        let directory = self.api.directory();
-        let read = directory.next_contacts(self.account, &self.filter, self.before);
-        let (contacts, next) = read.await.map_err(broken)?;
+        let read = self.selection.take(self.before).await;
+        let (contacts, next) = read.map_err(|error| broken(error.body(None).message))?;
         self.before = next;
         for contact in contacts {
-            self.write(contact)?;
+            self.write(&contact)?;
         }
         Ok(next.is_some())
     }
 
-    fn write(&mut self, contact: Contact) -> Result<(), StreamError> {
+    fn write(&mut self, contact: &Contact) -> Result<(), StreamError> {
         let groups = group_column::cell(contact.groups(), &self.groups);
-        self.csv.write([
-            contact.phone.to_string(),
-            contact.name.unwrap_or_default(),
-            contact.label.unwrap_or_default(),
-            groups,
-        ])
+        let phone = contact.phone.to_string();
+        let own = [
+            phone.as_str(),
+            contact.cell("name"),
+            contact.cell("label"),
+            groups.as_str(),
+        ];
+        let mut others = vec![""; self.columns.len()];
+        for (name, text) in contact.columns.iter() {
+            let exact = self.columns.iter().position(|own| own == name);
+            let similar = || self.columns.iter().position(|own| are_same(own, name));
+            if let Some(place) = exact.or_else(similar) {
+                others[place] = text;
+            }
+        }
+        self.csv.write(own.into_iter().chain(others))
     }
 }

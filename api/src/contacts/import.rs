@@ -1,21 +1,36 @@
 //! Routes that add all people of a list as contacts, or show what that would do.
 
 use zajil_actors::directory::{ContactImport, ImportOptions, ImportOutcome, NewContact};
-use zajil_contract::contacts::{ImportContacts, ImportedContacts, PreviewContactImport};
-use zajil_contract::lists::{Conditions, Imported};
+use zajil_contract::contacts::{
+    ImportContacts, ImportedContacts, PreviewContactImport, SkippedColumns,
+};
+use zajil_contract::lists::Imported;
 use zajil_lists::ListOptions;
 use zajil_model::address::Address;
-use zajil_model::column::{ContactColumn, are_same};
+use zajil_model::column::{Columns, Filter};
 use zajil_model::phone::Country;
+use zajil_model::problem;
 
-use super::group_column::{self, GroupIds};
-use super::row::{ContactReader, group_names};
+use super::answers::{apply_answers, correct_contacts};
+use super::group_column::GroupIds;
+use super::layout::Layout;
+use super::row::ContactReader;
 use crate::accounts::country::default_country;
 use crate::call::{Call, Context};
 use crate::error::Answer;
 use crate::lists::import::{Import, Mode, Subject};
-use crate::lists::list_options;
 use crate::lists::source::ListSource;
+use crate::lists::{filter, list_options};
+
+/// The parameters that an import and its preview share.
+struct Request {
+    reading: ListOptions,
+    country: Option<Country>,
+    filter: Filter,
+    group: Option<i64>,
+    update_names: Option<bool>,
+    skip_columns: Option<SkippedColumns>,
+}
 
 pub(super) async fn import_contacts(call: &Call<ImportContacts>) -> Answer<Imported> {
     let query = &call.query;
@@ -25,16 +40,16 @@ pub(super) async fn import_contacts(call: &Call<ImportContacts>) -> Answer<Impor
         query.hidden_rows.is_some_and(|included| included.0),
     );
     let now = call.now().to_string();
-    let imported = run(
-        call,
+    let request = Request {
         reading,
-        query.country,
-        query.only.as_ref(),
-        query.group_id,
-        query.update_names,
-        Some(query.import_id.as_deref().unwrap_or(&now)),
-    )
-    .await?;
+        country: query.country,
+        filter: filter(query.only.as_ref(), query.date_order),
+        group: query.group_id,
+        update_names: query.update_names,
+        skip_columns: query.skip_columns.clone(),
+    };
+    let import_id = query.import_id.as_deref().unwrap_or(&now);
+    let imported = Box::pin(run(call, request, Some(import_id))).await?;
     call.changed(format!("{} contacts", imported.added), None);
     Ok(imported)
 }
@@ -46,46 +61,45 @@ pub(super) async fn preview_contact_import(call: &Call<PreviewContactImport>) ->
         query.worksheet.as_deref(),
         query.hidden_rows.is_some_and(|included| included.0),
     );
-    run(
-        call,
+    let request = Request {
         reading,
-        query.country,
-        query.only.as_ref(),
-        query.group_id,
-        query.update_names,
-        None,
-    )
-    .await
+        country: query.country,
+        filter: filter(query.only.as_ref(), query.date_order),
+        group: query.group_id,
+        update_names: query.update_names,
+        skip_columns: query.skip_columns.clone(),
+    };
+    Box::pin(run(call, request, None)).await
 }
 
 /// A preview has no `import_id`.
-async fn run(
-    call: &Context,
-    reading: ListOptions,
-    country: Option<Country>,
-    only: Option<&Conditions>,
-    group: Option<i64>,
-    update_names: Option<bool>,
-    import_id: Option<&str>,
-) -> Answer<Imported> {
-    let mode = import_id.map_or(Mode::Preview, |_| Mode::Store);
-    let country = country.or(default_country(call).await?);
+async fn run(call: &Context, request: Request, import_id: Option<&str>) -> Answer<Imported> {
+    let (mode, group) = (
+        import_id.map_or(Mode::Preview, |_| Mode::Store),
+        request.group,
+    );
+    let country = request.country.or(default_country(call).await?);
     let options = ImportOptions {
-        updates_names: update_names == Some(true),
+        updates_names: request.update_names == Some(true),
     };
-    let mut list = ListSource::open(call, call.upload(), reading).await?;
-    let reads =
-        |name: &str| ContactColumn::named(name).is_some() || are_same(name, group_column::NAME);
-    let mut import = Import::new(Subject::Contacts, country, only, reads);
+    let mut list = ListSource::open(call, call.upload(), request.reading).await?;
+    // The layout names the columns that are not used.
+    let mut import = Import::new(Subject::Contacts, country, request.filter, |_| true);
     let mut contacts = call.directory().import_contacts(call.account, options);
-    let (mut reader, mut counts) = (ContactReader::default(), ImportedContacts::default());
+    let mut reader = ContactReader {
+        layout: Layout::new(request.skip_columns.unwrap_or_default().0),
+        keeps_columns: call.is_upgraded().await,
+        faulty: Vec::new(),
+    };
+    let mut counts = ImportedContacts::default();
     let mut group_ids = GroupIds::new(mode);
     while let Some(block) = list.next_block().await? {
         let (mut read, mut agreed) = (Vec::new(), Vec::new());
         for row in block {
-            if let Some((contact, groups)) =
-                import.read(row, |row| Ok((reader.read(&row)?, group_names(&row)?)))
-            {
+            reader.prepare(&row);
+            if let Some((contact, groups)) = import.read(row, |row| {
+                Ok((reader.read(&row)?, reader.group_names(&row)?))
+            }) {
                 agreed.extend(
                     import
                         .reader
@@ -97,6 +111,7 @@ async fn run(
             }
         }
         import.reader.check_only()?;
+        reader.layout.check_skipped()?;
         let declined = std::mem::take(&mut import.declined);
         counts.declined += declined.len() as u64;
         counts.agreed_again += apply_answers(call, import_id, &declined, &agreed).await?;
@@ -112,7 +127,9 @@ async fn run(
                     Some(_) => memberships.push(NewContact {
                         group_id,
                         name: None,
-                        ..row.clone()
+                        label: None,
+                        columns: Columns::default(),
+                        phone: row.phone,
                     }),
                 }
             }
@@ -130,7 +147,10 @@ async fn run(
                 .filter(|outcome| outcome.cannot_join)
                 .count() as u64;
         }
+        let declining = std::mem::take(&mut import.declining_rows);
+        counts.updated += Box::pin(correct_contacts(call, declining, mode)).await?;
         if import.result.added
+            + counts.updated
             + counts.joined
             + counts.renamed
             + counts.declined
@@ -140,39 +160,26 @@ async fn run(
             call.changed(format!("{} contacts", import.result.added), None);
         }
     }
-    import.result.contacts = Some(counts);
-    import.result.ignored_columns = reader.passed_over;
-    let (imported, warnings) = import.finish(&list)?;
+    let Layout {
+        kept,
+        mut ignored,
+        skipped,
+        ..
+    } = reader.layout;
+    if reader.keeps_columns {
+        (counts.columns, counts.faulty_columns) = (kept, reader.faulty);
+    } else if !kept.is_empty() {
+        ignored.extend(kept);
+        call.warn([problem::contact_columns_await_upgrade()]);
+    }
+    counts.dropped_columns = contacts.dropped_columns().to_vec();
+    import.result.ignored_columns = ignored;
+    let (mut imported, warnings) = import.finish(&list)?;
     call.warn(warnings);
     call.warn(counts.warnings());
+    imported.ignored_columns.extend(skipped);
+    imported.contacts = Some(counts);
     Ok(imported)
-}
-
-/// Returns the number of people who get marketing again.
-async fn apply_answers(
-    call: &Context,
-    import_id: Option<&str>,
-    declined: &[Address],
-    agreed: &[Address],
-) -> Answer<u64> {
-    let (opt_outs, account) = (call.opt_outs(), call.account);
-    if let Some(id) = import_id.filter(|_| !declined.is_empty()) {
-        opt_outs
-            .import_declined(account, id, declined)
-            .await
-            .inspect_err(|_| call.may_have_changed())?;
-    }
-    let lifts = opt_outs
-        .lifts_by_import(account, import_id.unwrap_or_default(), agreed)
-        .await?;
-    let people = lifts.len() as u64;
-    if import_id.is_some() && people > 0 {
-        opt_outs
-            .enter(account, lifts)
-            .await
-            .inspect_err(|_| call.may_have_changed())?;
-    }
-    Ok(people)
 }
 
 async fn apply(
@@ -191,6 +198,8 @@ async fn apply(
 }
 
 fn count(counts: &mut ImportedContacts, outcome: ImportOutcome, options: ImportOptions) {
+    counts.updated += u64::from(outcome.has_changed_columns);
+    counts.over_limit += u64::from(outcome.has_dropped_columns);
     counts.joined += u64::from(outcome.has_joined);
     counts.not_joined += u64::from(outcome.cannot_join);
     counts.renamed += u64::from(outcome.has_other_name && options.updates_names);

@@ -3,44 +3,59 @@
 use zajil_actors::batch::{NewRow, RowErrors};
 use zajil_actors::directory::NewContact;
 use zajil_contract::contacts::MAX_WORDS;
-use zajil_model::column::{ContactColumn, are_same, person_name};
+use zajil_lists::Row;
+use zajil_model::column::{Columns, ContactColumn, person_name};
 use zajil_model::problem::{self, Problem};
 
 use super::group_column;
+use super::layout::Layout;
 use crate::lists::columns::note_name;
 
-#[derive(Default)]
 pub(super) struct ContactReader {
-    /// Those of the last row. Nearly all rows have the same, so they are looked up once.
-    columns: Vec<(String, Option<ContactColumn>)>,
-    /// Columns with a whole name in place of which a row got another.
-    pub(super) passed_over: Vec<String>,
+    pub(super) layout: Layout,
+    /// False while a node of 0.5 runs, which drops the columns when it changes a contact.
+    pub(super) keeps_columns: bool,
+    /// Columns in which a cell has an error value.
+    pub(super) faulty: Vec<String>,
 }
 
 impl ContactReader {
-    pub(super) fn read(&mut self, row: &NewRow) -> Result<NewContact, RowErrors> {
-        let names = || row.variables.iter().map(|(name, _)| name);
-        if !self.columns.iter().map(|(name, _)| name).eq(names()) {
-            self.columns = names()
-                .map(|name| (name.clone(), ContactColumn::named(name)))
-                .collect();
+    /// Notes the columns of a row, before it is read or left out.
+    pub(super) fn prepare(&mut self, row: &Row) {
+        let Ok(content) = &row.content else { return };
+        self.layout.adopt(&content.variables);
+        for (name, _) in &content.flagged.faulty {
+            if !self.layout.skips(name) {
+                note_name(&mut self.faulty, name);
+            }
         }
+    }
+
+    pub(super) fn read(&mut self, row: &NewRow) -> Result<NewContact, RowErrors> {
+        let texts = row.variables.iter().map(|(_, text)| text.trim());
+        let cells = self.layout.columns.iter().zip(texts);
         let cell = |wanted| {
-            let cells = self.columns.iter().zip(&row.variables);
-            cells
-                .filter(|((_, column), _)| *column == Some(wanted))
+            let all = self.layout.columns.iter().zip(&row.variables);
+            all.filter(|(column, _)| column.field == Some(wanted))
                 .map(|(_, (_, text))| text.trim())
                 .find(|text| !text.is_empty())
         };
         let name = person_name(cell);
-        for ((header, column), (_, text)) in self.columns.iter().zip(&row.variables) {
-            let is_whole = matches!(column, Some(ContactColumn::Name | ContactColumn::FullName));
-            if is_whole
-                && name
-                    .as_ref()
-                    .is_some_and(|name| !name.contains(text.trim()))
-            {
-                note_name(&mut self.passed_over, header);
+        // Enough for the separators, so that the columns are allocated once.
+        let bytes = row
+            .variables
+            .iter()
+            .map(|(name, text)| name.len() + text.len() + 2);
+        let mut columns = Columns::with_capacity(bytes.sum());
+        for (column, text) in cells {
+            let is_whole = matches!(
+                column.field,
+                Some(ContactColumn::Name | ContactColumn::FullName)
+            );
+            if is_whole && name.as_ref().is_some_and(|name| !name.contains(text)) {
+                note_name(&mut self.layout.ignored, &column.name);
+            } else if column.is_kept && self.keeps_columns {
+                columns.push(&column.name, text);
             }
         }
         let no_phone = || refusal("recipient", problem::contact_needs_phone());
@@ -50,26 +65,25 @@ impl ContactReader {
             name: limited("name", name)?,
             label: limited("label", cell(ContactColumn::Label).map(str::to_owned))?,
             group_id: group.map_err(|_| refusal("group_id", problem::not_a_whole_number()))?,
+            columns,
         })
     }
-}
 
-/// Returns the names in the column that an export writes for the groups of a contact.
-pub(super) fn group_names(row: &NewRow) -> Result<Vec<String>, RowErrors> {
-    let cell = row
-        .variables
-        .iter()
-        .find(|cell| are_same(&cell.0, group_column::NAME));
-    let names = cell
-        .map(|cell| group_column::names(&cell.1))
-        .unwrap_or_default();
-    if names.iter().any(|name| name.chars().count() > MAX_WORDS) {
-        return Err(refusal(
-            group_column::NAME,
-            problem::more_characters_than(MAX_WORDS),
-        ));
+    /// Returns the names in the column that an export writes for the groups of a contact.
+    pub(super) fn group_names(&self, row: &NewRow) -> Result<Vec<String>, RowErrors> {
+        let mut cells = self.layout.columns.iter().zip(&row.variables);
+        let cell = cells.find(|(column, _)| column.has_groups);
+        let names = cell
+            .map(|(_, (_, text))| group_column::names(text))
+            .unwrap_or_default();
+        if names.iter().any(|name| name.chars().count() > MAX_WORDS) {
+            return Err(refusal(
+                group_column::NAME,
+                problem::more_characters_than(MAX_WORDS),
+            ));
+        }
+        Ok(names)
     }
-    Ok(names)
 }
 
 fn limited(field: &str, text: Option<String>) -> Result<Option<String>, RowErrors> {

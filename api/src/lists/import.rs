@@ -1,11 +1,12 @@
 //! What the imports of contacts and opt-outs share: they count their rows, and name the refused
 //! ones and the ignored columns.
 
-use zajil_actors::batch::{NewRow, RefusedRow, RowErrors};
-use zajil_contract::lists::{Conditions, Imported};
+use zajil_actors::batch::{NewRow, RefusedRow, RowErrors, RowSource};
+use zajil_contract::lists::Imported;
 use zajil_lists::{ListError, Row, ignored_columns_warning};
 use zajil_model::address::Address;
-use zajil_model::phone::Country;
+use zajil_model::column::{Filter, declines_offers};
+use zajil_model::phone::{Country, Phone};
 use zajil_model::problem::{self, Problem};
 use zajil_model::suppression::OptOutScope;
 
@@ -39,6 +40,15 @@ pub(crate) struct Import {
     columns: Vec<String>,
     /// The people for whom rows of contacts have said no, until the caller takes them.
     pub(crate) declined: Vec<Address>,
+    pub(crate) declining_rows: Vec<DecliningRow>,
+}
+
+/// A row of contacts that is left out, and has a no in one of its cells.
+pub(crate) struct DecliningRow {
+    pub(crate) phone: Phone,
+    /// False if the no only answers a question, such as `May we call you?`.
+    pub(crate) opts_out: bool,
+    pub(crate) cells: Vec<(String, String)>,
 }
 
 impl Import {
@@ -46,10 +56,10 @@ impl Import {
     pub(crate) fn new(
         subject: Subject,
         country: Option<Country>,
-        only: Option<&Conditions>,
+        filter: Filter,
         reads: fn(&str) -> bool,
     ) -> Self {
-        let mut reader = RowReader::new(country, only.map_or(&[], |only| &only.0[..]));
+        let mut reader = RowReader::new(country, filter);
         reader.consent.wanted = match subject {
             Subject::Contacts => Wanted::Contacts,
             Subject::OptOuts(scope) => Wanted::OptedOut(scope),
@@ -60,6 +70,7 @@ impl Import {
             reads,
             columns: Vec::new(),
             declined: Vec::new(),
+            declining_rows: Vec::new(),
         }
     }
 
@@ -84,7 +95,10 @@ impl Import {
         }
         let errors = match read.row.and_then(convert) {
             Ok(row) => return Some(row),
-            Err(_) if read.source.is_left_out => return None,
+            Err(_) if read.source.is_left_out => {
+                self.note_left_out(read.source);
+                return None;
+            }
             Err(errors) => errors,
         };
         self.result.refused += 1;
@@ -131,5 +145,22 @@ impl Import {
             ..result
         };
         Ok((result, warnings))
+    }
+
+    fn note_left_out(&mut self, source: RowSource) {
+        let (opts_out, cells) = (source.says_no.is_some(), source.cells);
+        if self.reader.consent.wanted == Wanted::Contacts
+            && let Some(phone) = self.reader.last_phone
+            && (opts_out
+                || cells
+                    .iter()
+                    .any(|(name, text)| declines_offers(name, text.trim())))
+        {
+            self.declining_rows.push(DecliningRow {
+                phone,
+                opts_out,
+                cells,
+            });
+        }
     }
 }

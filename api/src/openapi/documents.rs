@@ -154,10 +154,10 @@ fn simplify(object: &mut Map<String, Value>) {
         Some(kind) if names_enum(&kind) => refer(object, &kind),
         _ => {}
     }
-    // Only `/openapi.json` needs the prefix `dashboard_`, because it has the operations of both
-    // APIs.
+    // Only `/openapi.json` needs a prefix, because it has the operations of both APIs.
     if let Some(name) = text(object, "operationId") {
         let name = name.strip_prefix("dashboard_").unwrap_or(&name);
+        let name = name.strip_prefix("integration_").unwrap_or(name);
         object.insert("operationId".to_owned(), name.into());
     }
     if let Some(body) = object.remove(CSV) {

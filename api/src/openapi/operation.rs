@@ -47,6 +47,9 @@ const BODY_REFUSALS: [(u16, &str); 3] = [
     ),
 ];
 
+/// Routes that the Integration API got later. They keep their released ids in the Dashboard API.
+const RELEASED_FOR_DASHBOARD: [&str; 1] = ["export_contacts"];
+
 const FAILURE: Content = Content::json::<Failure>();
 
 /// Returns the operation of a route in the API at `root`, and adds the schemas that it refers to.
@@ -57,8 +60,11 @@ pub(super) fn describe(
     schemas: &mut Schemas,
 ) -> Value {
     // `/openapi.json` has both APIs, and its ids must be unique.
-    let is_second = root == DASHBOARD && route.access.roots().len() > 1;
-    let prefix = if is_second { "dashboard_" } else { "" };
+    let prefix = match (root, RELEASED_FOR_DASHBOARD.contains(&route.name)) {
+        (DASHBOARD, false) if route.access.roots().len() > 1 => "dashboard_",
+        (INTEGRATION, true) => "integration_",
+        _ => "",
+    };
     let mut operation = json!({
         "tags": [about.tag],
         "operationId": format!("{prefix}{}", route.name),

@@ -16,7 +16,7 @@ async fn server() -> TestServer {
     server
 }
 
-async fn import(server: &TestServer, rest: &str, list: &str) -> TestResponse {
+pub(crate) async fn import(server: &TestServer, rest: &str, list: &str) -> TestResponse {
     send(
         server,
         &format!("/contacts/import{rest}"),
@@ -39,7 +39,7 @@ async fn names(server: &TestServer, group: i64) -> Vec<String> {
     names
 }
 
-async fn found(server: &TestServer, text: &str) -> Value {
+pub(crate) async fn found(server: &TestServer, text: &str) -> Value {
     server.get(&format!("/contacts?search={text}")).await.data()["data"][0].take()
 }
 
@@ -56,7 +56,8 @@ async fn import_does_what_its_preview_says() {
     assert_eq!([&done.data()["added"], &done.data()["existing"]], [1, 3]);
     let counts = json!({
         "joined": 3, "not_joined": 0, "other_group": 1, "renamed": 0, "not_renamed": 1,
-        "declined": 0, "agreed_again": 0,
+        "declined": 0, "agreed_again": 0, "columns": [], "updated": 0, "over_limit": 0,
+        "dropped_columns": [], "faulty_columns": [],
     });
     assert_eq!(done.data()["contacts"], counts);
     assert_eq!(done.json()["warnings"].as_array().unwrap().len(), 2);
@@ -83,7 +84,7 @@ async fn update_of_names_clears_none_and_keeps_the_notation() {
 }
 
 #[tokio::test]
-async fn import_obeys_consent_and_names_ignored_columns() {
+async fn import_obeys_consent_and_names_kept_columns() {
     let server = server().await;
     let list = "Phone,First Name,Last Name,Group Id,WhatsApp Opted,Company Name\n\
         +966501110021,Guest,One,5,TRUE,A\n+966501110022,Guest,Two,5,FALSE,B\n+966501110001,,,5,FALSE,C";
@@ -91,7 +92,10 @@ async fn import_obeys_consent_and_names_ignored_columns() {
     let done = import(&server, "", list).await.data();
 
     assert_eq!([&done["added"], &done["left_out"]], [1, 2]);
-    assert_eq!(done["ignored_columns"], json!(["Company Name"]));
+    assert_eq!(
+        done["contacts"]["columns"],
+        json!(["First Name", "Last Name", "Company Name"])
+    );
     assert_eq!(names(&server, 5).await, ["Guest One"]);
 }
 

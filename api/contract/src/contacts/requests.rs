@@ -3,6 +3,7 @@
 use zajil_model::id::ContactId;
 use zajil_model::phone::Country;
 
+use super::ContactColumns;
 use crate::validate::request_body;
 use crate::validate::short_list::ShortList;
 use crate::validate::values::{Text, WrittenAddress};
@@ -29,6 +30,8 @@ request_body! {
         label: Option<Words>,
         /// Your own number for a group of contacts.
         group_id: Option<i64>,
+        /// Texts by the name of their column, such as `City`.
+        columns: Option<ContactColumns>,
     }
 }
 
@@ -47,6 +50,8 @@ request_body! {
         label: Option<Option<Words>>,
         /// Replaces the first group of the contact, and keeps its others. `null` removes it from all.
         group_id: Option<Option<i64>>,
+        /// Columns to change. The others keep their texts. An empty text or `null` removes a column.
+        columns: Option<ContactColumns>,
     }
 }
 

@@ -2,8 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+use zajil_lists::limits::MAX_COLUMNS;
+use zajil_lists::quoted;
 use zajil_model::problem::{self, Problem};
 
+use super::ContactColumns;
 use crate::time::ApiTime;
 
 /// A contact.
@@ -22,6 +25,10 @@ pub struct Contact {
     /// All groups of the contact.
     #[serde(default)]
     pub group_ids: Vec<i64>,
+    /// The columns beside `name` and `label` in which the contact has a text.
+    #[serde(default)]
+    #[schema(value_type = std::collections::BTreeMap<String, String>)]
+    pub columns: ContactColumns,
     /// Time at which the contact was created.
     pub created_at: ApiTime,
 }
@@ -48,8 +55,8 @@ pub struct MembersChanged {
     pub size: Option<u64>,
 }
 
-/// What an import of contacts did about groups and names.
-#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize, ToSchema)]
+/// What an import of contacts did about groups, names and columns.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
 pub struct ImportedContacts {
     /// Rows that put an existing contact into a group.
     pub joined: u64,
@@ -67,10 +74,25 @@ pub struct ImportedContacts {
     /// People whose yes lifts the no of an earlier import.
     #[serde(default)]
     pub agreed_again: u64,
+    /// The columns of the list that contacts keep beside `name` and `label`, at most 200.
+    #[serde(default)]
+    pub columns: Vec<String>,
+    /// Rows that changed the label or other columns of an existing contact.
+    #[serde(default)]
+    pub updated: u64,
+    /// Rows that are imported without some columns, because those exceed a limit.
+    #[serde(default)]
+    pub over_limit: u64,
+    /// The first of those columns.
+    #[serde(default)]
+    pub dropped_columns: Vec<String>,
+    /// Columns in which a cell is not stored, because it has an error such as `#N/A`.
+    #[serde(default)]
+    pub faulty_columns: Vec<String>,
 }
 
 impl ImportedContacts {
-    pub const fn include(&mut self, other: Self) {
+    pub fn include(&mut self, other: Self) {
         self.joined += other.joined;
         self.not_joined += other.not_joined;
         self.other_group += other.other_group;
@@ -78,9 +100,20 @@ impl ImportedContacts {
         self.not_renamed += other.not_renamed;
         self.declined += other.declined;
         self.agreed_again += other.agreed_again;
+        self.updated += other.updated;
+        self.over_limit += other.over_limit;
+        for (names, mut more) in [
+            (&mut self.columns, other.columns),
+            (&mut self.dropped_columns, other.dropped_columns),
+            (&mut self.faulty_columns, other.faulty_columns),
+        ] {
+            more.retain(|name| !names.contains(name));
+            names.append(&mut more);
+            names.truncate(MAX_COLUMNS);
+        }
     }
 
-    pub fn warnings(self) -> impl Iterator<Item = Problem> {
+    pub fn warnings(&self) -> impl Iterator<Item = Problem> + use<> {
         let warning = |rows: u64, problem: fn(u64) -> Problem| (rows > 0).then(|| problem(rows));
         let warnings = [
             warning(self.not_joined, problem::rows_not_grouped),
@@ -88,6 +121,11 @@ impl ImportedContacts {
             warning(self.not_renamed, problem::names_kept),
             warning(self.declined, problem::contacts_declined),
             warning(self.agreed_again, problem::contacts_agreed_again),
+            (self.over_limit > 0).then(|| {
+                problem::contact_columns_dropped(self.over_limit, quoted(&self.dropped_columns))
+            }),
+            (!self.faulty_columns.is_empty())
+                .then(|| problem::contact_cells_faulty(quoted(&self.faulty_columns))),
         ];
         warnings.into_iter().flatten()
     }

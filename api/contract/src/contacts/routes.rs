@@ -1,19 +1,26 @@
 //! Routes for contacts.
 
 use zajil_model::access::Role::{Admin, Sender, Viewer};
+use zajil_model::column::DateOrder;
 use zajil_model::id::ContactId;
 use zajil_model::phone::Country;
 
 use super::{
     Contact, ContactChange, ContactGroup, ContactGroupName, ContactSelection, MAX_WORDS,
-    MembersChanged, NewContact,
+    MembersChanged, NewContact, SkippedColumns,
 };
 use crate::lists::{Conditions, Imported, IncludesHiddenRows, ListName};
 use crate::page::Paged;
-use crate::route::Access::{KeyOrUser, User};
+use crate::route::Access::KeyOrUser;
 use crate::route::{Content, File, Grant, Nothing, about, routes};
 use crate::validate::typed::read_strictly;
 use crate::validate::values::Text;
+
+pub(super) const SEARCH: &str = "Only contacts with this text in their name, phone number or label";
+pub(super) const GROUP: &str = "Only contacts in this group";
+pub(super) const ONLY: &str = "Only contacts whose columns meet a condition, such as `City=Jeddah` \
+    or `Last order>=2026-12-01`. Can be repeated, like `only` of a batch";
+const SKIP_COLUMNS: &str = "A column that is not stored. Can be repeated";
 
 routes! {
     /// Lists contacts, newest first.
@@ -22,25 +29,28 @@ routes! {
         access: KeyOrUser(Grant::CONTACTS, Viewer),
         paged_by: ContactId,
         query: [
-            search: Text<1, MAX_WORDS> = "Only contacts with this text in their name, phone \
-                number or label",
-            group_id: i64 = "Only contacts in this group",
+            search: Text<1, MAX_WORDS> = (SEARCH),
+            group_id: i64 = (GROUP),
+            only: Conditions = (ONLY),
+            date_order: DateOrder = (about::DATE_ORDER),
         ],
         returns: Paged<Contact>,
         reference: "Contacts" [200 = "A page of contacts."],
     }
 
-    /// Downloads contacts as a CSV file.
+    /// Downloads contacts and their columns as a CSV file.
     ///
     /// Spreadsheets show the file correctly, and an import reads it back.
     ExportContacts {
         export_contacts: GET "/contacts/export",
-        access: User(Admin),
+        access: KeyOrUser(Grant::CONTACTS, Admin),
+        class: NoTimeout,
         audit: ContactExported,
         query: [
-            search: Text<1, MAX_WORDS> = "Only contacts with this text in their name, phone \
-                number or label",
-            group_id: i64 = "Only contacts in this group",
+            search: Text<1, MAX_WORDS> = (SEARCH),
+            group_id: i64 = (GROUP),
+            only: Conditions = (ONLY),
+            date_order: DateOrder = (about::DATE_ORDER),
         ],
         returns: File,
         reference: "Contacts" [200 as (Content::file("text/csv")) = "The contacts, newest first."],
@@ -213,9 +223,10 @@ routes! {
     /// Adds all people of a list as contacts, and to a group.
     ///
     /// The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent
-    /// are used, and `label`, `group_id` and `contact_groups`. The response names the others. An
-    /// existing contact joins the group, and stays in its others. An interrupted import can be
-    /// repeated. A row that says no opts its person out of marketing, until a later import says yes.
+    /// are used, and `label`, `group_id` and `contact_groups`. Contacts keep the other columns. An
+    /// existing contact gets the cells of its row, keeps its other columns and groups, and joins
+    /// the group. An interrupted import can be repeated. A row that says no opts its person out of
+    /// marketing, until a later import says yes.
     ImportContacts {
         import_contacts: POST "/contacts/import",
         access: KeyOrUser(Grant::CONTACTS, Sender),
@@ -236,6 +247,8 @@ routes! {
             import_id: ListName = "For a list that is sent in several requests: a text that is \
                 the same in all of them, and new for each import. A yes does not lift a no with \
                 the same text",
+            skip_columns: SkippedColumns = (SKIP_COLUMNS),
+            date_order: DateOrder = (about::DATE_ORDER),
         ],
         upload: [
             Content::file("application/x-ndjson")
@@ -265,6 +278,8 @@ routes! {
                 a workbook. Default: skip",
             update_names: bool = "Whether existing contacts get the names of the list. \
                 Default: false",
+            skip_columns: SkippedColumns = (SKIP_COLUMNS),
+            date_order: DateOrder = (about::DATE_ORDER),
         ],
         upload: [
             Content::file("application/x-ndjson")

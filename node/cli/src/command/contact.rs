@@ -1,21 +1,28 @@
-//! `zajil contact`: lists, adds, imports, changes and removes contacts.
+//! `zajil contact`: lists, adds, imports, exports, changes and removes contacts.
+
+use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::{Args, Subcommand};
 use zajil_contract::contacts::{
-    Contact, ContactChange, CreateContact, DeleteContact, GetContact, ImportContacts, ListContacts,
-    NewContact, PreviewContactImport, UpdateContact,
+    Contact, ContactChange, ContactColumns, CreateContact, DeleteContact, GetContact,
+    ImportContacts, ListContactColumns, NewContact, PreviewContactImport, UpdateContact,
 };
 use zajil_contract::route;
 use zajil_tasks::boxed;
 
+use self::choice::Choice;
+use self::matching::Matching;
+use super::filter::FilterArgs;
 use super::list_file::import::ImportFile;
 use super::{SharedArgs, connect_with_key, examples, lookup};
 use crate::client::Client;
 use crate::output::{self, Column, shown, shown_time};
 use crate::settings::Settings;
 
+mod choice;
 pub(super) mod group;
+mod matching;
 
 const COLUMNS: &[Column<Contact>] = &[
     ("id", |contact| shown(&contact.id)),
@@ -26,23 +33,49 @@ const COLUMNS: &[Column<Contact>] = &[
     ("created", |contact| shown_time(contact.created_at)),
 ];
 
+const CELL_COLUMNS: &[Column<(String, String)>] = &[
+    ("column", |(name, _)| shown(name)),
+    ("value", |(_, text)| shown(text)),
+];
+
 /// Subcommands of `zajil contact`.
 #[derive(Debug, Subcommand)]
 pub enum ContactAction {
     /// List contacts, newest first.
     #[command(after_help = examples(&["zajil contact list --group Regulars"]))]
     List {
-        /// Show only contacts with this text in their name, phone number or label.
-        #[arg(long, value_name = "TEXT")]
-        search: Option<String>,
-        /// Show only contacts of this group.
-        #[arg(long, value_name = "GROUP", allow_negative_numbers = true)]
-        group: Option<String>,
+        /// The contacts.
+        #[command(flatten)]
+        choice: Choice,
         /// Maximum number of contacts.
         #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
         limit: u32,
     },
-    /// Show a contact.
+    /// Count contacts, in total or by the values of a column.
+    #[command(after_help = examples(&[
+        "zajil contact count --only 'Last order>=2026-12-01' --by City",
+    ]))]
+    Count {
+        /// The contacts.
+        #[command(flatten)]
+        choice: Choice,
+        /// Count the contacts for each value of this column.
+        #[arg(long, value_name = "COLUMN")]
+        by: Option<String>,
+    },
+    /// List the names of the columns that contacts have.
+    #[command(after_help = examples(&["zajil contact columns"]))]
+    Columns,
+    /// Download contacts with all their columns, as a CSV file that you can import again.
+    #[command(after_help = examples(&["zajil contact export jeddah.csv --only City=Jeddah"]))]
+    Export {
+        /// File to create [default: standard output].
+        file: Option<PathBuf>,
+        /// The contacts.
+        #[command(flatten)]
+        choice: Choice,
+    },
+    /// Show a contact with its columns.
     #[command(after_help = examples(&["zajil contact show +966501234567"]))]
     Show {
         /// Phone number (with + and the country code), name or id of the contact.
@@ -61,11 +94,11 @@ pub enum ContactAction {
         #[command(flatten)]
         fields: Fields,
     },
-    /// Create a contact for each row of a file. Zajil reads the phone number, the name, and the
-    /// optional columns `label` and `group_id`.
+    /// Create a contact for each row of a file. The contacts keep the columns of the file.
     ///
-    /// If a person is a contact already, the existing contact joins the group that you give in
-    /// --group or in the row's `group_id`. The exit code is 1 if some rows were refused.
+    /// If a person is a contact already, the existing contact gets the cells of its row and keeps
+    /// its other columns. It also joins the group that you give in --group or in the row's
+    /// `group_id`. The exit code is 1 if some rows were refused.
     #[command(after_help = examples(&["zajil contact import customers.xlsx --group Regulars"]))]
     Import {
         /// The list.
@@ -81,12 +114,15 @@ pub enum ContactAction {
         /// Replace the names of existing contacts with the names in the file.
         #[arg(long)]
         update_names: bool,
+        /// Do not store this column. Can be repeated.
+        #[arg(long = "skip-column", value_name = "NAME")]
+        skip_columns: Vec<String>,
         /// Show what the import would do, and change nothing.
         #[arg(long)]
         dry_run: bool,
     },
     /// Change a contact. Fields that you do not give keep their values.
-    #[command(after_help = examples(&["zajil contact update +966501234567 --label VIP"]))]
+    #[command(after_help = examples(&["zajil contact update +966501234567 --column City=Jeddah"]))]
     #[command(name = "update", alias = "set")]
     Set {
         /// Phone number (with + and the country code), name or id of the contact.
@@ -108,6 +144,11 @@ pub enum ContactAction {
         /// Phone number (with + and the country code), name or id of the contact.
         contact: String,
     },
+    /// Delete all contacts that match a filter.
+    ///
+    /// Zajil counts them and asks first. A script must give their number with --expect.
+    #[command(after_help = examples(&["zajil contact delete-matching --only 'Last order<2020-01-01'"]))]
+    DeleteMatching(Matching),
 }
 
 /// Fields of a contact that are optional.
@@ -128,6 +169,9 @@ pub struct Fields {
     /// account's country].
     #[arg(long)]
     pub country: Option<String>,
+    /// Text of a column, such as City=Jeddah. An empty text removes the column. Can be repeated.
+    #[arg(long = "column", value_name = "NAME=TEXT", value_parser = super::instance::pair)]
+    pub columns: Vec<(String, String)>,
 }
 
 impl Fields {
@@ -139,7 +183,13 @@ impl Fields {
             .given(self.label, |body, label| body.label(label))
             .given(group, |body, id| body.group_id(id))
             .given(self.country, |body, country| body.country(country))
+            .given(columns(self.columns), |body, columns| body.columns(columns))
     }
+}
+
+/// Returns `None` for no columns, because a node of 0.5 warns of this field.
+fn columns(given: Vec<(String, String)>) -> Option<ContactColumns> {
+    (!given.is_empty()).then_some(ContactColumns(given))
 }
 
 #[boxed(?Send)]
@@ -147,43 +197,63 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
     let client = connect_with_key(settings, &args.target, args.access)?;
     let json = args.target.json;
     let contact = match args.action {
-        ContactAction::List {
-            search,
-            group,
-            limit,
-        } => {
-            let group = group::find(&client, group.as_deref()).await?;
-            let call = ListContacts::call().search(search).group_id(group);
-            let contacts = client.list(call, limit as usize).await?;
+        ContactAction::List { choice, limit } => {
+            let contacts = choice.list(&client, limit as usize).await?;
+            output::warnings(&contacts);
             return Ok(output::print_table(&contacts, COLUMNS, json)?);
         }
+        ContactAction::Count { choice, by } => {
+            return choice.print_count(&client, by.as_deref(), json).await;
+        }
+        ContactAction::Columns => {
+            let names = client.call(ListContactColumns::call()).await?;
+            return Ok(output::print_reply(&names, json, |names| {
+                names
+                    .columns
+                    .iter()
+                    .map(|name| shown(name) + "\n")
+                    .collect()
+            })?);
+        }
+        ContactAction::Export { file, choice } => {
+            return choice.export(&client, file.as_deref()).await;
+        }
+        ContactAction::DeleteMatching(matching) => return matching.delete(&client, json).await,
         ContactAction::Import {
             list,
             group,
             country,
             update_names,
+            skip_columns,
             dry_run,
         } => {
             let group = group::find(&client, group.as_deref()).await?;
             let update_names = update_names.then_some(true);
             if dry_run {
                 output::warning("This is a dry run: no contact is added or changed.");
-                let call = PreviewContactImport::call()
-                    .only(&list.only)
-                    .group_id(group)
-                    .country(country);
-                return list
-                    .import(&client, call.update_names(update_names), json)
-                    .await;
+                let call = |filter: &FilterArgs| {
+                    PreviewContactImport::call()
+                        .only(&filter.only)
+                        .date_order(&filter.date_order)
+                        .skip_columns(&skip_columns)
+                        .group_id(group)
+                        .country(&country)
+                        .update_names(update_names)
+                };
+                return list.import(&client, call, json).await;
             }
-            let call = ImportContacts::call()
-                .import_id(jiff::Timestamp::now().to_string())
-                .only(&list.only)
-                .group_id(group)
-                .country(country);
-            return list
-                .import(&client, call.update_names(update_names), json)
-                .await;
+            let id = jiff::Timestamp::now().to_string();
+            let call = |filter: &FilterArgs| {
+                ImportContacts::call()
+                    .import_id(&id)
+                    .only(&filter.only)
+                    .date_order(&filter.date_order)
+                    .skip_columns(&skip_columns)
+                    .group_id(group)
+                    .country(&country)
+                    .update_names(update_names)
+            };
+            return list.import(&client, call, json).await;
         }
         ContactAction::Remove { contact } => {
             let id = lookup::contact(&client, &contact).await?;
@@ -203,7 +273,10 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
                 .name(fields.name)
                 .label(fields.label)
                 .group_id(group)
-                .country(fields.country);
+                .country(fields.country)
+                .given(columns(fields.columns), |body, columns| {
+                    body.columns(columns)
+                });
             client.call(CreateContact::call(body)).await?
         }
         ContactAction::Set {
@@ -218,7 +291,15 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
         }
     };
     output::warnings(&contact);
-    Ok(output::print_record(&contact, COLUMNS, json)?)
+    Ok(output::print_reply(&contact, json, describe)?)
+}
+
+fn describe(contact: &Contact) -> String {
+    let record = output::record(contact, COLUMNS);
+    match &contact.columns.0[..] {
+        [] => record,
+        cells => format!("{record}\n{}", output::table(cells, CELL_COLUMNS)),
+    }
 }
 
 #[cfg(test)]
@@ -232,6 +313,7 @@ mod tests {
             label: None,
             group: None,
             country: None,
+            columns: Vec::new(),
         };
 
         assert_eq!(fields.change(None, None).into_json(), r#"{"name":"Sara"}"#);

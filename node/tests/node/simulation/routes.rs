@@ -49,6 +49,10 @@ pub(super) const LEFT_OUT: &[(&str, &str)] = &[
         "accept_batch_template",
     ),
     (
+        "They only choose contacts, and then change them like the routes that take their ids.",
+        "add_matching_contacts remove_matching_contacts delete_matching_contacts",
+    ),
+    (
         "They need a linked phone.",
         "start_pairing cancel_pairing logout_instance check_numbers send_typing edit_message delete_message",
     ),

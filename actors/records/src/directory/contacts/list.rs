@@ -1,12 +1,13 @@
 //! Pages of contacts: of all, of a group, and of a search.
 
 use zajil_actors_runtime::rows::SCAN_ROWS;
+use zajil_model::column::Filter;
 use zajil_model::id::{AccountId, ContactId};
 use zajil_model::search::Search;
 use zajil_tasks::boxed;
 
-use super::members::GroupMembers;
-use super::{SEARCH_ROWS, partitions};
+use super::members::ContactScan;
+use super::partitions;
 use crate::directory::{Contact, ContactFilter, Directory, DirectoryError, Page, PageRequest};
 
 impl Directory {
@@ -44,7 +45,7 @@ impl Directory {
             let index = self.group_index(account, group);
             let mut entries = index.entries(before, at_once).await?;
             entries.skip(page.skip).await?;
-            let items = GroupMembers::of(index, entries)
+            let items = ContactScan::of(index, entries)
                 .next_page(page.limit)
                 .await?;
             return Ok(Page {
@@ -52,38 +53,17 @@ impl Directory {
                 total: index.size().await?,
             });
         }
-        self.search_contacts(account, filter, before, page).await
+        self.search_contacts(account, filter, &mut Filter::default(), before, page)
+            .await
     }
 
-    /// Returns the contacts that match a filter among the next ones below `before`, and the contact
-    /// below which more may follow. Unlike a page of a search, this does not count all matches.
+    /// Like [`Self::contacts`], for those that also meet `only`. Reads the whole account or group.
     #[boxed]
-    pub async fn next_contacts(
+    pub async fn search_contacts(
         &self,
         account: AccountId,
         filter: &ContactFilter,
-        before: Option<ContactId>,
-    ) -> Result<(Vec<Contact>, Option<ContactId>), DirectoryError> {
-        let of_group = ContactFilter {
-            search: None,
-            group_id: filter.group_id,
-        };
-        let page = PageRequest {
-            skip: 0,
-            limit: SCAN_ROWS,
-        };
-        let mut contacts = self.contacts(account, &of_group, before, page).await?.items;
-        let next = contacts.last().map(|last| last.id);
-        if let Some(search) = filter.search.as_deref().map(Search::new) {
-            contacts.retain(|contact| is_found(contact, &search));
-        }
-        Ok((contacts, next))
-    }
-
-    async fn search_contacts(
-        &self,
-        account: AccountId,
-        filter: &ContactFilter,
+        only: &mut Filter,
         before: Option<ContactId>,
         page: PageRequest,
     ) -> Result<Page<Contact>, DirectoryError> {
@@ -94,34 +74,20 @@ impl Directory {
         let mut add = |contact: Contact| {
             if search
                 .as_ref()
-                .is_none_or(|search| is_found(&contact, search))
+                .is_none_or(|search| contact.is_found(search))
+                && only.takes(contact.cells())
             {
                 total += 1;
-                let has_begun =
-                    total > page.skip && before.is_none_or(|before| contact.id < before);
+                let has_begun = before.map_or(total > page.skip, |before| contact.id < before);
                 if has_begun && items.len() < page.limit {
                     items.push(contact);
                 }
             }
         };
-        if let Some(group) = filter.group_id {
-            let mut members = self.group_members(account, group).await?;
-            while let contacts = members.next_page(SCAN_ROWS).await?
-                && !contacts.is_empty()
-            {
-                contacts.into_iter().for_each(&mut add);
-            }
-        } else {
-            let mut all = partitions::all(self.store(), account, None, SEARCH_ROWS).await?;
-            while let Some((_, contact)) = all.next().await? {
-                add(contact);
-            }
+        let mut scan = self.scan_contacts(account, filter.group_id, None).await?;
+        while let Some(contacts) = scan.next().await? {
+            contacts.into_iter().for_each(&mut add);
         }
         Ok(Page { items, total })
     }
-}
-
-fn is_found(contact: &Contact, search: &Search) -> bool {
-    let mut texts = [&contact.name, &contact.label].into_iter().flatten();
-    search.is_in_phone(contact.phone) || texts.any(|text| search.is_in_text(text))
 }

@@ -4,12 +4,13 @@ use anyhow::{Context, Result, ensure};
 use clap::{Args, Subcommand};
 use zajil_client::Reply;
 use zajil_contract::contacts::{
-    AddToContactGroup, ClearContactGroup, ContactGroup, ContactGroupName, ContactSelection,
-    CreateContactGroup, DeleteContactGroup, ListContactGroups, MembersChanged, NameContactGroup,
-    RemoveFromContactGroup,
+    AddMatchingContacts, AddToContactGroup, ClearContactGroup, ContactGroup, ContactGroupName,
+    ContactSelection, CreateContactGroup, DeleteContactGroup, ListContactGroups, MembersChanged,
+    NameContactGroup, RemoveFromContactGroup, RemoveMatchingContacts,
 };
 use zajil_contract::route::Fields;
 
+use super::matching::Matching;
 use crate::client::{Client, NodeClient};
 use crate::command::examples;
 use crate::output::{self, Column, shown};
@@ -54,6 +55,12 @@ pub enum GroupAction {
     /// Remove contacts from a group. The contacts themselves are not deleted.
     #[command(after_help = examples(&["zajil contact group remove Regulars +966501234567"]))]
     Remove(Members),
+    /// Add all contacts that match a filter to a group.
+    #[command(after_help = examples(&["zajil contact group add-matching West --only City=Jeddah"]))]
+    AddMatching(MatchingMembers),
+    /// Remove all contacts that match a filter from a group.
+    #[command(after_help = examples(&["zajil contact group remove-matching West --only City=Abha"]))]
+    RemoveMatching(MatchingMembers),
     /// Remove all contacts from a group. The contacts themselves are not deleted.
     Clear {
         /// Name or id of the group.
@@ -87,6 +94,16 @@ pub struct Members {
     country: Option<String>,
 }
 
+/// A group, and a filter for contacts.
+#[derive(Args, Debug)]
+pub struct MatchingMembers {
+    /// Name or id of the group to change.
+    #[arg(allow_negative_numbers = true, value_name = "GROUP")]
+    changed: String,
+    #[command(flatten)]
+    matching: Matching,
+}
+
 impl Members {
     fn selection(self) -> Fields<ContactSelection> {
         ContactSelection::fields()
@@ -111,6 +128,16 @@ pub(super) async fn run(client: &NodeClient, action: GroupAction, json: bool) ->
             let id = id_of(client, &members.group).await?;
             let call = RemoveFromContactGroup::call(id, members.selection());
             return print_change(&client.call(call).await?, json);
+        }
+        GroupAction::AddMatching(members) => {
+            let id = id_of(client, &members.changed).await?;
+            let call = |body| AddMatchingContacts::call(id, body);
+            return members.matching.change(client, &call, json).await;
+        }
+        GroupAction::RemoveMatching(members) => {
+            let id = id_of(client, &members.changed).await?;
+            let call = |body| RemoveMatchingContacts::call(id, body);
+            return members.matching.change(client, &call, json).await;
         }
         GroupAction::Clear { group } => {
             let call = ClearContactGroup::call(id_of(client, &group).await?);

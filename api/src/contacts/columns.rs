@@ -1,0 +1,89 @@
+//! The names that the columns of contacts have, and those that they cannot have.
+
+use zajil_contract::contacts::{ContactColumnNames, ContactColumns, ListContactColumns};
+use zajil_contract::lists::Conditions;
+use zajil_lists::quoted;
+use zajil_model::column::{Columns, ConsentColumn, are_same, is_among};
+use zajil_model::problem::{self, Problem};
+
+use crate::call::{Call, Context};
+use crate::error::{Answer, ApiError};
+use crate::lists::columns::{CONTACT_GROUPS, OPT_OUT_SCOPE};
+
+/// The columns that every account has.
+const STANDARD: [&str; 2] = ["name", "label"];
+
+/// An export with such a column would not read back. The empty name also stands for `#` and `%`.
+const RESERVED: [&str; 6] = [
+    "",
+    "phone",
+    "recipient",
+    "group_id",
+    CONTACT_GROUPS,
+    OPT_OUT_SCOPE,
+];
+
+pub(super) async fn list_contact_columns(
+    call: &Call<ListContactColumns>,
+) -> Answer<ContactColumnNames> {
+    let columns = names(call).await?;
+    Ok(ContactColumnNames { columns })
+}
+
+pub(super) async fn names(call: &Context) -> Answer<Vec<String>> {
+    let others = call.directory().contact_columns(call.account).await?;
+    Ok(STANDARD
+        .map(str::to_owned)
+        .into_iter()
+        .chain(others)
+        .collect())
+}
+
+/// Returns the account's spelling of the column that `field` of a request names.
+pub(super) fn find(names: &[String], wanted: &str, field: &str) -> Answer<String> {
+    let found = names.iter().find(|name| are_same(name, wanted)).cloned();
+    found.ok_or_else(|| {
+        ApiError::field(
+            field,
+            problem::contact_column_unknown(wanted, quoted(names)),
+        )
+    })
+}
+
+/// Refuses a column that no contact has, because `Ctiy!=Riyadh` would match everybody.
+pub(super) async fn check_conditions(call: &Context, only: Option<&Conditions>) -> Answer<()> {
+    if let Some(only) = only.filter(|only| !only.0.is_empty()) {
+        let names = names(call).await?;
+        for condition in &only.0 {
+            find(&names, &condition.column, "only")?;
+        }
+    }
+    Ok(())
+}
+
+/// Consent is kept as opt-outs. A stored yes would outlive the person's no, and a campaign would
+/// refuse all contacts without that column as unclear.
+pub(super) fn check_name(name: &str) -> Result<(), Problem> {
+    if is_among(name, &RESERVED) {
+        Err(problem::contact_column_reserved(name))
+    } else if ConsentColumn::named(name).is_some_and(ConsentColumn::is_certain) {
+        Err(problem::contact_column_is_consent(name))
+    } else {
+        Ok(())
+    }
+}
+
+/// Checks the field `columns` of a request. The directory checks the limits.
+pub(super) async fn check(call: &Context, given: Option<ContactColumns>) -> Answer<Columns> {
+    let given = given.unwrap_or_default().0;
+    let mut adds_columns = false;
+    for (name, _) in given.iter().filter(|(_, text)| !text.is_empty()) {
+        check_name(name).map_err(|error| ApiError::field("columns", error))?;
+        adds_columns |= !is_among(name, &STANDARD);
+    }
+    // A node of 0.5 drops the columns when it changes a contact.
+    if adds_columns && !call.is_upgraded().await {
+        return Err(problem::contact_columns_await_upgrade().into());
+    }
+    Ok(given.into_iter().collect())
+}

@@ -1,0 +1,111 @@
+//! Decides what an import of contacts does with each column of its list.
+
+use zajil_model::column::{ContactColumn, are_same};
+use zajil_model::problem::{self, Problem};
+
+use super::{columns, export, group_column};
+use crate::lists::columns::note_name;
+
+#[derive(Default)]
+pub(super) struct Layout {
+    /// Those of the last row. Nearly all rows have the same, so they are looked up once.
+    pub(super) columns: Vec<ListColumn>,
+    pub(super) kept: Vec<String>,
+    pub(super) ignored: Vec<String>,
+    /// The columns that `skip_columns` has left out, as the list spells them.
+    pub(super) skipped: Vec<String>,
+    skip_columns: Vec<String>,
+    has_rows: bool,
+}
+
+pub(super) struct ListColumn {
+    pub(super) name: String,
+    /// The field of the contact that this column fills, alone or with others.
+    pub(super) field: Option<ContactColumn>,
+    pub(super) has_groups: bool,
+    /// Whether the contact keeps the cell under the name of the column.
+    pub(super) is_kept: bool,
+}
+
+impl Layout {
+    pub(super) fn new(skip_columns: Vec<String>) -> Self {
+        Self {
+            skip_columns,
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn adopt(&mut self, cells: &[(String, String)]) {
+        let names = || cells.iter().map(|(name, _)| name.as_str());
+        self.has_rows = true;
+        if self
+            .columns
+            .iter()
+            .map(|column| column.name.as_str())
+            .eq(names())
+        {
+            return;
+        }
+        let own = &export::COLUMNS[1..];
+        let is_export = names().take(own.len()).eq(own.iter().copied());
+        self.columns.clear();
+        for name in names() {
+            // An export has the finished name, which a stored `Last name` must not change.
+            let field = ContactColumn::named(name).filter(|field| {
+                !is_export || own.contains(&name) || *field == ContactColumn::GroupId
+            });
+            let column = self.judge(name, field);
+            self.columns.push(column);
+        }
+    }
+
+    /// Returns whether `skip_columns` names a column, and notes that the list has it.
+    pub(super) fn skips(&mut self, name: &str) -> bool {
+        let is_skipped = self.skip_columns.iter().any(|own| are_same(own, name));
+        if is_skipped {
+            note_name(&mut self.skipped, name);
+        }
+        is_skipped
+    }
+
+    /// Fails if `skip_columns` names a column that no row has had. With a misspelt name, the import
+    /// would store just what it should not.
+    pub(super) fn check_skipped(&self) -> Result<(), Problem> {
+        let is_unknown = |name: &&String| !self.skipped.iter().any(|found| are_same(found, name));
+        match self.skip_columns.iter().find(is_unknown) {
+            Some(name) if self.has_rows => {
+                Err(problem::skipped_column_unknown(name).in_field("skip_columns"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn judge(&mut self, name: &str, field: Option<ContactColumn>) -> ListColumn {
+        use ContactColumn::{FullName, GroupId, Label, Name};
+        let is_whole_field = matches!(field, Some(Name | FullName | Label | GroupId));
+        let is_skipped = self.skips(name);
+        let mut column = ListColumn {
+            name: name.to_owned(),
+            // Without a column `First name`, the contact still has its whole name.
+            field: field.filter(|_| !(is_skipped && is_whole_field)),
+            has_groups: !is_skipped && are_same(name, group_column::NAME),
+            is_kept: false,
+        };
+        if !is_skipped && !is_whole_field && !column.has_groups {
+            let is_repeated = self
+                .columns
+                .iter()
+                .any(|earlier| are_same(&earlier.name, name));
+            column.is_kept = !is_repeated && columns::check_name(name).is_ok();
+            note_name(
+                if column.is_kept {
+                    &mut self.kept
+                } else {
+                    &mut self.ignored
+                },
+                name,
+            );
+        }
+        column
+    }
+}

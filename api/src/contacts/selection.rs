@@ -1,0 +1,127 @@
+//! Chooses contacts by a search, a group and the conditions of `only`, one short step at a time.
+
+use std::time::Duration;
+
+use zajil_actors::directory::Contact;
+use zajil_contract::lists::Conditions;
+use zajil_model::column::{Condition, DateOrder, Filter, Operator};
+use zajil_model::id::{AccountId, ContactId};
+use zajil_model::search::Search;
+
+use crate::call::Context;
+use crate::error::Answer;
+use crate::state::ApiState;
+
+/// Time after which a step ends, so that a page of the console stays within its 200 ms.
+const STEP_TIME: Duration = Duration::from_millis(60);
+
+/// Contacts after which a step ends, even if the clock stands still or jumps back.
+const MAX_STEP_ROWS: u64 = 20_000;
+
+/// Contacts that a step reads however slow it is, so that a small account needs only one.
+const MIN_STEP_ROWS: u64 = 1_000;
+
+/// Matches after which a step ends whose caller keeps them all in memory.
+const KEPT_MATCHES: usize = 1_000;
+
+pub(super) struct Selection {
+    api: ApiState,
+    account: AccountId,
+    search: Option<Search>,
+    group: Option<i64>,
+    may_need_date_order: bool,
+    pub(super) filter: Filter,
+}
+
+pub(super) struct Step {
+    pub(super) checked: u64,
+    /// Contacts that all steps read together.
+    pub(super) total: u64,
+    /// The contact below which the next step begins. `None` after the last step.
+    pub(super) next: Option<ContactId>,
+}
+
+impl Selection {
+    pub(super) fn new(
+        call: &Context,
+        search: Option<&str>,
+        group: Option<i64>,
+        only: Option<&Conditions>,
+        date_order: Option<DateOrder>,
+    ) -> Self {
+        let conditions = only.map_or(&[][..], |only| &only.0[..]);
+        let compares = |own: &Condition| !matches!(own.operator, Operator::Is | Operator::IsNot);
+        Self {
+            api: call.api.clone(),
+            account: call.account,
+            search: search
+                .filter(|text| !text.trim().is_empty())
+                .map(Search::new),
+            group,
+            filter: Filter::new(conditions, date_order),
+            may_need_date_order: date_order.is_none() && conditions.iter().any(compares),
+        }
+    }
+
+    pub(super) fn is_unfiltered(&self) -> bool {
+        self.search.is_none() && self.group.is_none() && self.filter.is_empty()
+    }
+
+    /// Fails if any step would find an ambiguous date. For a caller that cannot ask later.
+    pub(super) async fn check_dates(&mut self) -> Answer<()> {
+        if self.may_need_date_order {
+            let mut before = None;
+            while let Some(next) = self.step(before, &mut |_| true).await?.next {
+                before = Some(next);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the matches of a step that begins below `before`, and where the next one begins.
+    pub(super) async fn take(
+        &mut self,
+        before: Option<ContactId>,
+    ) -> Answer<(Vec<Contact>, Option<ContactId>)> {
+        let mut matches = Vec::new();
+        let mut keep = |page: Vec<Contact>| {
+            matches.extend(page);
+            matches.len() < KEPT_MATCHES
+        };
+        let next = self.step(before, &mut keep).await?.next;
+        Ok((matches, next))
+    }
+
+    /// Passes pages of matches to `visit`, which returns whether it wants more.
+    pub(super) async fn step(
+        &mut self,
+        before: Option<ContactId>,
+        visit: &mut (dyn FnMut(Vec<Contact>) -> bool + Send),
+    ) -> Answer<Step> {
+        let (directory, began) = (self.api.directory(), self.api.now());
+        let mut scan = directory
+            .scan_contacts(self.account, self.group, before)
+            .await?;
+        let mut next = None;
+        while let Some(mut page) = scan.next().await? {
+            page.retain(|contact| {
+                self.search
+                    .as_ref()
+                    .is_none_or(|search| contact.is_found(search))
+                    && self.filter.takes(contact.cells())
+            });
+            self.filter.check()?;
+            let is_slow =
+                scan.rows_read() >= MIN_STEP_ROWS && self.api.now().since(began) >= STEP_TIME;
+            if !visit(page) || is_slow || scan.rows_read() >= MAX_STEP_ROWS {
+                next = scan.position();
+                break;
+            }
+        }
+        Ok(Step {
+            checked: scan.rows_read(),
+            total: scan.total_rows(),
+            next,
+        })
+    }
+}

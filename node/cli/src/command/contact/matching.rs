@@ -1,0 +1,92 @@
+//! Changes all contacts that match a filter, and shows the progress.
+
+use anyhow::{Result, ensure};
+use clap::{ArgGroup, Args};
+use serde_json::json;
+use zajil_contract::contacts::{ContactProgress, DeleteMatchingContacts, MatchingContacts};
+use zajil_contract::route::{Call, Fields, JsonRoute};
+
+use super::choice::Choice;
+use super::group;
+use crate::client::{Client, NodeClient};
+use crate::input;
+use crate::output::{self, shown};
+use crate::progress::Progress;
+
+/// The contacts that a command changes.
+#[derive(Args, Debug)]
+#[command(group(
+    ArgGroup::new("contacts").args(["only", "search", "group", "all"]).required(true).multiple(true)
+))]
+pub struct Matching {
+    #[command(flatten)]
+    choice: Choice,
+    /// Take every contact of the account.
+    #[arg(long, conflicts_with_all = ["search", "group", "only"])]
+    all: bool,
+    /// Change nothing unless exactly so many contacts match.
+    #[arg(long, value_name = "COUNT")]
+    expect: Option<u64>,
+}
+
+impl Matching {
+    pub(super) async fn delete(mut self, client: &NodeClient, json: bool) -> Result<()> {
+        if self.expect.is_none() {
+            let matched = self.choice.count(client, None).await?.matched;
+            let question =
+                format!("Matching contacts: {matched}. Delete them? This cannot be undone.");
+            ensure!(
+                !json && input::has_person() && input::confirm(&question)?,
+                "nothing was deleted. Matching contacts: {matched}. To delete them, add --expect {matched}"
+            );
+            self.expect = Some(matched);
+        }
+        self.change(client, &DeleteMatchingContacts::call, json)
+            .await
+    }
+
+    pub(super) async fn change<R: JsonRoute<Data = ContactProgress>>(
+        mut self,
+        client: &NodeClient,
+        call: &dyn Fn(Fields<MatchingContacts>) -> Call<R>,
+        json: bool,
+    ) -> Result<()> {
+        let mut body = MatchingContacts::fields()
+            .search(self.choice.search)
+            .group_id(group::find(client, self.choice.group.as_deref()).await?)
+            .only(&self.choice.filter.only)
+            .date_order(&self.choice.filter.date_order)
+            .all(self.all)
+            .expected(self.expect);
+        let mut progress = Progress::new(Some(0), "contacts");
+        let ContactProgress {
+            matched, changed, ..
+        } = loop {
+            let reply = match client.call(call(body.clone())).await {
+                Ok(reply) => reply,
+                Err(error) => {
+                    self.choice.filter.ask_date_order(error.into())?;
+                    body = body
+                        .date_order(&self.choice.filter.date_order)
+                        .cursor(None::<&str>);
+                    continue;
+                }
+            };
+            output::warnings(&reply);
+            let step = reply.data;
+            let Some(cursor) = &step.next_cursor else {
+                break step;
+            };
+            body = body.cursor(cursor);
+            progress.set_total(step.total);
+            progress.set(
+                step.checked,
+                if step.is_counting { "counted" } else { "done" },
+            );
+        };
+        drop(progress);
+        let text = output::aligned(&[("matched", shown(&matched)), ("changed", shown(&changed))]);
+        let result = json!({ "matched": matched, "changed": changed });
+        Ok(output::print_either(&result, &text, json)?)
+    }
+}

@@ -19,6 +19,7 @@ from pathlib import Path
 from threading import Thread
 
 CLIENTS = Path(__file__).resolve().parent
+GUIDE = CLIENTS.parent / "docs/how-to/part-of-your-customers.md"
 
 # The examples print these lines only if their loops, error handlers and callbacks have run.
 SENT_LINES = [r"\d+$", "The template is pending"]
@@ -113,6 +114,18 @@ def check_python() -> None:
         run(sys.executable, "-m", "mypy", "--strict", "overview.py", "readme.py")
         run(sys.executable, "overview.py")
         expect(run(sys.executable, "readme.py"), [*PACKAGE_LINES, "Contact: Layla"])
+    check_guide()
+
+
+def check_guide() -> None:
+    """Runs the Python program of the how-to guide, whose last block is the expected output."""
+    last = dict(code_blocks(GUIDE))
+    code = replace(last["python"], "http://127.0.0.1:8080", os.environ["ZAJIL_URL"])
+    Path("guide.py").write_text(replace(code, '"shop"', '"my-instance"'))
+    Path("customers.csv").write_text(last["csv"])
+    run(sys.executable, "-m", "mypy", "--strict", "guide.py")
+    if (printed := run(sys.executable, "guide.py")) != last["text"]:
+        sys.exit(f"{printed}\nThis is not the output that {GUIDE.name} shows")
 
 
 def check_typescript() -> None:
@@ -136,11 +149,16 @@ def check_php() -> None:
 
 def examples(readme: str, language: str) -> list[str]:
     """Returns the code blocks of a README, except for the shell commands that install a client."""
-    text = (CLIENTS / readme).read_text()
-    blocks = re.findall(r"^```(\w*)\n(.*?)^```$", text, re.DOTALL | re.MULTILINE)
+    blocks = code_blocks(CLIENTS / readme)
     if untested := {kind for kind, _ in blocks} - {language, "sh"}:
         sys.exit(f"{readme} has code blocks that nothing runs: {untested}")
     return [code for kind, code in blocks if kind == language]
+
+
+def code_blocks(page: Path) -> list[tuple[str, str]]:
+    """Returns the language and the code of each block."""
+    text = page.read_text()
+    return re.findall(r"^```(\w*)\n(.*?)^```$", text, re.DOTALL | re.MULTILINE)
 
 
 def joined(readme: str, language: str) -> str:

@@ -104,3 +104,16 @@ def test_import_can_update_names():
 def test_error_names_its_request():
     with pytest.raises(ZajilError, match=r"status 401, invalid_key, request \w+"):
         Client(URL, "sk_live_wrong").general.get_me()
+
+
+def test_contacts_are_chosen_by_their_columns() -> None:
+    client = Client(URL, KEY)
+    rows = b'phone,Day,"A, B"\n+966501114001,03/04/2027,x\n+966501114002,04/03/2027,y'
+    april = {"only": ["Day>=2027-04-01"], "date_order": "day_first"}
+
+    imported = client.import_contacts(rows, skip_columns="A, B", **april)
+    [contact] = client.contacts.iter_contacts(**april)
+    deleted = client.contacts.delete_matching_contacts(expected=1, **april).data
+
+    assert (imported.left_out, contact.columns) == (1, {"Day": "03/04/2027"})
+    assert (deleted.changed, deleted.next_cursor) == (1, None)

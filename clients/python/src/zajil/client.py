@@ -112,6 +112,8 @@ class Client(Transport):
         hidden_rows: Literal["skip", "include"] | None = None,
         update_names: bool | None = None,
         only: str | Sequence[str] | None = None,
+        date_order: api.DateOrder | Literal["day_first", "month_first"] | None = None,
+        skip_columns: str | Sequence[str] | None = None,
     ) -> api.Imported:
         """Creates contacts from a list. `contacts.import_contacts` describes the options."""
         return self._import(
@@ -123,7 +125,9 @@ class Client(Transport):
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
-            only=[only] if isinstance(only, str) else only,
+            only=_as_list(only),
+            date_order=date_order,
+            skip_columns=_as_list(skip_columns),
         )
 
     def import_suppressions(
@@ -137,6 +141,7 @@ class Client(Transport):
         country: str | None = None,
         hidden_rows: Literal["skip", "include"] | None = None,
         only: str | Sequence[str] | None = None,
+        date_order: api.DateOrder | Literal["day_first", "month_first"] | None = None,
     ) -> api.Imported:
         """Creates opt-outs from a list. `suppressions.import_suppressions` describes the options."""
         return self._import(
@@ -148,7 +153,8 @@ class Client(Transport):
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
-            only=[only] if isinstance(only, str) else only,
+            only=_as_list(only),
+            date_order=date_order,
         )
 
     def follow_changes(
@@ -187,6 +193,10 @@ class Client(Transport):
 def is_caught_up(page: api.Changes) -> bool:
     """After a page that is at least half full, more changes have probably arrived meanwhile."""
     return len(page.changes) < MAX_CHANGES // 2
+
+
+def _as_list(texts: str | Sequence[str] | None) -> Sequence[str] | None:
+    return [texts] if isinstance(texts, str) else texts
 
 
 def _is_still_reading(failure: Any, from_row: int) -> bool:

@@ -70,24 +70,32 @@ __all__ = [
     "CheckedNumber",
     "CheckedNumberListResponse",
     "CloseReason",
+    "ColumnSummary",
     "ConfirmedOptOut",
     "ConnectionStatus",
     "Contact",
     "ContactBody",
     "ContactChange",
+    "ContactColumnNames",
+    "ContactColumnNamesResponse",
     "ContactGroup",
     "ContactGroupListResponse",
     "ContactGroupName",
     "ContactGroupResponse",
     "ContactPage",
     "ContactPageResponse",
+    "ContactProgress",
+    "ContactProgressResponse",
     "ContactResponse",
+    "ContactScan",
+    "ContactScanResponse",
     "ContactSelection",
     "Cost",
     "CostItem",
     "CostSum",
     "CurrentKey",
     "CurrentQuota",
+    "DateOrder",
     "DeclaredStopButton",
     "DeclaredStopButtonListResponse",
     "DeclaredStopButtonResponse",
@@ -115,6 +123,7 @@ __all__ = [
     "FailedRows",
     "Failure",
     "FailureReason",
+    "FallbackValue",
     "FaultCause",
     "FileStatus",
     "FirstContacts",
@@ -144,10 +153,12 @@ __all__ = [
     "InstanceStats",
     "InstanceStatus",
     "InstanceStatusResponse",
+    "LanguageResults",
     "LiftedOptOut",
     "ListFormat",
     "ListRow",
     "ListSection",
+    "MatchingContacts",
     "Me",
     "MeResponse",
     "Media",
@@ -211,6 +222,7 @@ __all__ = [
     "PossibleOptOutPageResponse",
     "Preview",
     "PreviewCounts",
+    "PreviewLanguage",
     "PreviewResponse",
     "PriceCategory",
     "Priority",
@@ -276,9 +288,11 @@ __all__ = [
     "TransportSettings",
     "TypingNotice",
     "TypingState",
+    "UncomparedCells",
     "UploadResult",
     "UploadResultResponse",
     "User",
+    "ValueCount",
     "Voter",
     "Votes",
     "VotesResponse",
@@ -367,24 +381,32 @@ from zajil.generated.models.chat_quota import ChatQuota as ChatQuota
 from zajil.generated.models.checked_number import CheckedNumber as CheckedNumber
 from zajil.generated.models.checked_number_list_response import CheckedNumberListResponse as CheckedNumberListResponse
 from zajil.generated.models.close_reason import CloseReason as CloseReason
+from zajil.generated.models.column_summary import ColumnSummary as ColumnSummary
 from zajil.generated.models.confirmed_opt_out import ConfirmedOptOut as ConfirmedOptOut
 from zajil.generated.models.connection_status import ConnectionStatus as ConnectionStatus
 from zajil.generated.models.contact import Contact as Contact
 from zajil.generated.models.contact_body import ContactBody as ContactBody
 from zajil.generated.models.contact_change import ContactChange as ContactChange
+from zajil.generated.models.contact_column_names import ContactColumnNames as ContactColumnNames
+from zajil.generated.models.contact_column_names_response import ContactColumnNamesResponse as ContactColumnNamesResponse
 from zajil.generated.models.contact_group import ContactGroup as ContactGroup
 from zajil.generated.models.contact_group_list_response import ContactGroupListResponse as ContactGroupListResponse
 from zajil.generated.models.contact_group_name import ContactGroupName as ContactGroupName
 from zajil.generated.models.contact_group_response import ContactGroupResponse as ContactGroupResponse
 from zajil.generated.models.contact_page import ContactPage as ContactPage
 from zajil.generated.models.contact_page_response import ContactPageResponse as ContactPageResponse
+from zajil.generated.models.contact_progress import ContactProgress as ContactProgress
+from zajil.generated.models.contact_progress_response import ContactProgressResponse as ContactProgressResponse
 from zajil.generated.models.contact_response import ContactResponse as ContactResponse
+from zajil.generated.models.contact_scan import ContactScan as ContactScan
+from zajil.generated.models.contact_scan_response import ContactScanResponse as ContactScanResponse
 from zajil.generated.models.contact_selection import ContactSelection as ContactSelection
 from zajil.generated.models.cost import Cost as Cost
 from zajil.generated.models.cost_item import CostItem as CostItem
 from zajil.generated.models.cost_sum import CostSum as CostSum
 from zajil.generated.models.current_key import CurrentKey as CurrentKey
 from zajil.generated.models.current_quota import CurrentQuota as CurrentQuota
+from zajil.generated.models.date_order import DateOrder as DateOrder
 from zajil.generated.models.declared_stop_button import DeclaredStopButton as DeclaredStopButton
 from zajil.generated.models.declared_stop_button_list_response import DeclaredStopButtonListResponse as DeclaredStopButtonListResponse
 from zajil.generated.models.declared_stop_button_response import DeclaredStopButtonResponse as DeclaredStopButtonResponse
@@ -412,6 +434,7 @@ from zajil.generated.models.exclusion import Exclusion as Exclusion
 from zajil.generated.models.failed_rows import FailedRows as FailedRows
 from zajil.generated.models.failure import Failure as Failure
 from zajil.generated.models.failure_reason import FailureReason as FailureReason
+from zajil.generated.models.fallback_value import FallbackValue as FallbackValue
 from zajil.generated.models.fault_cause import FaultCause as FaultCause
 from zajil.generated.models.file_status import FileStatus as FileStatus
 from zajil.generated.models.first_contacts import FirstContacts as FirstContacts
@@ -441,10 +464,12 @@ from zajil.generated.models.instance_name import InstanceName as InstanceName
 from zajil.generated.models.instance_stats import InstanceStats as InstanceStats
 from zajil.generated.models.instance_status import InstanceStatus as InstanceStatus
 from zajil.generated.models.instance_status_response import InstanceStatusResponse as InstanceStatusResponse
+from zajil.generated.models.language_results import LanguageResults as LanguageResults
 from zajil.generated.models.lifted_opt_out import LiftedOptOut as LiftedOptOut
 from zajil.generated.models.list_format import ListFormat as ListFormat
 from zajil.generated.models.list_row import ListRow as ListRow
 from zajil.generated.models.list_section import ListSection as ListSection
+from zajil.generated.models.matching_contacts import MatchingContacts as MatchingContacts
 from zajil.generated.models.me import Me as Me
 from zajil.generated.models.me_response import MeResponse as MeResponse
 from zajil.generated.models.media import Media as Media
@@ -508,6 +533,7 @@ from zajil.generated.models.possible_opt_out_page import PossibleOptOutPage as P
 from zajil.generated.models.possible_opt_out_page_response import PossibleOptOutPageResponse as PossibleOptOutPageResponse
 from zajil.generated.models.preview import Preview as Preview
 from zajil.generated.models.preview_counts import PreviewCounts as PreviewCounts
+from zajil.generated.models.preview_language import PreviewLanguage as PreviewLanguage
 from zajil.generated.models.preview_response import PreviewResponse as PreviewResponse
 from zajil.generated.models.price_category import PriceCategory as PriceCategory
 from zajil.generated.models.priority import Priority as Priority
@@ -573,9 +599,11 @@ from zajil.generated.models.time_zone_rows import TimeZoneRows as TimeZoneRows
 from zajil.generated.models.transport_settings import TransportSettings as TransportSettings
 from zajil.generated.models.typing_notice import TypingNotice as TypingNotice
 from zajil.generated.models.typing_state import TypingState as TypingState
+from zajil.generated.models.uncompared_cells import UncomparedCells as UncomparedCells
 from zajil.generated.models.upload_result import UploadResult as UploadResult
 from zajil.generated.models.upload_result_response import UploadResultResponse as UploadResultResponse
 from zajil.generated.models.user import User as User
+from zajil.generated.models.value_count import ValueCount as ValueCount
 from zajil.generated.models.voter import Voter as Voter
 from zajil.generated.models.votes import Votes as Votes
 from zajil.generated.models.votes_response import VotesResponse as VotesResponse

@@ -28,6 +28,7 @@ AutoPauseDict = TypedDict('AutoPauseDict', {
 BatchTemplateDict = TypedDict('BatchTemplateDict', {
     'components': NotRequired[Optional[List[Dict[str, Any]]]],
     'language': NotRequired[Optional[str]],
+    'language_column': NotRequired[Optional[str]],
     'name': str,
     'parameters': NotRequired[Optional[Dict[str, str]]],
     'replace_line_breaks': NotRequired[Optional[bool]],
@@ -71,6 +72,7 @@ NewBatchDict = TypedDict('NewBatchDict', {
     'channel_template': NotRequired[Optional[Union[BatchTemplate, BatchTemplateDict]]],
     'content': NotRequired[Optional[str]],
     'country': NotRequired[Optional[str]],
+    'date_order': NotRequired[Optional[Union[DateOrder, Literal['day_first', 'month_first']]]],
     'deadline': NotRequired[Optional[datetime]],
     'duplicates': NotRequired[Optional[Union[Duplicates, Literal['skip', 'keep']]]],
     'end_at': NotRequired[Optional[datetime]],

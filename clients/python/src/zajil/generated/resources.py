@@ -94,6 +94,7 @@ class BatchesResource(BatchesApi):
         channel_template: Optional[Union[BatchTemplate, BatchTemplateDict]] = ...,
         content: Optional[str] = ...,
         country: Optional[str] = ...,
+        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = ...,
         deadline: Optional[datetime] = ...,
         duplicates: Optional[Union[Duplicates, Literal['skip', 'keep']]] = ...,
         end_at: Optional[datetime] = ...,
@@ -229,8 +230,10 @@ class BatchesResource(BatchesApi):
         audience: Optional[Union[Audience, AudienceDict]] = ...,
         channel_template: Optional[Union[BatchTemplate, BatchTemplateDict]] = ...,
         content: Optional[str] = ...,
+        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = ...,
         exclude: Optional[Union[Audience, AudienceDict]] = ...,
         media: Optional[Union[MediaChoice, MediaChoiceDict]] = ...,
+        only: Optional[List[str]] = ...,
         template_id: Optional[int] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
@@ -498,6 +501,7 @@ class AsyncBatchesResource:
         channel_template: Optional[Union[BatchTemplate, BatchTemplateDict]] = ...,
         content: Optional[str] = ...,
         country: Optional[str] = ...,
+        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = ...,
         deadline: Optional[datetime] = ...,
         duplicates: Optional[Union[Duplicates, Literal['skip', 'keep']]] = ...,
         end_at: Optional[datetime] = ...,
@@ -733,8 +737,10 @@ class AsyncBatchesResource:
         audience: Optional[Union[Audience, AudienceDict]] = ...,
         channel_template: Optional[Union[BatchTemplate, BatchTemplateDict]] = ...,
         content: Optional[str] = ...,
+        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = ...,
         exclude: Optional[Union[Audience, AudienceDict]] = ...,
         media: Optional[Union[MediaChoice, MediaChoiceDict]] = ...,
+        only: Optional[List[str]] = ...,
         template_id: Optional[int] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
@@ -952,6 +958,45 @@ class AsyncBatchesResource:
 
 class ContactsResource(ContactsApi):
     @overload
+    def add_matching_contacts(
+        self,
+        id: int,
+        *,
+        all: Optional[bool] = ...,
+        cursor: Optional[str] = ...,
+        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = ...,
+        expected: Optional[int] = ...,
+        group_id: Optional[int] = ...,
+        only: Optional[List[str]] = ...,
+        search: Optional[str] = ...,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> ContactProgressResponse:
+        'Adds all matching contacts to a group, in steps.'
+
+    @overload
+    def add_matching_contacts(
+        self,
+        id: int,
+        body: MatchingContacts,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> ContactProgressResponse:
+        'Adds all matching contacts to a group, in steps.'
+
+    def add_matching_contacts(self, *args: Any, **kwargs: Any) -> ContactProgressResponse:
+        'Adds all matching contacts to a group, in steps.'
+        return call_with_fields(super().add_matching_contacts, MatchingContacts, args, kwargs)
+
+    @overload
     def add_to_contact_group(
         self,
         id: int,
@@ -988,6 +1033,7 @@ class ContactsResource(ContactsApi):
     def create_contact(
         self,
         *,
+        columns: Optional[Dict[str, str]] = ...,
         country: Optional[str] = ...,
         group_id: Optional[int] = ...,
         label: Optional[str] = ...,
@@ -1050,6 +1096,43 @@ class ContactsResource(ContactsApi):
         'Creates a group.'
         return call_with_fields(super().create_contact_group, ContactGroupName, args, kwargs)
 
+    @overload
+    def delete_matching_contacts(
+        self,
+        *,
+        all: Optional[bool] = ...,
+        cursor: Optional[str] = ...,
+        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = ...,
+        expected: Optional[int] = ...,
+        group_id: Optional[int] = ...,
+        only: Optional[List[str]] = ...,
+        search: Optional[str] = ...,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> ContactProgressResponse:
+        'Deletes all matching contacts, in steps.'
+
+    @overload
+    def delete_matching_contacts(
+        self,
+        body: MatchingContacts,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> ContactProgressResponse:
+        'Deletes all matching contacts, in steps.'
+
+    def delete_matching_contacts(self, *args: Any, **kwargs: Any) -> ContactProgressResponse:
+        'Deletes all matching contacts, in steps.'
+        return call_with_fields(super().delete_matching_contacts, MatchingContacts, args, kwargs)
+
     def iter_contacts(
         self,
         *,
@@ -1062,9 +1145,11 @@ class ContactsResource(ContactsApi):
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
+        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = None,
+        only: Optional[List[str]] = None,
     ) -> Iterator[Contact]:
         """Yields the entries of all pages of `list_contacts`."""
-        return entries(self.list_contacts, 'data', per_page=per_page, cursor=cursor, search=search, group_id=group_id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return entries(self.list_contacts, 'data', per_page=per_page, cursor=cursor, search=search, group_id=group_id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, date_order=date_order, only=only)
 
     @overload
     def name_contact_group(
@@ -1131,10 +1216,50 @@ class ContactsResource(ContactsApi):
         return call_with_fields(super().remove_from_contact_group, ContactSelection, args, kwargs)
 
     @overload
+    def remove_matching_contacts(
+        self,
+        id: int,
+        *,
+        all: Optional[bool] = ...,
+        cursor: Optional[str] = ...,
+        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = ...,
+        expected: Optional[int] = ...,
+        group_id: Optional[int] = ...,
+        only: Optional[List[str]] = ...,
+        search: Optional[str] = ...,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> ContactProgressResponse:
+        'Removes all matching contacts from a group, in steps.'
+
+    @overload
+    def remove_matching_contacts(
+        self,
+        id: int,
+        body: MatchingContacts,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> ContactProgressResponse:
+        'Removes all matching contacts from a group, in steps.'
+
+    def remove_matching_contacts(self, *args: Any, **kwargs: Any) -> ContactProgressResponse:
+        'Removes all matching contacts from a group, in steps.'
+        return call_with_fields(super().remove_matching_contacts, MatchingContacts, args, kwargs)
+
+    @overload
     def replace_contact(
         self,
         id: int,
         *,
+        columns: Optional[Dict[str, str]] = ...,
         country: Optional[str] = ...,
         group_id: Optional[int] = ...,
         label: Optional[str] = ...,
@@ -1170,6 +1295,7 @@ class ContactsResource(ContactsApi):
         self,
         id: int,
         *,
+        columns: Optional[Dict[str, str]] = ...,
         country: Optional[str] = ...,
         group_id: Optional[int] = ...,
         label: Optional[str] = ...,
@@ -1205,6 +1331,45 @@ class AsyncContactsResource:
     def __init__(self, resource: ContactsResource, threads: Threads) -> None:
         self._resource = resource
         self._threads = threads
+
+    @overload
+    async def add_matching_contacts(
+        self,
+        id: int,
+        *,
+        all: Optional[bool] = ...,
+        cursor: Optional[str] = ...,
+        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = ...,
+        expected: Optional[int] = ...,
+        group_id: Optional[int] = ...,
+        only: Optional[List[str]] = ...,
+        search: Optional[str] = ...,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> ContactProgressResponse:
+        'Adds all matching contacts to a group, in steps.'
+
+    @overload
+    async def add_matching_contacts(
+        self,
+        id: int,
+        body: MatchingContacts,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> ContactProgressResponse:
+        'Adds all matching contacts to a group, in steps.'
+
+    async def add_matching_contacts(self, *args: Any, **kwargs: Any) -> ContactProgressResponse:
+        'Adds all matching contacts to a group, in steps.'
+        return await self._threads.wrap(self._resource.add_matching_contacts)(*args, **kwargs)
 
     @overload
     async def add_to_contact_group(
@@ -1255,6 +1420,7 @@ class AsyncContactsResource:
     async def create_contact(
         self,
         *,
+        columns: Optional[Dict[str, str]] = ...,
         country: Optional[str] = ...,
         group_id: Optional[int] = ...,
         label: Optional[str] = ...,
@@ -1341,6 +1507,58 @@ class AsyncContactsResource:
         'Deletes the name of a group.'
         return await self._threads.wrap(self._resource.delete_contact_group)(id=id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+    @overload
+    async def delete_matching_contacts(
+        self,
+        *,
+        all: Optional[bool] = ...,
+        cursor: Optional[str] = ...,
+        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = ...,
+        expected: Optional[int] = ...,
+        group_id: Optional[int] = ...,
+        only: Optional[List[str]] = ...,
+        search: Optional[str] = ...,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> ContactProgressResponse:
+        'Deletes all matching contacts, in steps.'
+
+    @overload
+    async def delete_matching_contacts(
+        self,
+        body: MatchingContacts,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> ContactProgressResponse:
+        'Deletes all matching contacts, in steps.'
+
+    async def delete_matching_contacts(self, *args: Any, **kwargs: Any) -> ContactProgressResponse:
+        'Deletes all matching contacts, in steps.'
+        return await self._threads.wrap(self._resource.delete_matching_contacts)(*args, **kwargs)
+
+    async def export_contacts(
+        self,
+        search: Optional[str] = None,
+        group_id: Optional[int] = None,
+        only: Optional[List[str]] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = None,
+    ) -> str:
+        'Downloads contacts and their columns as a CSV file.'
+        return await self._threads.wrap(self._resource.export_contacts)(search=search, group_id=group_id, only=only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, date_order=date_order)
+
     async def get_contact(
         self,
         id: int,
@@ -1369,9 +1587,22 @@ class AsyncContactsResource:
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
         import_id: Optional[str] = None,
+        skip_columns: Optional[List[str]] = None,
+        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = None,
     ) -> ImportedResponse:
         'Adds all people of a list as contacts, and to a group.'
-        return await self._threads.wrap(self._resource.import_contacts)(body=body, group_id=group_id, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, only=only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, import_id=import_id)
+        return await self._threads.wrap(self._resource.import_contacts)(body=body, group_id=group_id, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, only=only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, import_id=import_id, skip_columns=skip_columns, date_order=date_order)
+
+    async def list_contact_columns(
+        self,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> ContactColumnNamesResponse:
+        'Lists the names of the columns that contacts have.'
+        return await self._threads.wrap(self._resource.list_contact_columns)(_request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
     async def list_contact_groups(
         self,
@@ -1396,9 +1627,11 @@ class AsyncContactsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
+        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = None,
+        only: Optional[List[str]] = None,
     ) -> ContactPageResponse:
         'Lists contacts, newest first.'
-        return await self._threads.wrap(self._resource.list_contacts)(page=page, per_page=per_page, cursor=cursor, search=search, group_id=group_id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return await self._threads.wrap(self._resource.list_contacts)(page=page, per_page=per_page, cursor=cursor, search=search, group_id=group_id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, date_order=date_order, only=only)
 
     def iter_contacts(
         self,
@@ -1412,9 +1645,11 @@ class AsyncContactsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
+        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = None,
+        only: Optional[List[str]] = None,
     ) -> AsyncIterator[Contact]:
         """Yields the entries of all pages of `list_contacts`."""
-        return entries_async(self.list_contacts, 'data', per_page=per_page, cursor=cursor, search=search, group_id=group_id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return entries_async(self.list_contacts, 'data', per_page=per_page, cursor=cursor, search=search, group_id=group_id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, date_order=date_order, only=only)
 
     @overload
     async def name_contact_group(
@@ -1462,9 +1697,11 @@ class AsyncContactsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
+        skip_columns: Optional[List[str]] = None,
+        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = None,
     ) -> ImportedResponse:
         'Shows what an import of contacts would do.'
-        return await self._threads.wrap(self._resource.preview_contact_import)(body=body, group_id=group_id, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, only=only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return await self._threads.wrap(self._resource.preview_contact_import)(body=body, group_id=group_id, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, only=only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, skip_columns=skip_columns, date_order=date_order)
 
     @overload
     async def remove_from_contact_group(
@@ -1500,10 +1737,50 @@ class AsyncContactsResource:
         return await self._threads.wrap(self._resource.remove_from_contact_group)(*args, **kwargs)
 
     @overload
+    async def remove_matching_contacts(
+        self,
+        id: int,
+        *,
+        all: Optional[bool] = ...,
+        cursor: Optional[str] = ...,
+        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = ...,
+        expected: Optional[int] = ...,
+        group_id: Optional[int] = ...,
+        only: Optional[List[str]] = ...,
+        search: Optional[str] = ...,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> ContactProgressResponse:
+        'Removes all matching contacts from a group, in steps.'
+
+    @overload
+    async def remove_matching_contacts(
+        self,
+        id: int,
+        body: MatchingContacts,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> ContactProgressResponse:
+        'Removes all matching contacts from a group, in steps.'
+
+    async def remove_matching_contacts(self, *args: Any, **kwargs: Any) -> ContactProgressResponse:
+        'Removes all matching contacts from a group, in steps.'
+        return await self._threads.wrap(self._resource.remove_matching_contacts)(*args, **kwargs)
+
+    @overload
     async def replace_contact(
         self,
         id: int,
         *,
+        columns: Optional[Dict[str, str]] = ...,
         country: Optional[str] = ...,
         group_id: Optional[int] = ...,
         label: Optional[str] = ...,
@@ -1534,11 +1811,30 @@ class AsyncContactsResource:
         'Updates the given fields of a contact, exactly like PATCH.'
         return await self._threads.wrap(self._resource.replace_contact)(*args, **kwargs)
 
+    async def scan_contacts(
+        self,
+        search: Optional[str] = None,
+        group_id: Optional[int] = None,
+        column: Optional[str] = None,
+        limit: Optional[int] = None,
+        before: Optional[int] = None,
+        only: Optional[List[str]] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = None,
+    ) -> ContactScanResponse:
+        'Counts matching contacts and their values, in steps.'
+        return await self._threads.wrap(self._resource.scan_contacts)(search=search, group_id=group_id, column=column, limit=limit, before=before, only=only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, date_order=date_order)
+
     @overload
     async def update_contact(
         self,
         id: int,
         *,
+        columns: Optional[Dict[str, str]] = ...,
         country: Optional[str] = ...,
         group_id: Optional[int] = ...,
         label: Optional[str] = ...,
@@ -2051,6 +2347,7 @@ class MessagesResource(MessagesApi):
         footer: Optional[str] = ...,
         header: Optional[str] = ...,
         instance: str,
+        last_seen_id: Optional[int] = ...,
         on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
         priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
         purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
@@ -2093,6 +2390,7 @@ class MessagesResource(MessagesApi):
         contacts: Sequence[Union[ContactBody, ContactBodyDict]],
         country: Optional[str] = ...,
         instance: str,
+        last_seen_id: Optional[int] = ...,
         on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
         priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
         purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
@@ -2137,6 +2435,7 @@ class MessagesResource(MessagesApi):
         description: str,
         footer_text: Optional[str] = ...,
         instance: str,
+        last_seen_id: Optional[int] = ...,
         on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
         priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
         purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
@@ -2181,6 +2480,7 @@ class MessagesResource(MessagesApi):
         contact_id: Optional[int] = ...,
         country: Optional[str] = ...,
         instance: str,
+        last_seen_id: Optional[int] = ...,
         latitude: Union[float, int],
         longitude: Union[float, int],
         name: Optional[str] = ...,
@@ -2227,6 +2527,7 @@ class MessagesResource(MessagesApi):
         country: Optional[str] = ...,
         filename: Optional[str] = ...,
         instance: str,
+        last_seen_id: Optional[int] = ...,
         link: Optional[str] = ...,
         media_id: Optional[int] = ...,
         on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
@@ -2272,6 +2573,7 @@ class MessagesResource(MessagesApi):
         content: Optional[str] = ...,
         country: Optional[str] = ...,
         instance: str,
+        last_seen_id: Optional[int] = ...,
         link_preview: Optional[bool] = ...,
         message_type: Optional[str] = ...,
         on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
@@ -2317,6 +2619,7 @@ class MessagesResource(MessagesApi):
         contact_id: Optional[int] = ...,
         country: Optional[str] = ...,
         instance: str,
+        last_seen_id: Optional[int] = ...,
         name: str,
         on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
         priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
@@ -2362,6 +2665,7 @@ class MessagesResource(MessagesApi):
         content: Optional[Any] = ...,
         country: Optional[str] = ...,
         instance: str,
+        last_seen_id: Optional[int] = ...,
         on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
         priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
         purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
@@ -2445,6 +2749,7 @@ class MessagesResource(MessagesApi):
         country: Optional[str] = ...,
         instance: str,
         language: Optional[str] = ...,
+        last_seen_id: Optional[int] = ...,
         name: str,
         on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
         parameters: Optional[Dict[str, str]] = ...,
@@ -2767,6 +3072,7 @@ class AsyncMessagesResource:
         footer: Optional[str] = ...,
         header: Optional[str] = ...,
         instance: str,
+        last_seen_id: Optional[int] = ...,
         on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
         priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
         purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
@@ -2809,6 +3115,7 @@ class AsyncMessagesResource:
         contacts: Sequence[Union[ContactBody, ContactBodyDict]],
         country: Optional[str] = ...,
         instance: str,
+        last_seen_id: Optional[int] = ...,
         on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
         priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
         purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
@@ -2853,6 +3160,7 @@ class AsyncMessagesResource:
         description: str,
         footer_text: Optional[str] = ...,
         instance: str,
+        last_seen_id: Optional[int] = ...,
         on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
         priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
         purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
@@ -2897,6 +3205,7 @@ class AsyncMessagesResource:
         contact_id: Optional[int] = ...,
         country: Optional[str] = ...,
         instance: str,
+        last_seen_id: Optional[int] = ...,
         latitude: Union[float, int],
         longitude: Union[float, int],
         name: Optional[str] = ...,
@@ -2943,6 +3252,7 @@ class AsyncMessagesResource:
         country: Optional[str] = ...,
         filename: Optional[str] = ...,
         instance: str,
+        last_seen_id: Optional[int] = ...,
         link: Optional[str] = ...,
         media_id: Optional[int] = ...,
         on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
@@ -2988,6 +3298,7 @@ class AsyncMessagesResource:
         content: Optional[str] = ...,
         country: Optional[str] = ...,
         instance: str,
+        last_seen_id: Optional[int] = ...,
         link_preview: Optional[bool] = ...,
         message_type: Optional[str] = ...,
         on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
@@ -3033,6 +3344,7 @@ class AsyncMessagesResource:
         contact_id: Optional[int] = ...,
         country: Optional[str] = ...,
         instance: str,
+        last_seen_id: Optional[int] = ...,
         name: str,
         on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
         priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
@@ -3078,6 +3390,7 @@ class AsyncMessagesResource:
         content: Optional[Any] = ...,
         country: Optional[str] = ...,
         instance: str,
+        last_seen_id: Optional[int] = ...,
         on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
         priority: Optional[Union[Priority, Literal['high', 'normal']]] = ...,
         purpose: Optional[Union[Purpose, Literal['marketing', 'service']]] = ...,
@@ -3161,6 +3474,7 @@ class AsyncMessagesResource:
         country: Optional[str] = ...,
         instance: str,
         language: Optional[str] = ...,
+        last_seen_id: Optional[int] = ...,
         name: str,
         on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
         parameters: Optional[Dict[str, str]] = ...,
@@ -3588,9 +3902,10 @@ class AsyncSuppressionsResource:
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
+        date_order: Optional[Union[DateOrder, Literal['day_first', 'month_first']]] = None,
     ) -> ImportedResponse:
         'Opts out all recipients of a list.'
-        return await self._threads.wrap(self._resource.import_suppressions)(body=body, scope=scope, reason=reason, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, only=only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return await self._threads.wrap(self._resource.import_suppressions)(body=body, scope=scope, reason=reason, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, only=only, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index, date_order=date_order)
 
     @overload
     async def lift_doubtful_opt_out(

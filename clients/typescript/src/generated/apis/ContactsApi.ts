@@ -5,19 +5,39 @@
 import * as runtime from '../runtime.js';
 import type {
     ContactChange,
+    ContactColumnNamesResponse,
     ContactGroupListResponse,
     ContactGroupName,
     ContactGroupResponse,
     ContactPageResponse,
+    ContactProgressResponse,
     ContactResponse,
+    ContactScanResponse,
     ContactSelection,
+    DateOrder,
     Done,
     Failure,
     HiddenRows,
     ImportedResponse,
+    MatchingContacts,
     MembersChangedResponse,
     NewContact,
 } from '../models/index.js';
+
+export interface AddMatchingContactsRequest {
+    /**
+     * The id of the group
+     */
+    id: number;
+    /**
+     * 
+     */
+    body: MatchingContacts;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
+}
 
 export interface AddToContactGroupRequest {
     /**
@@ -73,6 +93,36 @@ export interface DeleteContactGroupRequest {
     id: number;
 }
 
+export interface DeleteMatchingContactsRequest {
+    /**
+     * 
+     */
+    body: MatchingContacts;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
+}
+
+export interface ExportContactsRequest {
+    /**
+     * Only contacts with this text in their name, phone number or label
+     */
+    search?: string;
+    /**
+     * Only contacts in this group
+     */
+    group_id?: number;
+    /**
+     * How `only` reads a date such as 03/04/2027. Required if it meets such a date
+     */
+    date_order?: DateOrder;
+    /**
+     * Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a batch
+     */
+    only?: Array<string>;
+}
+
 export interface GetContactRequest {
     /**
      * The id of the contact
@@ -114,7 +164,15 @@ export interface ImportContactsRequest {
      */
     import_id?: string;
     /**
-     * Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+     * A column that is not stored. Can be repeated
+     */
+    skip_columns?: Array<string>;
+    /**
+     * How `only` reads a date such as 03/04/2027. Required if it meets such a date
+     */
+    date_order?: DateOrder;
+    /**
+     * Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
      */
     only?: Array<string>;
 }
@@ -140,6 +198,14 @@ export interface ListContactsRequest {
      * Only contacts in this group
      */
     group_id?: number;
+    /**
+     * How `only` reads a date such as 03/04/2027. Required if it meets such a date
+     */
+    date_order?: DateOrder;
+    /**
+     * Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a batch
+     */
+    only?: Array<string>;
 }
 
 export interface NameContactGroupRequest {
@@ -183,7 +249,15 @@ export interface PreviewContactImportRequest {
      */
     update_names?: boolean;
     /**
-     * Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+     * A column that is not stored. Can be repeated
+     */
+    skip_columns?: Array<string>;
+    /**
+     * How `only` reads a date such as 03/04/2027. Required if it meets such a date
+     */
+    date_order?: DateOrder;
+    /**
+     * Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
      */
     only?: Array<string>;
 }
@@ -199,6 +273,21 @@ export interface RemoveFromContactGroupRequest {
     body: ContactSelection;
 }
 
+export interface RemoveMatchingContactsRequest {
+    /**
+     * The id of the group
+     */
+    id: number;
+    /**
+     * 
+     */
+    body: MatchingContacts;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
+}
+
 export interface ReplaceContactRequest {
     /**
      * The id of the contact
@@ -208,6 +297,37 @@ export interface ReplaceContactRequest {
      * 
      */
     body: ContactChange;
+}
+
+export interface ScanContactsRequest {
+    /**
+     * Only contacts with this text in their name, phone number or label
+     */
+    search?: string;
+    /**
+     * Only contacts in this group
+     */
+    group_id?: number;
+    /**
+     * How `only` reads a date such as 03/04/2027. Required if it meets such a date
+     */
+    date_order?: DateOrder;
+    /**
+     * Column whose values are counted
+     */
+    column?: string;
+    /**
+     * Matches to return: none by default, at most 200
+     */
+    limit?: number;
+    /**
+     * Begins below this id, such as the next_before of the last step
+     */
+    before?: number;
+    /**
+     * Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a batch
+     */
+    only?: Array<string>;
 }
 
 export interface UpdateContactRequest {
@@ -225,6 +345,71 @@ export interface UpdateContactRequest {
  * 
  */
 export class ContactsApi extends runtime.BaseAPI {
+
+    /**
+     * Creates request options for addMatchingContacts without sending the request
+     */
+    async addMatchingContactsRequestOpts(requestParameters: AddMatchingContactsRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['id'] == null) {
+            throw new runtime.RequiredError(
+                'id',
+                'Required parameter "id" was null or undefined when calling addMatchingContacts().'
+            );
+        }
+
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling addMatchingContacts().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/contact-groups/{id}/add-matching`;
+        urlPath = urlPath.replace('{id}', encodeURIComponent(String(requestParameters['id'])));
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * Repeat the request with `next_cursor` until that is null.
+     * Adds all matching contacts to a group, in steps.
+     */
+    async addMatchingContactsRaw(requestParameters: AddMatchingContactsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ContactProgressResponse>> {
+        const requestOptions = await this.addMatchingContactsRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * Repeat the request with `next_cursor` until that is null.
+     * Adds all matching contacts to a group, in steps.
+     */
+    async addMatchingContacts(requestParameters: AddMatchingContactsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ContactProgressResponse> {
+        const response = await this.addMatchingContactsRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
 
     /**
      * Creates request options for addToContactGroup without sending the request
@@ -553,6 +738,126 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
+     * Creates request options for deleteMatchingContacts without sending the request
+     */
+    async deleteMatchingContactsRequestOpts(requestParameters: DeleteMatchingContactsRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling deleteMatchingContacts().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/contacts/delete-matching`;
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * Give their number as `expected`. Repeat the request with `next_cursor` until that is null.
+     * Deletes all matching contacts, in steps.
+     */
+    async deleteMatchingContactsRaw(requestParameters: DeleteMatchingContactsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ContactProgressResponse>> {
+        const requestOptions = await this.deleteMatchingContactsRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * Give their number as `expected`. Repeat the request with `next_cursor` until that is null.
+     * Deletes all matching contacts, in steps.
+     */
+    async deleteMatchingContacts(requestParameters: DeleteMatchingContactsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ContactProgressResponse> {
+        const response = await this.deleteMatchingContactsRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for exportContacts without sending the request
+     */
+    async exportContactsRequestOpts(requestParameters: ExportContactsRequest): Promise<runtime.RequestOpts> {
+        const queryParameters: any = {};
+
+        if (requestParameters['search'] != null) {
+            queryParameters['search'] = requestParameters['search'];
+        }
+
+        if (requestParameters['group_id'] != null) {
+            queryParameters['group_id'] = requestParameters['group_id'];
+        }
+
+        if (requestParameters['date_order'] != null) {
+            queryParameters['date_order'] = requestParameters['date_order'];
+        }
+
+        if (requestParameters['only'] != null) {
+            queryParameters['only'] = requestParameters['only'];
+        }
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/contacts/export`;
+
+        return {
+            path: urlPath,
+            method: 'GET',
+            headers: headerParameters,
+            query: queryParameters,
+        };
+    }
+
+    /**
+     * Spreadsheets show the file correctly, and an import reads it back.
+     * Downloads contacts and their columns as a CSV file.
+     */
+    async exportContactsRaw(requestParameters: ExportContactsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<string>> {
+        const requestOptions = await this.exportContactsRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        if (this.isJsonMime(response.headers.get('content-type'))) {
+            return new runtime.JSONApiResponse<string>(response);
+        } else {
+            return new runtime.TextApiResponse(response) as any;
+        }
+    }
+
+    /**
+     * Spreadsheets show the file correctly, and an import reads it back.
+     * Downloads contacts and their columns as a CSV file.
+     */
+    async exportContacts(requestParameters: ExportContactsRequest = {}, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<string> {
+        const response = await this.exportContactsRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
      * Creates request options for getContact without sending the request
      */
     async getContactRequestOpts(requestParameters: GetContactRequest): Promise<runtime.RequestOpts> {
@@ -642,6 +947,14 @@ export class ContactsApi extends runtime.BaseAPI {
             queryParameters['import_id'] = requestParameters['import_id'];
         }
 
+        if (requestParameters['skip_columns'] != null) {
+            queryParameters['skip_columns'] = requestParameters['skip_columns'];
+        }
+
+        if (requestParameters['date_order'] != null) {
+            queryParameters['date_order'] = requestParameters['date_order'];
+        }
+
         if (requestParameters['only'] != null) {
             queryParameters['only'] = requestParameters['only'];
         }
@@ -667,7 +980,7 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
-     * The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated. A row that says no opts its person out of marketing, until a later import says yes.
+     * The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. Contacts keep the other columns. An existing contact gets the cells of its row, keeps its other columns and groups, and joins the group. An interrupted import can be repeated. A row that says no opts its person out of marketing, until a later import says yes.
      * Adds all people of a list as contacts, and to a group.
      */
     async importContactsRaw(requestParameters: ImportContactsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ImportedResponse>> {
@@ -678,11 +991,52 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
-     * The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated. A row that says no opts its person out of marketing, until a later import says yes.
+     * The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. Contacts keep the other columns. An existing contact gets the cells of its row, keeps its other columns and groups, and joins the group. An interrupted import can be repeated. A row that says no opts its person out of marketing, until a later import says yes.
      * Adds all people of a list as contacts, and to a group.
      */
     async importContacts(requestParameters: ImportContactsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ImportedResponse> {
         const response = await this.importContactsRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for listContactColumns without sending the request
+     */
+    async listContactColumnsRequestOpts(): Promise<runtime.RequestOpts> {
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/contact-columns`;
+
+        return {
+            path: urlPath,
+            method: 'GET',
+            headers: headerParameters,
+            query: queryParameters,
+        };
+    }
+
+    /**
+     * Lists the names of the columns that contacts have.
+     */
+    async listContactColumnsRaw(initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ContactColumnNamesResponse>> {
+        const requestOptions = await this.listContactColumnsRequestOpts();
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * Lists the names of the columns that contacts have.
+     */
+    async listContactColumns(initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ContactColumnNamesResponse> {
+        const response = await this.listContactColumnsRaw(initOverrides);
         return await response.value();
     }
 
@@ -751,6 +1105,14 @@ export class ContactsApi extends runtime.BaseAPI {
 
         if (requestParameters['group_id'] != null) {
             queryParameters['group_id'] = requestParameters['group_id'];
+        }
+
+        if (requestParameters['date_order'] != null) {
+            queryParameters['date_order'] = requestParameters['date_order'];
+        }
+
+        if (requestParameters['only'] != null) {
+            queryParameters['only'] = requestParameters['only'];
         }
 
         const headerParameters: runtime.HTTPHeaders = {};
@@ -884,6 +1246,14 @@ export class ContactsApi extends runtime.BaseAPI {
             queryParameters['update_names'] = requestParameters['update_names'];
         }
 
+        if (requestParameters['skip_columns'] != null) {
+            queryParameters['skip_columns'] = requestParameters['skip_columns'];
+        }
+
+        if (requestParameters['date_order'] != null) {
+            queryParameters['date_order'] = requestParameters['date_order'];
+        }
+
         if (requestParameters['only'] != null) {
             queryParameters['only'] = requestParameters['only'];
         }
@@ -988,6 +1358,71 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
+     * Creates request options for removeMatchingContacts without sending the request
+     */
+    async removeMatchingContactsRequestOpts(requestParameters: RemoveMatchingContactsRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['id'] == null) {
+            throw new runtime.RequiredError(
+                'id',
+                'Required parameter "id" was null or undefined when calling removeMatchingContacts().'
+            );
+        }
+
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling removeMatchingContacts().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/contact-groups/{id}/remove-matching`;
+        urlPath = urlPath.replace('{id}', encodeURIComponent(String(requestParameters['id'])));
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * Repeat the request with `next_cursor` until that is null.
+     * Removes all matching contacts from a group, in steps.
+     */
+    async removeMatchingContactsRaw(requestParameters: RemoveMatchingContactsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ContactProgressResponse>> {
+        const requestOptions = await this.removeMatchingContactsRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * Repeat the request with `next_cursor` until that is null.
+     * Removes all matching contacts from a group, in steps.
+     */
+    async removeMatchingContacts(requestParameters: RemoveMatchingContactsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ContactProgressResponse> {
+        const response = await this.removeMatchingContactsRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
      * Creates request options for replaceContact without sending the request
      */
     async replaceContactRequestOpts(requestParameters: ReplaceContactRequest): Promise<runtime.RequestOpts> {
@@ -1045,6 +1480,77 @@ export class ContactsApi extends runtime.BaseAPI {
      */
     async replaceContact(requestParameters: ReplaceContactRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ContactResponse> {
         const response = await this.replaceContactRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for scanContacts without sending the request
+     */
+    async scanContactsRequestOpts(requestParameters: ScanContactsRequest): Promise<runtime.RequestOpts> {
+        const queryParameters: any = {};
+
+        if (requestParameters['search'] != null) {
+            queryParameters['search'] = requestParameters['search'];
+        }
+
+        if (requestParameters['group_id'] != null) {
+            queryParameters['group_id'] = requestParameters['group_id'];
+        }
+
+        if (requestParameters['date_order'] != null) {
+            queryParameters['date_order'] = requestParameters['date_order'];
+        }
+
+        if (requestParameters['column'] != null) {
+            queryParameters['column'] = requestParameters['column'];
+        }
+
+        if (requestParameters['limit'] != null) {
+            queryParameters['limit'] = requestParameters['limit'];
+        }
+
+        if (requestParameters['before'] != null) {
+            queryParameters['before'] = requestParameters['before'];
+        }
+
+        if (requestParameters['only'] != null) {
+            queryParameters['only'] = requestParameters['only'];
+        }
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/contacts/scan`;
+
+        return {
+            path: urlPath,
+            method: 'GET',
+            headers: headerParameters,
+            query: queryParameters,
+        };
+    }
+
+    /**
+     * Repeat the request with `next_before` until that is null.
+     * Counts matching contacts and their values, in steps.
+     */
+    async scanContactsRaw(requestParameters: ScanContactsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ContactScanResponse>> {
+        const requestOptions = await this.scanContactsRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * Repeat the request with `next_before` until that is null.
+     * Counts matching contacts and their values, in steps.
+     */
+    async scanContacts(requestParameters: ScanContactsRequest = {}, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ContactScanResponse> {
+        const response = await this.scanContactsRaw(requestParameters, initOverrides);
         return await response.value();
     }
 

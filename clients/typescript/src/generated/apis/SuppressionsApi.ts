@@ -5,6 +5,7 @@
 import * as runtime from '../runtime.js';
 import type {
     ConfirmedOptOut,
+    DateOrder,
     DismissedOptOut,
     Done,
     DoubtfulOptOutsResponse,
@@ -94,7 +95,11 @@ export interface ImportSuppressionsRequest {
      */
     hidden_rows?: HiddenRows;
     /**
-     * Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+     * How `only` reads a date such as 03/04/2027. Required if it meets such a date
+     */
+    date_order?: DateOrder;
+    /**
+     * Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
      */
     only?: Array<string>;
 }
@@ -417,6 +422,10 @@ export class SuppressionsApi extends runtime.BaseAPI {
 
         if (requestParameters['hidden_rows'] != null) {
             queryParameters['hidden_rows'] = requestParameters['hidden_rows'];
+        }
+
+        if (requestParameters['date_order'] != null) {
+            queryParameters['date_order'] = requestParameters['date_order'];
         }
 
         if (requestParameters['only'] != null) {

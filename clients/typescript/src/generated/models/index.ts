@@ -161,6 +161,10 @@ export interface Batch {
      */
     created_at: string;
     /**
+     * How `only` reads a date such as 03/04/2027.
+     */
+    date_order?: DateOrder | null;
+    /**
      * Target completion time.
      */
     deadline?: string | null;
@@ -219,7 +223,7 @@ export interface Batch {
      */
     on_ambiguous: OnAmbiguous;
     /**
-     * The rows that it takes, as conditions of the form `COLUMN=VALUE`.
+     * The rows that it takes, as conditions such as `City=Jeddah`.
      */
     only?: Array<string>;
     /**
@@ -355,6 +359,10 @@ export interface BatchDetail {
      */
     created_at: string;
     /**
+     * How `only` reads a date such as 03/04/2027.
+     */
+    date_order?: DateOrder | null;
+    /**
      * Target completion time.
      */
     deadline?: string | null;
@@ -413,7 +421,7 @@ export interface BatchDetail {
      */
     on_ambiguous: OnAmbiguous;
     /**
-     * The rows that it takes, as conditions of the form `COLUMN=VALUE`.
+     * The rows that it takes, as conditions such as `City=Jeddah`.
      */
     only?: Array<string>;
     /**
@@ -525,6 +533,10 @@ export interface BatchDetail {
      */
     held_back?: number;
     /**
+     * Results by language, if the batch has a `language_column`. The most frequent comes first.
+     */
+    languages?: Array<LanguageResults>;
+    /**
      * The same rows by the last button that their recipient tapped.
      */
     last_button_taps?: Array<ButtonTaps>;
@@ -532,6 +544,10 @@ export interface BatchDetail {
      * With status 202: the instances that have not confirmed the change yet.
      */
     missing?: Array<string>;
+    /**
+     * Those of `suppressed` that do not meet `only`. That is no opt-out.
+     */
+    not_in_filter?: number;
     /**
      * Rows whose recipient then opted out.
      */
@@ -579,7 +595,7 @@ export interface BatchDetail {
      */
     skipped?: number;
     /**
-     * Rows whose recipient opted out.
+     * Rows whose recipient opted out, has not consented, or is not in the filter.
      */
     suppressed: number;
     /**
@@ -791,6 +807,10 @@ export interface BatchReplacement {
      */
     content?: string | null;
     /**
+     * How `only` reads a date such as 03/04/2027.
+     */
+    date_order?: DateOrder | null;
+    /**
      * The people to exclude, in place of the present ones. `null` excludes nobody.
      */
     exclude?: Audience | null;
@@ -799,10 +819,17 @@ export interface BatchReplacement {
      */
     media?: MediaChoice | null;
     /**
+     * The filter, in place of the present one. An empty list removes it. Groups and earlier
+     * batches are read again, but an uploaded list can only lose rows.
+     */
+    only?: Array<string> | null;
+    /**
      * Id of a template, in place of `content`.
      */
     template_id?: number | null;
 }
+
+
 /**
  * What a start expects.
  * @export
@@ -845,6 +872,11 @@ export interface BatchTemplate {
      */
     language?: string | null;
     /**
+     * Only for batches: the column that chooses the translation of each row, with values such
+     * as `ar`, `Arabic` or `en-GB`. Rows for which the template has none get `language`.
+     */
+    language_column?: string | null;
+    /**
      * Name of the template.
      */
     name: string;
@@ -870,7 +902,8 @@ export interface BatchTest {
      */
     recipients: Array<string>;
     /**
-     * Number of the row, from 0 to 9,999. Default: the first that became a message.
+     * Number of the row, from 0 to 9,999. Default: the first that became a message. With a
+     * `language_column`, the first of each language among the first 1,000 messages.
      */
     row?: number | null;
 }
@@ -921,6 +954,10 @@ export interface BatchWait {
      * The instance.
      */
     instance: InstanceName;
+    /**
+     * Set if only the rows in this language wait, because WhatsApp has paused their translation.
+     */
+    language?: string | null;
     /**
      * Number of its rows without a final status.
      */
@@ -1197,6 +1234,7 @@ export const ChangeReason = {
     NoOpenWindow: 'no_open_window',
     NoSuchRecipient: 'no_such_recipient',
     NotAllowed: 'not_allowed',
+    NotInFilter: 'not_in_filter',
     Offline: 'offline',
     OutcomeChanged: 'outcome_changed',
     PaymentRequired: 'payment_required',
@@ -1376,6 +1414,10 @@ export interface ChannelTemplate {
      * Parts of the template, in the channel's own format.
      */
     components: Array<object>;
+    /**
+     * Time at which Zajil last found that the template was edited.
+     */
+    edited_at?: string | null;
     /**
      * Instance that can send the template.
      */
@@ -1604,6 +1646,29 @@ export const CloseReason = {
 export type CloseReason = typeof CloseReason[keyof typeof CloseReason];
 
 /**
+ * The values of a column, from which you can build `only`.
+ * @export
+ * @interface ColumnSummary
+ */
+export interface ColumnSummary {
+    /**
+     * Name of the column.
+     */
+    column: string;
+    /**
+     * Rows in which the cell is empty or missing.
+     */
+    empty: number;
+    /**
+     * Whether the column has further values.
+     */
+    has_more: boolean;
+    /**
+     * Its first different values, at most 200. The most frequent comes first.
+     */
+    values: Array<ValueCount>;
+}
+/**
  * A person whose reply does ask to stop.
  * @export
  * @interface ConfirmedOptOut
@@ -1643,6 +1708,10 @@ export type ConnectionStatus = typeof ConnectionStatus[keyof typeof ConnectionSt
  * @interface Contact
  */
 export interface Contact {
+    /**
+     * The columns beside `name` and `label` in which the contact has a text.
+     */
+    columns?: { [key: string]: string; };
     /**
      * Time at which the contact was created.
      */
@@ -1702,6 +1771,10 @@ export interface ContactBody {
  */
 export interface ContactChange {
     /**
+     * Columns to change. The others keep their texts. An empty text or `null` removes a column.
+     */
+    columns?: { [key: string]: string; } | null;
+    /**
      * Country (ISO 3166) of a `phone_number` without a country code. Default: the account's
      * country.
      */
@@ -1722,6 +1795,44 @@ export interface ContactChange {
      * Phone number. Unique in the account.
      */
     phone_number?: string | null;
+}
+/**
+ * The columns that the contacts of an account have.
+ * @export
+ * @interface ContactColumnNames
+ */
+export interface ContactColumnNames {
+    /**
+     * Begins with `name` and `label`.
+     */
+    columns: Array<string>;
+}
+/**
+ * A successful response.
+ * @export
+ * @interface ContactColumnNamesResponse
+ */
+export interface ContactColumnNamesResponse {
+    /**
+     * The first 50 warnings, with codes.
+     */
+    causes?: Array<ErrorCause>;
+    /**
+     * 
+     */
+    data: ContactColumnNames;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
 }
 /**
  * A group of contacts that has a name.
@@ -1902,6 +2013,64 @@ export interface ContactPageResponse {
     warnings?: Array<string> | null;
 }
 /**
+ * Progress of a change to all matching contacts. The counts include the earlier steps.
+ * @export
+ * @interface ContactProgress
+ */
+export interface ContactProgress {
+    /**
+     * Contacts that joined the group, left it or were deleted.
+     */
+    changed: number;
+    /**
+     * How much of `total` is done.
+     */
+    checked: number;
+    /**
+     * The matches are counted first. Nothing is changed during that time.
+     */
+    is_counting: boolean;
+    /**
+     * Contacts that matched when they were counted.
+     */
+    matched: number;
+    /**
+     * Repeat the request with this `cursor`. Null when all is done.
+     */
+    next_cursor?: string | null;
+    /**
+     * Contacts to read while counting, and then contacts to change.
+     */
+    total: number;
+}
+/**
+ * A successful response.
+ * @export
+ * @interface ContactProgressResponse
+ */
+export interface ContactProgressResponse {
+    /**
+     * The first 50 warnings, with codes.
+     */
+    causes?: Array<ErrorCause>;
+    /**
+     * 
+     */
+    data: ContactProgress;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
+}
+/**
  * A successful response.
  * @export
  * @interface ContactResponse
@@ -1915,6 +2084,73 @@ export interface ContactResponse {
      * 
      */
     data: Contact;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
+}
+/**
+ * What one step of a scan has found. Add up the counts of all steps.
+ * @export
+ * @interface ContactScan
+ */
+export interface ContactScan {
+    /**
+     * Contacts that this step has read.
+     */
+    checked: number;
+    /**
+     * The first `limit` matches of this step, newest first.
+     */
+    contacts: Array<Contact>;
+    /**
+     * Whether the column has too many different values to list them all.
+     */
+    has_more_values: boolean;
+    /**
+     * Contacts that matched in this step.
+     */
+    matched: number;
+    /**
+     * The `before` of the next step. Null after the last one.
+     */
+    next_before?: number | null;
+    /**
+     * Contacts that all steps of a scan read together.
+     */
+    total: number;
+    /**
+     * Cells that `only` cannot compare with a date or a number. Their contacts do not match.
+     */
+    uncompared: Array<UncomparedCells>;
+    /**
+     * The values of `column` among the matches of this step. An empty value stands for the
+     * contacts without this column.
+     */
+    values: Array<ValueCount>;
+}
+/**
+ * A successful response.
+ * @export
+ * @interface ContactScanResponse
+ */
+export interface ContactScanResponse {
+    /**
+     * The first 50 warnings, with codes.
+     */
+    causes?: Array<ErrorCause>;
+    /**
+     * 
+     */
+    data: ContactScan;
     /**
      * Result as a sentence for people.
      */
@@ -2079,6 +2315,17 @@ export interface CurrentQuota {
      */
     reset: number;
 }
+
+/**
+ * 
+ * @export
+ */
+export const DateOrder = {
+    DayFirst: 'day_first',
+    MonthFirst: 'month_first',
+} as const;
+export type DateOrder = typeof DateOrder[keyof typeof DateOrder];
+
 /**
  * The declaration that a quick reply opts a person out.
  * @export
@@ -2689,6 +2936,10 @@ export interface FailedRows {
      */
     remedy: string;
     /**
+     * Seconds for which WhatsApp asks you to wait between such a failure and its retry.
+     */
+    retry_wait_seconds?: number | null;
+    /**
      * Whether a retry without `reasons` takes such rows.
      */
     retryable: boolean;
@@ -2765,9 +3016,25 @@ export const FailureReason = {
     OutcomeChanged: 'outcome_changed',
     TemplateEdited: 'template_edited',
     NoConsent: 'no_consent',
+    NotInFilter: 'not_in_filter',
 } as const;
 export type FailureReason = typeof FailureReason[keyof typeof FailureReason];
 
+/**
+ * A value of the language column that chooses no translation.
+ * @export
+ * @interface FallbackValue
+ */
+export interface FallbackValue {
+    /**
+     * Number of messages.
+     */
+    rows: number;
+    /**
+     * The value. Empty for rows that have none.
+     */
+    value: string;
+}
 
 /**
  * 
@@ -3054,7 +3321,7 @@ export interface Imported {
     rows: number;
 }
 /**
- * What an import of contacts did about groups and names.
+ * What an import of contacts did about groups, names and columns.
  * @export
  * @interface ImportedContacts
  */
@@ -3064,9 +3331,21 @@ export interface ImportedContacts {
      */
     agreed_again?: number;
     /**
+     * The columns of the list that contacts keep beside `name` and `label`, at most 200.
+     */
+    columns?: Array<string>;
+    /**
      * Rows that say no. Their people get no marketing until a later import says yes.
      */
     declined?: number;
+    /**
+     * The first of those columns.
+     */
+    dropped_columns?: Array<string>;
+    /**
+     * Columns in which a cell is not stored, because it has an error such as `#N/A`.
+     */
+    faulty_columns?: Array<string>;
     /**
      * Rows that put an existing contact into a group.
      */
@@ -3084,9 +3363,17 @@ export interface ImportedContacts {
      */
     other_group: number;
     /**
+     * Rows that are imported without some columns, because those exceed a limit.
+     */
+    over_limit?: number;
+    /**
      * Rows that changed the name of an existing contact.
      */
     renamed: number;
+    /**
+     * Rows that changed the label or other columns of an existing contact.
+     */
+    updated?: number;
 }
 /**
  * A successful response.
@@ -3736,6 +4023,45 @@ export interface InstanceStatusResponse {
     warnings?: Array<string> | null;
 }
 /**
+ * What the messages of a batch in one language have achieved.
+ * @export
+ * @interface LanguageResults
+ */
+export interface LanguageResults {
+    /**
+     * Rows by the first button that their recipient tapped, with the labels of this language.
+     */
+    button_taps: Array<ButtonTaps>;
+    /**
+     * Number of messages with each status.
+     */
+    by_status: { [key: string]: number; };
+    /**
+     * Meta's code of the language, such as `ar` or `en_US`.
+     */
+    language: string;
+    /**
+     * The same rows by the last button that their recipient tapped.
+     */
+    last_button_taps: Array<ButtonTaps>;
+    /**
+     * Rows whose recipient then opted out.
+     */
+    opt_outs: number;
+    /**
+     * Rows whose recipient wrote back or tapped a button.
+     */
+    replies: number;
+    /**
+     * Number of messages.
+     */
+    rows: number;
+    /**
+     * How many of the `failed` messages were left out on purpose.
+     */
+    skipped: number;
+}
+/**
  * A person whose reply did not ask to stop.
  * @export
  * @interface LiftedOptOut
@@ -3801,6 +4127,43 @@ export interface ListSection {
      */
     title: string;
 }
+/**
+ * All contacts that match a filter.
+ * @export
+ * @interface MatchingContacts
+ */
+export interface MatchingContacts {
+    /**
+     * Must be true if there is no filter, so that an empty one changes nobody by mistake.
+     */
+    all?: boolean | null;
+    /**
+     * The `next_cursor` of the previous step.
+     */
+    cursor?: string | null;
+    /**
+     * How `only` reads a date such as 03/04/2027.
+     */
+    date_order?: DateOrder | null;
+    /**
+     * Nothing is changed unless exactly so many contacts match. Required for a deletion.
+     */
+    expected?: number | null;
+    /**
+     * Only contacts in this group.
+     */
+    group_id?: number | null;
+    /**
+     * Only contacts whose columns meet these conditions, written like `only` of a batch.
+     */
+    only?: Array<string> | null;
+    /**
+     * Only contacts with this text in their name, phone number or label.
+     */
+    search?: string | null;
+}
+
+
 /**
  * The API key of the request, and its user.
  * @export
@@ -4638,6 +5001,11 @@ export interface NewBatch {
      */
     country?: string | null;
     /**
+     * How `only` reads a date such as 03/04/2027. Without it, rows with such a date are
+     * answered with the error `date_order_needed`.
+     */
+    date_order?: DateOrder | null;
+    /**
      * Target completion time. If the estimate is later, the response contains a warning;
      * sending continues.
      */
@@ -4687,9 +5055,10 @@ export interface NewBatch {
      */
     on_ambiguous?: OnAmbiguous | null;
     /**
-     * Takes only the rows that have a value in a column, in all lists and audiences of the
-     * batch. Each item is `COLUMN=VALUE`. A row needs one of the values of each column.
-     * `COLUMN=*` takes every row, whatever the column says about consent.
+     * Takes only the rows that meet these conditions, in all lists and audiences of the batch:
+     * `City=Jeddah`, `City!=Riyadh`, `City=` (is empty), or `<`, `<=`, `>` and `>=` with a
+     * date or a number. In one column, the conditions with `=` are alternatives. `COLUMN=*`
+     * takes every row, whatever the column says about consent.
      */
     only?: Array<string> | null;
     /**
@@ -4815,6 +5184,10 @@ export interface NewChannelTemplate {
  * @interface NewContact
  */
 export interface NewContact {
+    /**
+     * Texts by the name of their column, such as `City`.
+     */
+    columns?: { [key: string]: string; } | null;
     /**
      * Country (ISO 3166) of a `phone_number` without a country code. Default: the account's
      * country.
@@ -5268,6 +5641,10 @@ export interface PersonDetail {
      */
     capped_by_simulation?: boolean;
     /**
+     * Groups of their contact. An API key gets them only with `manage_contacts`.
+     */
+    group_ids?: Array<number>;
+    /**
      * Messages to and from the person, newest first.
      */
     messages: Array<PersonMessage>;
@@ -5689,6 +6066,10 @@ export interface Preview {
      */
     capped?: number;
     /**
+     * The values of each column, counted in all rows before `only` is applied.
+     */
+    column_values?: Array<ColumnSummary>;
+    /**
      * Names of the columns, in their order.
      */
     columns: Array<string>;
@@ -5734,6 +6115,10 @@ export interface Preview {
      */
     hidden?: number;
     /**
+     * Messages by language, if the batch has a `language_column`. The most frequent comes first.
+     */
+    languages?: Array<PreviewLanguage>;
+    /**
      * Rows that a column of consent or `only` would leave out. They are among `counts.suppressed`.
      */
     left_out?: number;
@@ -5770,6 +6155,10 @@ export interface Preview {
      */
     time_zones?: Array<TimeZoneRows>;
     /**
+     * The cells that `only` could not compare, by column. Their rows are not in the filter.
+     */
+    uncompared?: Array<UncomparedCells>;
+    /**
      * Name of the worksheet that was read.
      */
     worksheet?: string | null;
@@ -5791,17 +6180,48 @@ export interface PreviewCounts {
      */
     excluded?: number;
     /**
+     * Those of `suppressed` that do not meet `only`. That is no opt-out.
+     */
+    not_in_filter?: number;
+    /**
      * Rows that would be refused.
      */
     refused: number;
     /**
-     * Rows whose recipient opted out, or has not consented according to the list.
+     * Rows whose recipient opted out, has not consented, or is not in the filter.
      */
     suppressed: number;
     /**
      * Rows that would become messages.
      */
     taken: number;
+}
+/**
+ * The messages that a batch would send in one language.
+ * @export
+ * @interface PreviewLanguage
+ */
+export interface PreviewLanguage {
+    /**
+     * How many of `rows` get this language only because it is the fallback.
+     */
+    fallback_rows: number;
+    /**
+     * The first 20 different values of those rows, the most frequent first.
+     */
+    fallback_values: Array<FallbackValue>;
+    /**
+     * Meta's code of the language, such as `ar` or `en_US`.
+     */
+    language: string;
+    /**
+     * Number of messages.
+     */
+    rows: number;
+    /**
+     * The first message.
+     */
+    sample: Sample;
 }
 /**
  * A successful response.
@@ -6284,6 +6704,12 @@ export interface SendButtons {
      */
     instance: string;
     /**
+     * For an answer: the id of the last message, to or from the recipient, that its
+     * author has seen. If there is a newer one outside of batches, the request is
+     * refused with `unseen_messages`. An API key also needs `read_messages`.
+     */
+    last_seen_id?: number | null;
+    /**
      * What to do when the outcome of a send is unknown: `unknown` stops, `resend`
      * sends again and may duplicate.
      */
@@ -6343,6 +6769,12 @@ export interface SendContact {
      * Id or name of the instance that sends the message.
      */
     instance: string;
+    /**
+     * For an answer: the id of the last message, to or from the recipient, that its
+     * author has seen. If there is a newer one outside of batches, the request is
+     * refused with `unseen_messages`. An API key also needs `read_messages`.
+     */
+    last_seen_id?: number | null;
     /**
      * What to do when the outcome of a send is unknown: `unknown` stops, `resend`
      * sends again and may duplicate.
@@ -6412,6 +6844,12 @@ export interface SendList {
      */
     instance: string;
     /**
+     * For an answer: the id of the last message, to or from the recipient, that its
+     * author has seen. If there is a newer one outside of batches, the request is
+     * refused with `unseen_messages`. An API key also needs `read_messages`.
+     */
+    last_seen_id?: number | null;
+    /**
      * What to do when the outcome of a send is unknown: `unknown` stops, `resend`
      * sends again and may duplicate.
      */
@@ -6479,6 +6917,12 @@ export interface SendLocation {
      * Id or name of the instance that sends the message.
      */
     instance: string;
+    /**
+     * For an answer: the id of the last message, to or from the recipient, that its
+     * author has seen. If there is a newer one outside of batches, the request is
+     * refused with `unseen_messages`. An API key also needs `read_messages`.
+     */
+    last_seen_id?: number | null;
     /**
      * Degrees north, -90 to 90.
      */
@@ -6556,6 +7000,12 @@ export interface SendMedia {
      */
     instance: string;
     /**
+     * For an answer: the id of the last message, to or from the recipient, that its
+     * author has seen. If there is a newer one outside of batches, the request is
+     * refused with `unseen_messages`. An API key also needs `read_messages`.
+     */
+    last_seen_id?: number | null;
+    /**
      * URL of a file. Zajil downloads it before it responds.
      */
     link?: string | null;
@@ -6628,6 +7078,12 @@ export interface SendMessage {
      * Id or name of the instance that sends the message.
      */
     instance: string;
+    /**
+     * For an answer: the id of the last message, to or from the recipient, that its
+     * author has seen. If there is a newer one outside of batches, the request is
+     * refused with `unseen_messages`. An API key also needs `read_messages`.
+     */
+    last_seen_id?: number | null;
     /**
      * Whether the first link of the text gets a preview. Not for linked phones.
      */
@@ -6702,6 +7158,12 @@ export interface SendPoll {
      */
     instance: string;
     /**
+     * For an answer: the id of the last message, to or from the recipient, that its
+     * author has seen. If there is a newer one outside of batches, the request is
+     * refused with `unseen_messages`. An API key also needs `read_messages`.
+     */
+    last_seen_id?: number | null;
+    /**
      * Question of the poll.
      */
     name: string;
@@ -6774,6 +7236,12 @@ export interface SendRaw {
      * Id or name of the instance that sends the message.
      */
     instance: string;
+    /**
+     * For an answer: the id of the last message, to or from the recipient, that its
+     * author has seen. If there is a newer one outside of batches, the request is
+     * refused with `unseen_messages`. An API key also needs `read_messages`.
+     */
+    last_seen_id?: number | null;
     /**
      * What to do when the outcome of a send is unknown: `unknown` stops, `resend`
      * sends again and may duplicate.
@@ -6889,6 +7357,12 @@ export interface SendTemplate {
      * Language of the template. May be left out if the template has only one.
      */
     language?: string | null;
+    /**
+     * For an answer: the id of the last message, to or from the recipient, that its
+     * author has seen. If there is a newer one outside of batches, the request is
+     * refused with `unseen_messages`. An API key also needs `read_messages`.
+     */
+    last_seen_id?: number | null;
     /**
      * Name of the template.
      */
@@ -7588,6 +8062,10 @@ export interface TemplateChange {
      */
     fits: boolean;
     /**
+     * The translation that was edited, if the batch has a `language_column`.
+     */
+    language?: string | null;
+    /**
      * Identifies the new text in `POST /batches/{id}/accept-template`.
      */
     version: string;
@@ -7883,6 +8361,25 @@ export const TypingState = {
 export type TypingState = typeof TypingState[keyof typeof TypingState];
 
 /**
+ * The filled cells of a column that are not the date or number which `only` asks for.
+ * @export
+ * @interface UncomparedCells
+ */
+export interface UncomparedCells {
+    /**
+     * Number of such cells.
+     */
+    cells: number;
+    /**
+     * Name of the column.
+     */
+    column: string;
+    /**
+     * The first different ones, at most 5.
+     */
+    examples: Array<string>;
+}
+/**
  * Progress of a batch after an upload. The numbers include earlier uploads.
  * @export
  * @interface UploadResult
@@ -7918,6 +8415,10 @@ export interface UploadResult {
      */
     left_out?: number;
     /**
+     * Those of `suppressed` that do not meet `only`. That is no opt-out.
+     */
+    not_in_filter?: number;
+    /**
      * All rows that this upload refused, counted by their cause. The most frequent comes first.
      */
     refusals?: Array<EqualRefusals>;
@@ -7930,13 +8431,17 @@ export interface UploadResult {
      */
     rows_received: number;
     /**
-     * Rows whose recipient opted out, or has not consented according to the list.
+     * Rows whose recipient opted out, has not consented, or is not in the filter.
      */
     suppressed: number;
     /**
      * Rows that became messages, without those that a later no of their person has skipped.
      */
     taken: number;
+    /**
+     * The cells that `only` could not compare, by column. Their rows are not in the filter.
+     */
+    uncompared?: Array<UncomparedCells>;
 }
 /**
  * A successful response.
@@ -7983,6 +8488,21 @@ export interface User {
      * Name of the user.
      */
     name: string;
+}
+/**
+ * A value of a column, and how often it occurs.
+ * @export
+ * @interface ValueCount
+ */
+export interface ValueCount {
+    /**
+     * Rows with this value.
+     */
+    rows: number;
+    /**
+     * The text of the cells.
+     */
+    value: string;
 }
 /**
  * The vote of one person.

@@ -10,15 +10,20 @@ from pydantic import Field, StrictBool, StrictBytes, StrictInt, StrictStr
 from typing import List, Optional, Tuple, Union
 from typing_extensions import Annotated
 from zajil.generated.models.contact_change import ContactChange
+from zajil.generated.models.contact_column_names_response import ContactColumnNamesResponse
 from zajil.generated.models.contact_group_list_response import ContactGroupListResponse
 from zajil.generated.models.contact_group_name import ContactGroupName
 from zajil.generated.models.contact_group_response import ContactGroupResponse
 from zajil.generated.models.contact_page_response import ContactPageResponse
+from zajil.generated.models.contact_progress_response import ContactProgressResponse
 from zajil.generated.models.contact_response import ContactResponse
+from zajil.generated.models.contact_scan_response import ContactScanResponse
 from zajil.generated.models.contact_selection import ContactSelection
+from zajil.generated.models.date_order import DateOrder
 from zajil.generated.models.done import Done
 from zajil.generated.models.hidden_rows import HiddenRows
 from zajil.generated.models.imported_response import ImportedResponse
+from zajil.generated.models.matching_contacts import MatchingContacts
 from zajil.generated.models.members_changed_response import MembersChangedResponse
 from zajil.generated.models.new_contact import NewContact
 
@@ -38,6 +43,343 @@ class ContactsApi:
         if api_client is None:
             api_client = ApiClient.get_default()
         self.api_client = api_client
+
+
+    @validate_call
+    def add_matching_contacts(
+        self,
+        id: Annotated[StrictInt, Field(description="The id of the group")],
+        body: MatchingContacts,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ContactProgressResponse:
+        """Adds all matching contacts to a group, in steps.
+
+        Repeat the request with `next_cursor` until that is null.
+
+        :param id: The id of the group (required)
+        :type id: int
+        :param body: (required)
+        :type body: MatchingContacts
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._add_matching_contacts_serialize(
+            id=id,
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "ContactProgressResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        ).data
+
+
+    @validate_call
+    def add_matching_contacts_with_http_info(
+        self,
+        id: Annotated[StrictInt, Field(description="The id of the group")],
+        body: MatchingContacts,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ApiResponse[ContactProgressResponse]:
+        """Adds all matching contacts to a group, in steps.
+
+        Repeat the request with `next_cursor` until that is null.
+
+        :param id: The id of the group (required)
+        :type id: int
+        :param body: (required)
+        :type body: MatchingContacts
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._add_matching_contacts_serialize(
+            id=id,
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "ContactProgressResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        )
+
+
+    @validate_call
+    def add_matching_contacts_without_preload_content(
+        self,
+        id: Annotated[StrictInt, Field(description="The id of the group")],
+        body: MatchingContacts,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> RESTResponseType:
+        """Adds all matching contacts to a group, in steps.
+
+        Repeat the request with `next_cursor` until that is null.
+
+        :param id: The id of the group (required)
+        :type id: int
+        :param body: (required)
+        :type body: MatchingContacts
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._add_matching_contacts_serialize(
+            id=id,
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "ContactProgressResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        return response_data.response
+
+
+    def _add_matching_contacts_serialize(
+        self,
+        id,
+        body,
+        idempotency_key,
+        _request_auth,
+        _content_type,
+        _headers,
+        _host_index,
+    ) -> RequestSerialized:
+
+        _host = None
+
+        _collection_formats: Dict[str, str] = {
+        }
+
+        _path_params: Dict[str, str] = {}
+        _query_params: List[Tuple[str, str]] = []
+        _header_params: Dict[str, Optional[str]] = _headers or {}
+        _form_params: List[Tuple[str, str]] = []
+        _files: Dict[
+            str, Union[str, bytes, List[str], List[bytes], List[Tuple[str, bytes]]]
+        ] = {}
+        _body_params: Optional[bytes] = None
+
+        # process the path parameters
+        if id is not None:
+            _path_params['id'] = id
+        # process the query parameters
+        # process the header parameters
+        if idempotency_key is not None:
+            _header_params['Idempotency-Key'] = idempotency_key
+        # process the form parameters
+        # process the body parameter
+        if body is not None:
+            _body_params = body
+
+
+        # set the HTTP header `Accept`
+        if 'Accept' not in _header_params:
+            _header_params['Accept'] = self.api_client.select_header_accept(
+                [
+                    'application/json'
+                ]
+            )
+
+        # set the HTTP header `Content-Type`
+        if _content_type:
+            _header_params['Content-Type'] = _content_type
+        else:
+            _default_content_type = (
+                self.api_client.select_header_content_type(
+                    [
+                        'application/json'
+                    ]
+                )
+            )
+            if _default_content_type is not None:
+                _header_params['Content-Type'] = _default_content_type
+
+        # authentication setting
+        _auth_settings: List[str] = [
+            'api_key'
+        ]
+
+        return self.api_client.param_serialize(
+            method='POST',
+            resource_path='/contact-groups/{id}/add-matching',
+            path_params=_path_params,
+            query_params=_query_params,
+            header_params=_header_params,
+            body=_body_params,
+            post_params=_form_params,
+            files=_files,
+            auth_settings=_auth_settings,
+            collection_formats=_collection_formats,
+            _host=_host,
+            _request_auth=_request_auth
+        )
+
+
 
 
     @validate_call
@@ -1859,6 +2201,668 @@ class ContactsApi:
 
 
     @validate_call
+    def delete_matching_contacts(
+        self,
+        body: MatchingContacts,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ContactProgressResponse:
+        """Deletes all matching contacts, in steps.
+
+        Give their number as `expected`. Repeat the request with `next_cursor` until that is null.
+
+        :param body: (required)
+        :type body: MatchingContacts
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._delete_matching_contacts_serialize(
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "ContactProgressResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        ).data
+
+
+    @validate_call
+    def delete_matching_contacts_with_http_info(
+        self,
+        body: MatchingContacts,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ApiResponse[ContactProgressResponse]:
+        """Deletes all matching contacts, in steps.
+
+        Give their number as `expected`. Repeat the request with `next_cursor` until that is null.
+
+        :param body: (required)
+        :type body: MatchingContacts
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._delete_matching_contacts_serialize(
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "ContactProgressResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        )
+
+
+    @validate_call
+    def delete_matching_contacts_without_preload_content(
+        self,
+        body: MatchingContacts,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> RESTResponseType:
+        """Deletes all matching contacts, in steps.
+
+        Give their number as `expected`. Repeat the request with `next_cursor` until that is null.
+
+        :param body: (required)
+        :type body: MatchingContacts
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._delete_matching_contacts_serialize(
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "ContactProgressResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        return response_data.response
+
+
+    def _delete_matching_contacts_serialize(
+        self,
+        body,
+        idempotency_key,
+        _request_auth,
+        _content_type,
+        _headers,
+        _host_index,
+    ) -> RequestSerialized:
+
+        _host = None
+
+        _collection_formats: Dict[str, str] = {
+        }
+
+        _path_params: Dict[str, str] = {}
+        _query_params: List[Tuple[str, str]] = []
+        _header_params: Dict[str, Optional[str]] = _headers or {}
+        _form_params: List[Tuple[str, str]] = []
+        _files: Dict[
+            str, Union[str, bytes, List[str], List[bytes], List[Tuple[str, bytes]]]
+        ] = {}
+        _body_params: Optional[bytes] = None
+
+        # process the path parameters
+        # process the query parameters
+        # process the header parameters
+        if idempotency_key is not None:
+            _header_params['Idempotency-Key'] = idempotency_key
+        # process the form parameters
+        # process the body parameter
+        if body is not None:
+            _body_params = body
+
+
+        # set the HTTP header `Accept`
+        if 'Accept' not in _header_params:
+            _header_params['Accept'] = self.api_client.select_header_accept(
+                [
+                    'application/json'
+                ]
+            )
+
+        # set the HTTP header `Content-Type`
+        if _content_type:
+            _header_params['Content-Type'] = _content_type
+        else:
+            _default_content_type = (
+                self.api_client.select_header_content_type(
+                    [
+                        'application/json'
+                    ]
+                )
+            )
+            if _default_content_type is not None:
+                _header_params['Content-Type'] = _default_content_type
+
+        # authentication setting
+        _auth_settings: List[str] = [
+            'api_key'
+        ]
+
+        return self.api_client.param_serialize(
+            method='POST',
+            resource_path='/contacts/delete-matching',
+            path_params=_path_params,
+            query_params=_query_params,
+            header_params=_header_params,
+            body=_body_params,
+            post_params=_form_params,
+            files=_files,
+            auth_settings=_auth_settings,
+            collection_formats=_collection_formats,
+            _host=_host,
+            _request_auth=_request_auth
+        )
+
+
+
+
+    @validate_call
+    def export_contacts(
+        self,
+        search: Annotated[Optional[StrictStr], Field(description="Only contacts with this text in their name, phone number or label")] = None,
+        group_id: Annotated[Optional[StrictInt], Field(description="Only contacts in this group")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a batch")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
+    ) -> str:
+        """Downloads contacts and their columns as a CSV file.
+
+        Spreadsheets show the file correctly, and an import reads it back.
+
+        :param search: Only contacts with this text in their name, phone number or label
+        :type search: str
+        :param group_id: Only contacts in this group
+        :type group_id: int
+        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :type date_order: DateOrder
+        :param only: Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a batch
+        :type only: List[str]
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._export_contacts_serialize(
+            search=search,
+            group_id=group_id,
+            date_order=date_order,
+            only=only,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "str",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        ).data
+
+
+    @validate_call
+    def export_contacts_with_http_info(
+        self,
+        search: Annotated[Optional[StrictStr], Field(description="Only contacts with this text in their name, phone number or label")] = None,
+        group_id: Annotated[Optional[StrictInt], Field(description="Only contacts in this group")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a batch")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
+    ) -> ApiResponse[str]:
+        """Downloads contacts and their columns as a CSV file.
+
+        Spreadsheets show the file correctly, and an import reads it back.
+
+        :param search: Only contacts with this text in their name, phone number or label
+        :type search: str
+        :param group_id: Only contacts in this group
+        :type group_id: int
+        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :type date_order: DateOrder
+        :param only: Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a batch
+        :type only: List[str]
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._export_contacts_serialize(
+            search=search,
+            group_id=group_id,
+            date_order=date_order,
+            only=only,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "str",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        )
+
+
+    @validate_call
+    def export_contacts_without_preload_content(
+        self,
+        search: Annotated[Optional[StrictStr], Field(description="Only contacts with this text in their name, phone number or label")] = None,
+        group_id: Annotated[Optional[StrictInt], Field(description="Only contacts in this group")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a batch")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
+    ) -> RESTResponseType:
+        """Downloads contacts and their columns as a CSV file.
+
+        Spreadsheets show the file correctly, and an import reads it back.
+
+        :param search: Only contacts with this text in their name, phone number or label
+        :type search: str
+        :param group_id: Only contacts in this group
+        :type group_id: int
+        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :type date_order: DateOrder
+        :param only: Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a batch
+        :type only: List[str]
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._export_contacts_serialize(
+            search=search,
+            group_id=group_id,
+            date_order=date_order,
+            only=only,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "str",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        return response_data.response
+
+
+    def _export_contacts_serialize(
+        self,
+        search,
+        group_id,
+        date_order,
+        only,
+        _request_auth,
+        _content_type,
+        _headers,
+        _host_index,
+    ) -> RequestSerialized:
+
+        _host = None
+
+        _collection_formats: Dict[str, str] = {
+            'only': 'multi',
+        }
+
+        _path_params: Dict[str, str] = {}
+        _query_params: List[Tuple[str, str]] = []
+        _header_params: Dict[str, Optional[str]] = _headers or {}
+        _form_params: List[Tuple[str, str]] = []
+        _files: Dict[
+            str, Union[str, bytes, List[str], List[bytes], List[Tuple[str, bytes]]]
+        ] = {}
+        _body_params: Optional[bytes] = None
+
+        # process the path parameters
+        # process the query parameters
+        if search is not None:
+            
+            _query_params.append(('search', search))
+            
+        if group_id is not None:
+            
+            _query_params.append(('group_id', group_id))
+            
+        if date_order is not None:
+            
+            _query_params.append(('date_order', date_order.value))
+            
+        if only is not None:
+            
+            _query_params.append(('only', only))
+            
+        # process the header parameters
+        # process the form parameters
+        # process the body parameter
+
+
+        # set the HTTP header `Accept`
+        if 'Accept' not in _header_params:
+            _header_params['Accept'] = self.api_client.select_header_accept(
+                [
+                    'text/csv', 
+                    'application/json'
+                ]
+            )
+
+
+        # authentication setting
+        _auth_settings: List[str] = [
+            'api_key'
+        ]
+
+        return self.api_client.param_serialize(
+            method='GET',
+            resource_path='/contacts/export',
+            path_params=_path_params,
+            query_params=_query_params,
+            header_params=_header_params,
+            body=_body_params,
+            post_params=_form_params,
+            files=_files,
+            auth_settings=_auth_settings,
+            collection_formats=_collection_formats,
+            _host=_host,
+            _request_auth=_request_auth
+        )
+
+
+
+
+    @validate_call
     def get_contact(
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the contact")],
@@ -2150,7 +3154,7 @@ class ContactsApi:
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
-        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2164,10 +3168,12 @@ class ContactsApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
         import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
+        skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
+        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
     ) -> ImportedResponse:
         """Adds all people of a list as contacts, and to a group.
 
-        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated. A row that says no opts its person out of marketing, until a later import says yes.
+        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. Contacts keep the other columns. An existing contact gets the cells of its row, keeps its other columns and groups, and joins the group. An interrupted import can be repeated. A row that says no opts its person out of marketing, until a later import says yes.
 
         :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods) (required)
         :type body: bytes
@@ -2185,7 +3191,11 @@ class ContactsApi:
         :type update_names: bool
         :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text
         :type import_id: str
-        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :param skip_columns: A column that is not stored. Can be repeated
+        :type skip_columns: List[str]
+        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :type date_order: DateOrder
+        :param only: Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
@@ -2218,6 +3228,8 @@ class ContactsApi:
             hidden_rows=hidden_rows,
             update_names=update_names,
             import_id=import_id,
+            skip_columns=skip_columns,
+            date_order=date_order,
             only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -2260,7 +3272,7 @@ class ContactsApi:
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
-        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2274,10 +3286,12 @@ class ContactsApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
         import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
+        skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
+        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
     ) -> ApiResponse[ImportedResponse]:
         """Adds all people of a list as contacts, and to a group.
 
-        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated. A row that says no opts its person out of marketing, until a later import says yes.
+        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. Contacts keep the other columns. An existing contact gets the cells of its row, keeps its other columns and groups, and joins the group. An interrupted import can be repeated. A row that says no opts its person out of marketing, until a later import says yes.
 
         :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods) (required)
         :type body: bytes
@@ -2295,7 +3309,11 @@ class ContactsApi:
         :type update_names: bool
         :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text
         :type import_id: str
-        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :param skip_columns: A column that is not stored. Can be repeated
+        :type skip_columns: List[str]
+        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :type date_order: DateOrder
+        :param only: Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
@@ -2328,6 +3346,8 @@ class ContactsApi:
             hidden_rows=hidden_rows,
             update_names=update_names,
             import_id=import_id,
+            skip_columns=skip_columns,
+            date_order=date_order,
             only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -2370,7 +3390,7 @@ class ContactsApi:
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
-        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2384,10 +3404,12 @@ class ContactsApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
         import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
+        skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
+        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
     ) -> RESTResponseType:
         """Adds all people of a list as contacts, and to a group.
 
-        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated. A row that says no opts its person out of marketing, until a later import says yes.
+        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label`, `group_id` and `contact_groups`. Contacts keep the other columns. An existing contact gets the cells of its row, keeps its other columns and groups, and joins the group. An interrupted import can be repeated. A row that says no opts its person out of marketing, until a later import says yes.
 
         :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods) (required)
         :type body: bytes
@@ -2405,7 +3427,11 @@ class ContactsApi:
         :type update_names: bool
         :param import_id: For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text
         :type import_id: str
-        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :param skip_columns: A column that is not stored. Can be repeated
+        :type skip_columns: List[str]
+        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :type date_order: DateOrder
+        :param only: Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
@@ -2438,6 +3464,8 @@ class ContactsApi:
             hidden_rows=hidden_rows,
             update_names=update_names,
             import_id=import_id,
+            skip_columns=skip_columns,
+            date_order=date_order,
             only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -2476,6 +3504,8 @@ class ContactsApi:
         hidden_rows,
         update_names,
         import_id,
+        skip_columns,
+        date_order,
         only,
         _request_auth,
         _content_type,
@@ -2486,6 +3516,7 @@ class ContactsApi:
         _host = None
 
         _collection_formats: Dict[str, str] = {
+            'skip_columns': 'multi',
             'only': 'multi',
         }
 
@@ -2527,6 +3558,14 @@ class ContactsApi:
         if import_id is not None:
             
             _query_params.append(('import_id', import_id))
+            
+        if skip_columns is not None:
+            
+            _query_params.append(('skip_columns', skip_columns))
+            
+        if date_order is not None:
+            
+            _query_params.append(('date_order', date_order.value))
             
         if only is not None:
             
@@ -2579,6 +3618,273 @@ class ContactsApi:
         return self.api_client.param_serialize(
             method='POST',
             resource_path='/contacts/import',
+            path_params=_path_params,
+            query_params=_query_params,
+            header_params=_header_params,
+            body=_body_params,
+            post_params=_form_params,
+            files=_files,
+            auth_settings=_auth_settings,
+            collection_formats=_collection_formats,
+            _host=_host,
+            _request_auth=_request_auth
+        )
+
+
+
+
+    @validate_call
+    def list_contact_columns(
+        self,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ContactColumnNamesResponse:
+        """Lists the names of the columns that contacts have.
+
+
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._list_contact_columns_serialize(
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "ContactColumnNamesResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        ).data
+
+
+    @validate_call
+    def list_contact_columns_with_http_info(
+        self,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ApiResponse[ContactColumnNamesResponse]:
+        """Lists the names of the columns that contacts have.
+
+
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._list_contact_columns_serialize(
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "ContactColumnNamesResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        )
+
+
+    @validate_call
+    def list_contact_columns_without_preload_content(
+        self,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> RESTResponseType:
+        """Lists the names of the columns that contacts have.
+
+
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._list_contact_columns_serialize(
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "ContactColumnNamesResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        return response_data.response
+
+
+    def _list_contact_columns_serialize(
+        self,
+        _request_auth,
+        _content_type,
+        _headers,
+        _host_index,
+    ) -> RequestSerialized:
+
+        _host = None
+
+        _collection_formats: Dict[str, str] = {
+        }
+
+        _path_params: Dict[str, str] = {}
+        _query_params: List[Tuple[str, str]] = []
+        _header_params: Dict[str, Optional[str]] = _headers or {}
+        _form_params: List[Tuple[str, str]] = []
+        _files: Dict[
+            str, Union[str, bytes, List[str], List[bytes], List[Tuple[str, bytes]]]
+        ] = {}
+        _body_params: Optional[bytes] = None
+
+        # process the path parameters
+        # process the query parameters
+        # process the header parameters
+        # process the form parameters
+        # process the body parameter
+
+
+        # set the HTTP header `Accept`
+        if 'Accept' not in _header_params:
+            _header_params['Accept'] = self.api_client.select_header_accept(
+                [
+                    'application/json'
+                ]
+            )
+
+
+        # authentication setting
+        _auth_settings: List[str] = [
+            'api_key'
+        ]
+
+        return self.api_client.param_serialize(
+            method='GET',
+            resource_path='/contact-columns',
             path_params=_path_params,
             query_params=_query_params,
             header_params=_header_params,
@@ -2881,6 +4187,8 @@ class ContactsApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a batch")] = None,
     ) -> ContactPageResponse:
         """Lists contacts, newest first.
 
@@ -2895,6 +4203,10 @@ class ContactsApi:
         :type search: str
         :param group_id: Only contacts in this group
         :type group_id: int
+        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :type date_order: DateOrder
+        :param only: Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a batch
+        :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -2923,6 +4235,8 @@ class ContactsApi:
             cursor=cursor,
             search=search,
             group_id=group_id,
+            date_order=date_order,
+            only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -2971,6 +4285,8 @@ class ContactsApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a batch")] = None,
     ) -> ApiResponse[ContactPageResponse]:
         """Lists contacts, newest first.
 
@@ -2985,6 +4301,10 @@ class ContactsApi:
         :type search: str
         :param group_id: Only contacts in this group
         :type group_id: int
+        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :type date_order: DateOrder
+        :param only: Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a batch
+        :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -3013,6 +4333,8 @@ class ContactsApi:
             cursor=cursor,
             search=search,
             group_id=group_id,
+            date_order=date_order,
+            only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -3061,6 +4383,8 @@ class ContactsApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a batch")] = None,
     ) -> RESTResponseType:
         """Lists contacts, newest first.
 
@@ -3075,6 +4399,10 @@ class ContactsApi:
         :type search: str
         :param group_id: Only contacts in this group
         :type group_id: int
+        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :type date_order: DateOrder
+        :param only: Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a batch
+        :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -3103,6 +4431,8 @@ class ContactsApi:
             cursor=cursor,
             search=search,
             group_id=group_id,
+            date_order=date_order,
+            only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -3134,6 +4464,8 @@ class ContactsApi:
         cursor,
         search,
         group_id,
+        date_order,
+        only,
         _request_auth,
         _content_type,
         _headers,
@@ -3143,6 +4475,7 @@ class ContactsApi:
         _host = None
 
         _collection_formats: Dict[str, str] = {
+            'only': 'multi',
         }
 
         _path_params: Dict[str, str] = {}
@@ -3175,6 +4508,14 @@ class ContactsApi:
         if group_id is not None:
             
             _query_params.append(('group_id', group_id))
+            
+        if date_order is not None:
+            
+            _query_params.append(('date_order', date_order.value))
+            
+        if only is not None:
+            
+            _query_params.append(('only', only))
             
         # process the header parameters
         # process the form parameters
@@ -3542,7 +4883,7 @@ class ContactsApi:
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
-        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -3555,6 +4896,8 @@ class ContactsApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
+        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
     ) -> ImportedResponse:
         """Shows what an import of contacts would do.
 
@@ -3573,7 +4916,11 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
-        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :param skip_columns: A column that is not stored. Can be repeated
+        :type skip_columns: List[str]
+        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :type date_order: DateOrder
+        :param only: Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
@@ -3605,6 +4952,8 @@ class ContactsApi:
             country=country,
             hidden_rows=hidden_rows,
             update_names=update_names,
+            skip_columns=skip_columns,
+            date_order=date_order,
             only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -3647,7 +4996,7 @@ class ContactsApi:
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
-        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -3660,6 +5009,8 @@ class ContactsApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
+        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
     ) -> ApiResponse[ImportedResponse]:
         """Shows what an import of contacts would do.
 
@@ -3678,7 +5029,11 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
-        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :param skip_columns: A column that is not stored. Can be repeated
+        :type skip_columns: List[str]
+        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :type date_order: DateOrder
+        :param only: Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
@@ -3710,6 +5065,8 @@ class ContactsApi:
             country=country,
             hidden_rows=hidden_rows,
             update_names=update_names,
+            skip_columns=skip_columns,
+            date_order=date_order,
             only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -3752,7 +5109,7 @@ class ContactsApi:
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
-        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -3765,6 +5122,8 @@ class ContactsApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
+        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
     ) -> RESTResponseType:
         """Shows what an import of contacts would do.
 
@@ -3783,7 +5142,11 @@ class ContactsApi:
         :type hidden_rows: HiddenRows
         :param update_names: Whether existing contacts get the names of the list. Default: false
         :type update_names: bool
-        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :param skip_columns: A column that is not stored. Can be repeated
+        :type skip_columns: List[str]
+        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :type date_order: DateOrder
+        :param only: Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
@@ -3815,6 +5178,8 @@ class ContactsApi:
             country=country,
             hidden_rows=hidden_rows,
             update_names=update_names,
+            skip_columns=skip_columns,
+            date_order=date_order,
             only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -3852,6 +5217,8 @@ class ContactsApi:
         country,
         hidden_rows,
         update_names,
+        skip_columns,
+        date_order,
         only,
         _request_auth,
         _content_type,
@@ -3862,6 +5229,7 @@ class ContactsApi:
         _host = None
 
         _collection_formats: Dict[str, str] = {
+            'skip_columns': 'multi',
             'only': 'multi',
         }
 
@@ -3899,6 +5267,14 @@ class ContactsApi:
         if update_names is not None:
             
             _query_params.append(('update_names', update_names))
+            
+        if skip_columns is not None:
+            
+            _query_params.append(('skip_columns', skip_columns))
+            
+        if date_order is not None:
+            
+            _query_params.append(('date_order', date_order.value))
             
         if only is not None:
             
@@ -4289,6 +5665,343 @@ class ContactsApi:
 
 
     @validate_call
+    def remove_matching_contacts(
+        self,
+        id: Annotated[StrictInt, Field(description="The id of the group")],
+        body: MatchingContacts,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ContactProgressResponse:
+        """Removes all matching contacts from a group, in steps.
+
+        Repeat the request with `next_cursor` until that is null.
+
+        :param id: The id of the group (required)
+        :type id: int
+        :param body: (required)
+        :type body: MatchingContacts
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._remove_matching_contacts_serialize(
+            id=id,
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "ContactProgressResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        ).data
+
+
+    @validate_call
+    def remove_matching_contacts_with_http_info(
+        self,
+        id: Annotated[StrictInt, Field(description="The id of the group")],
+        body: MatchingContacts,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ApiResponse[ContactProgressResponse]:
+        """Removes all matching contacts from a group, in steps.
+
+        Repeat the request with `next_cursor` until that is null.
+
+        :param id: The id of the group (required)
+        :type id: int
+        :param body: (required)
+        :type body: MatchingContacts
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._remove_matching_contacts_serialize(
+            id=id,
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "ContactProgressResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        )
+
+
+    @validate_call
+    def remove_matching_contacts_without_preload_content(
+        self,
+        id: Annotated[StrictInt, Field(description="The id of the group")],
+        body: MatchingContacts,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> RESTResponseType:
+        """Removes all matching contacts from a group, in steps.
+
+        Repeat the request with `next_cursor` until that is null.
+
+        :param id: The id of the group (required)
+        :type id: int
+        :param body: (required)
+        :type body: MatchingContacts
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._remove_matching_contacts_serialize(
+            id=id,
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "ContactProgressResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        return response_data.response
+
+
+    def _remove_matching_contacts_serialize(
+        self,
+        id,
+        body,
+        idempotency_key,
+        _request_auth,
+        _content_type,
+        _headers,
+        _host_index,
+    ) -> RequestSerialized:
+
+        _host = None
+
+        _collection_formats: Dict[str, str] = {
+        }
+
+        _path_params: Dict[str, str] = {}
+        _query_params: List[Tuple[str, str]] = []
+        _header_params: Dict[str, Optional[str]] = _headers or {}
+        _form_params: List[Tuple[str, str]] = []
+        _files: Dict[
+            str, Union[str, bytes, List[str], List[bytes], List[Tuple[str, bytes]]]
+        ] = {}
+        _body_params: Optional[bytes] = None
+
+        # process the path parameters
+        if id is not None:
+            _path_params['id'] = id
+        # process the query parameters
+        # process the header parameters
+        if idempotency_key is not None:
+            _header_params['Idempotency-Key'] = idempotency_key
+        # process the form parameters
+        # process the body parameter
+        if body is not None:
+            _body_params = body
+
+
+        # set the HTTP header `Accept`
+        if 'Accept' not in _header_params:
+            _header_params['Accept'] = self.api_client.select_header_accept(
+                [
+                    'application/json'
+                ]
+            )
+
+        # set the HTTP header `Content-Type`
+        if _content_type:
+            _header_params['Content-Type'] = _content_type
+        else:
+            _default_content_type = (
+                self.api_client.select_header_content_type(
+                    [
+                        'application/json'
+                    ]
+                )
+            )
+            if _default_content_type is not None:
+                _header_params['Content-Type'] = _default_content_type
+
+        # authentication setting
+        _auth_settings: List[str] = [
+            'api_key'
+        ]
+
+        return self.api_client.param_serialize(
+            method='POST',
+            resource_path='/contact-groups/{id}/remove-matching',
+            path_params=_path_params,
+            query_params=_query_params,
+            header_params=_header_params,
+            body=_body_params,
+            post_params=_form_params,
+            files=_files,
+            auth_settings=_auth_settings,
+            collection_formats=_collection_formats,
+            _host=_host,
+            _request_auth=_request_auth
+        )
+
+
+
+
+    @validate_call
     def replace_contact(
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the contact")],
@@ -4595,6 +6308,396 @@ class ContactsApi:
         return self.api_client.param_serialize(
             method='PUT',
             resource_path='/contacts/{id}',
+            path_params=_path_params,
+            query_params=_query_params,
+            header_params=_header_params,
+            body=_body_params,
+            post_params=_form_params,
+            files=_files,
+            auth_settings=_auth_settings,
+            collection_formats=_collection_formats,
+            _host=_host,
+            _request_auth=_request_auth
+        )
+
+
+
+
+    @validate_call
+    def scan_contacts(
+        self,
+        search: Annotated[Optional[StrictStr], Field(description="Only contacts with this text in their name, phone number or label")] = None,
+        group_id: Annotated[Optional[StrictInt], Field(description="Only contacts in this group")] = None,
+        column: Annotated[Optional[StrictStr], Field(description="Column whose values are counted")] = None,
+        limit: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Matches to return: none by default, at most 200")] = None,
+        before: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Begins below this id, such as the next_before of the last step")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a batch")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
+    ) -> ContactScanResponse:
+        """Counts matching contacts and their values, in steps.
+
+        Repeat the request with `next_before` until that is null.
+
+        :param search: Only contacts with this text in their name, phone number or label
+        :type search: str
+        :param group_id: Only contacts in this group
+        :type group_id: int
+        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :type date_order: DateOrder
+        :param column: Column whose values are counted
+        :type column: str
+        :param limit: Matches to return: none by default, at most 200
+        :type limit: int
+        :param before: Begins below this id, such as the next_before of the last step
+        :type before: int
+        :param only: Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a batch
+        :type only: List[str]
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._scan_contacts_serialize(
+            search=search,
+            group_id=group_id,
+            date_order=date_order,
+            column=column,
+            limit=limit,
+            before=before,
+            only=only,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "ContactScanResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        ).data
+
+
+    @validate_call
+    def scan_contacts_with_http_info(
+        self,
+        search: Annotated[Optional[StrictStr], Field(description="Only contacts with this text in their name, phone number or label")] = None,
+        group_id: Annotated[Optional[StrictInt], Field(description="Only contacts in this group")] = None,
+        column: Annotated[Optional[StrictStr], Field(description="Column whose values are counted")] = None,
+        limit: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Matches to return: none by default, at most 200")] = None,
+        before: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Begins below this id, such as the next_before of the last step")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a batch")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
+    ) -> ApiResponse[ContactScanResponse]:
+        """Counts matching contacts and their values, in steps.
+
+        Repeat the request with `next_before` until that is null.
+
+        :param search: Only contacts with this text in their name, phone number or label
+        :type search: str
+        :param group_id: Only contacts in this group
+        :type group_id: int
+        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :type date_order: DateOrder
+        :param column: Column whose values are counted
+        :type column: str
+        :param limit: Matches to return: none by default, at most 200
+        :type limit: int
+        :param before: Begins below this id, such as the next_before of the last step
+        :type before: int
+        :param only: Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a batch
+        :type only: List[str]
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._scan_contacts_serialize(
+            search=search,
+            group_id=group_id,
+            date_order=date_order,
+            column=column,
+            limit=limit,
+            before=before,
+            only=only,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "ContactScanResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        )
+
+
+    @validate_call
+    def scan_contacts_without_preload_content(
+        self,
+        search: Annotated[Optional[StrictStr], Field(description="Only contacts with this text in their name, phone number or label")] = None,
+        group_id: Annotated[Optional[StrictInt], Field(description="Only contacts in this group")] = None,
+        column: Annotated[Optional[StrictStr], Field(description="Column whose values are counted")] = None,
+        limit: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Matches to return: none by default, at most 200")] = None,
+        before: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Begins below this id, such as the next_before of the last step")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a batch")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
+    ) -> RESTResponseType:
+        """Counts matching contacts and their values, in steps.
+
+        Repeat the request with `next_before` until that is null.
+
+        :param search: Only contacts with this text in their name, phone number or label
+        :type search: str
+        :param group_id: Only contacts in this group
+        :type group_id: int
+        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :type date_order: DateOrder
+        :param column: Column whose values are counted
+        :type column: str
+        :param limit: Matches to return: none by default, at most 200
+        :type limit: int
+        :param before: Begins below this id, such as the next_before of the last step
+        :type before: int
+        :param only: Only contacts whose columns meet a condition, such as `City=Jeddah` or `Last order>=2026-12-01`. Can be repeated, like `only` of a batch
+        :type only: List[str]
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._scan_contacts_serialize(
+            search=search,
+            group_id=group_id,
+            date_order=date_order,
+            column=column,
+            limit=limit,
+            before=before,
+            only=only,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "ContactScanResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        return response_data.response
+
+
+    def _scan_contacts_serialize(
+        self,
+        search,
+        group_id,
+        date_order,
+        column,
+        limit,
+        before,
+        only,
+        _request_auth,
+        _content_type,
+        _headers,
+        _host_index,
+    ) -> RequestSerialized:
+
+        _host = None
+
+        _collection_formats: Dict[str, str] = {
+            'only': 'multi',
+        }
+
+        _path_params: Dict[str, str] = {}
+        _query_params: List[Tuple[str, str]] = []
+        _header_params: Dict[str, Optional[str]] = _headers or {}
+        _form_params: List[Tuple[str, str]] = []
+        _files: Dict[
+            str, Union[str, bytes, List[str], List[bytes], List[Tuple[str, bytes]]]
+        ] = {}
+        _body_params: Optional[bytes] = None
+
+        # process the path parameters
+        # process the query parameters
+        if search is not None:
+            
+            _query_params.append(('search', search))
+            
+        if group_id is not None:
+            
+            _query_params.append(('group_id', group_id))
+            
+        if date_order is not None:
+            
+            _query_params.append(('date_order', date_order.value))
+            
+        if column is not None:
+            
+            _query_params.append(('column', column))
+            
+        if limit is not None:
+            
+            _query_params.append(('limit', limit))
+            
+        if before is not None:
+            
+            _query_params.append(('before', before))
+            
+        if only is not None:
+            
+            _query_params.append(('only', only))
+            
+        # process the header parameters
+        # process the form parameters
+        # process the body parameter
+
+
+        # set the HTTP header `Accept`
+        if 'Accept' not in _header_params:
+            _header_params['Accept'] = self.api_client.select_header_accept(
+                [
+                    'application/json'
+                ]
+            )
+
+
+        # authentication setting
+        _auth_settings: List[str] = [
+            'api_key'
+        ]
+
+        return self.api_client.param_serialize(
+            method='GET',
+            resource_path='/contacts/scan',
             path_params=_path_params,
             query_params=_query_params,
             header_params=_header_params,

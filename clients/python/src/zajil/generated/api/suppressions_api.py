@@ -10,6 +10,7 @@ from pydantic import Field, StrictBytes, StrictStr
 from typing import List, Optional, Tuple, Union
 from typing_extensions import Annotated
 from zajil.generated.models.confirmed_opt_out import ConfirmedOptOut
+from zajil.generated.models.date_order import DateOrder
 from zajil.generated.models.dismissed_opt_out import DismissedOptOut
 from zajil.generated.models.done import Done
 from zajil.generated.models.doubtful_opt_outs_response import DoubtfulOptOutsResponse
@@ -1328,7 +1329,7 @@ class SuppressionsApi:
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: include")] = None,
-        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1341,6 +1342,7 @@ class SuppressionsApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
     ) -> ImportedResponse:
         """Opts out all recipients of a list.
 
@@ -1360,7 +1362,9 @@ class SuppressionsApi:
         :type country: str
         :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: include
         :type hidden_rows: HiddenRows
-        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :type date_order: DateOrder
+        :param only: Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
@@ -1392,6 +1396,7 @@ class SuppressionsApi:
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
+            date_order=date_order,
             only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -1435,7 +1440,7 @@ class SuppressionsApi:
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: include")] = None,
-        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1448,6 +1453,7 @@ class SuppressionsApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
     ) -> ApiResponse[ImportedResponse]:
         """Opts out all recipients of a list.
 
@@ -1467,7 +1473,9 @@ class SuppressionsApi:
         :type country: str
         :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: include
         :type hidden_rows: HiddenRows
-        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :type date_order: DateOrder
+        :param only: Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
@@ -1499,6 +1507,7 @@ class SuppressionsApi:
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
+            date_order=date_order,
             only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -1542,7 +1551,7 @@ class SuppressionsApi:
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of a phone number without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: include")] = None,
-        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
+        only: Annotated[Optional[List[StrictStr]], Field(description="Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1555,6 +1564,7 @@ class SuppressionsApi:
         _content_type: Optional[StrictStr] = None,
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
     ) -> RESTResponseType:
         """Opts out all recipients of a list.
 
@@ -1574,7 +1584,9 @@ class SuppressionsApi:
         :type country: str
         :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: include
         :type hidden_rows: HiddenRows
-        :param only: Takes only the rows that have a value in a column, written as `COLUMN=VALUE`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
+        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :type date_order: DateOrder
+        :param only: Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
@@ -1606,6 +1618,7 @@ class SuppressionsApi:
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
+            date_order=date_order,
             only=only,
             _request_auth=_request_auth,
             _content_type=_content_type,
@@ -1644,6 +1657,7 @@ class SuppressionsApi:
         worksheet,
         country,
         hidden_rows,
+        date_order,
         only,
         _request_auth,
         _content_type,
@@ -1691,6 +1705,10 @@ class SuppressionsApi:
         if hidden_rows is not None:
             
             _query_params.append(('hidden_rows', hidden_rows.value))
+            
+        if date_order is not None:
+            
+            _query_params.append(('date_order', date_order.value))
             
         if only is not None:
             

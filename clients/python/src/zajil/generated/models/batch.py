@@ -15,6 +15,7 @@ from typing_extensions import Annotated
 from zajil.generated.models.audience_mode import AudienceMode
 from zajil.generated.models.auto_pause import AutoPause
 from zajil.generated.models.batch_state import BatchState
+from zajil.generated.models.date_order import DateOrder
 from zajil.generated.models.duplicates import Duplicates
 from zajil.generated.models.error_cause import ErrorCause
 from zajil.generated.models.exclusion import Exclusion
@@ -36,6 +37,7 @@ class Batch(BaseModel):
     auto_pause: Optional[AutoPause] = Field(default=None, description="Your own rules for pausing the batch.")
     country: Optional[StrictStr] = Field(default=None, description="Country of phone numbers without a country code.")
     created_at: datetime = Field(description="Time at which the batch was created.")
+    date_order: Optional[DateOrder] = Field(default=None, description="How `only` reads a date such as 03/04/2027.")
     deadline: Optional[datetime] = Field(default=None, description="Target completion time.")
     duplicates: Duplicates = Field(description="What happens to rows whose recipient has an earlier row: `skip` or `keep`.")
     end_at: Optional[datetime] = Field(default=None, description="Time at which unsent rows expire.")
@@ -50,7 +52,7 @@ class Batch(BaseModel):
     name: StrictStr = Field(description="Name of the batch.")
     not_before: Optional[datetime] = Field(default=None, description="Earliest start of a retry, if WhatsApp asks for a wait.")
     on_ambiguous: OnAmbiguous = Field(description="What happens when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
-    only: Optional[List[StrictStr]] = Field(default=None, description="The rows that it takes, as conditions of the form `COLUMN=VALUE`.")
+    only: Optional[List[StrictStr]] = Field(default=None, description="The rows that it takes, as conditions such as `City=Jeddah`.")
     rate: Optional[Rate] = Field(default=None, description="Highest rate of all its instances together.")
     recipient_column: Optional[StrictStr] = Field(default=None, description="Column of the lists that contains the phone numbers, if the batch names one.")
     replaced_by: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the batch that has taken its place, with another text, audience or exclusion.")
@@ -65,7 +67,7 @@ class Batch(BaseModel):
     unconfirmed: Optional[StrictStr] = Field(default=None, description="After a restore: why the batch can neither send nor be retried, and what to do.")
     unconfirmed_cause: Optional[ErrorCause] = Field(default=None, description="`unconfirmed` with its code.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["audience", "audience_checked_at", "audience_mode", "auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "max_people", "name", "not_before", "on_ambiguous", "only", "rate", "recipient_column", "replaced_by", "retry_of", "sealed", "sending_hours", "start_at", "start_refusal", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause"]
+    __properties: ClassVar[List[str]] = ["audience", "audience_checked_at", "audience_mode", "auto_pause", "country", "created_at", "date_order", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "max_people", "name", "not_before", "on_ambiguous", "only", "rate", "recipient_column", "replaced_by", "retry_of", "sealed", "sending_hours", "start_at", "start_refusal", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -168,6 +170,11 @@ class Batch(BaseModel):
         # and model_fields_set contains the field
         if self.country is None and "country" in self.model_fields_set:
             _dict['country'] = None
+
+        # set to None if date_order (nullable) is None
+        # and model_fields_set contains the field
+        if self.date_order is None and "date_order" in self.model_fields_set:
+            _dict['date_order'] = None
 
         # set to None if deadline (nullable) is None
         # and model_fields_set contains the field
@@ -277,6 +284,7 @@ class Batch(BaseModel):
             "auto_pause": AutoPause.from_dict(obj["auto_pause"]) if obj.get("auto_pause") is not None else None,
             "country": obj.get("country"),
             "created_at": obj.get("created_at"),
+            "date_order": obj.get("date_order"),
             "deadline": obj.get("deadline"),
             "duplicates": obj.get("duplicates"),
             "end_at": obj.get("end_at"),

@@ -20,12 +20,14 @@ from zajil.generated.models.batch_state import BatchState
 from zajil.generated.models.batch_wait import BatchWait
 from zajil.generated.models.button_taps import ButtonTaps
 from zajil.generated.models.cost import Cost
+from zajil.generated.models.date_order import DateOrder
 from zajil.generated.models.duplicates import Duplicates
 from zajil.generated.models.error_cause import ErrorCause
 from zajil.generated.models.exclusion import Exclusion
 from zajil.generated.models.failed_rows import FailedRows
 from zajil.generated.models.instance_name import InstanceName
 from zajil.generated.models.instance_stats import InstanceStats
+from zajil.generated.models.language_results import LanguageResults
 from zajil.generated.models.on_ambiguous import OnAmbiguous
 from zajil.generated.models.rate import Rate
 from zajil.generated.models.retry_option import RetryOption
@@ -46,6 +48,7 @@ class BatchDetail(BaseModel):
     auto_pause: Optional[AutoPause] = Field(default=None, description="Your own rules for pausing the batch.")
     country: Optional[StrictStr] = Field(default=None, description="Country of phone numbers without a country code.")
     created_at: datetime = Field(description="Time at which the batch was created.")
+    date_order: Optional[DateOrder] = Field(default=None, description="How `only` reads a date such as 03/04/2027.")
     deadline: Optional[datetime] = Field(default=None, description="Target completion time.")
     duplicates: Duplicates = Field(description="What happens to rows whose recipient has an earlier row: `skip` or `keep`.")
     end_at: Optional[datetime] = Field(default=None, description="Time at which unsent rows expire.")
@@ -60,7 +63,7 @@ class BatchDetail(BaseModel):
     name: StrictStr = Field(description="Name of the batch.")
     not_before: Optional[datetime] = Field(default=None, description="Earliest start of a retry, if WhatsApp asks for a wait.")
     on_ambiguous: OnAmbiguous = Field(description="What happens when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
-    only: Optional[List[StrictStr]] = Field(default=None, description="The rows that it takes, as conditions of the form `COLUMN=VALUE`.")
+    only: Optional[List[StrictStr]] = Field(default=None, description="The rows that it takes, as conditions such as `City=Jeddah`.")
     rate: Optional[Rate] = Field(default=None, description="Highest rate of all its instances together.")
     recipient_column: Optional[StrictStr] = Field(default=None, description="Column of the lists that contains the phone numbers, if the batch names one.")
     replaced_by: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the batch that has taken its place, with another text, audience or exclusion.")
@@ -87,8 +90,10 @@ class BatchDetail(BaseModel):
     failures: Optional[List[FailedRows]] = Field(default=None, description="Failed rows by reason and error code, the most frequent first.")
     first_batch: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="If the batch is an attempt: the id of the first batch of its campaign.")
     held_back: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that are `sent`, but that WhatsApp holds back to see how earlier recipients react.")
+    languages: Optional[List[LanguageResults]] = Field(default=None, description="Results by language, if the batch has a `language_column`. The most frequent comes first.")
     last_button_taps: Optional[List[ButtonTaps]] = Field(default=None, description="The same rows by the last button that their recipient tapped.")
     missing: Optional[List[StrictStr]] = Field(default=None, description="With status 202: the instances that have not confirmed the change yet.")
+    not_in_filter: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Those of `suppressed` that do not meet `only`. That is no opt-out.")
     opt_outs: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows whose recipient then opted out.")
     pause: Optional[BatchPause] = Field(default=None, description="Why the batch is paused.")
     per_instance: List[InstanceStats] = Field(description="The same numbers for each instance that has messages.")
@@ -100,13 +105,13 @@ class BatchDetail(BaseModel):
     retryable_unknown: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="The most rows that a retry with the reason `unknown` would take. They are not among `retry_options`, because their people may get the message twice.")
     rows_received: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows processed so far. Use this value as `from_row` to resume an upload.")
     skipped: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="How many of the `failed` messages were left out on purpose. Subtract them to get the real failures.")
-    suppressed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose recipient opted out.")
+    suppressed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose recipient opted out, has not consented, or is not in the filter.")
     taken: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that became messages, without those that a later no of their person has skipped.")
     template_change: Optional[TemplateChange] = Field(default=None, description="Set while an edit of the template keeps the batch from sending.")
     time_zones: Optional[List[TimeZoneRows]] = Field(default=None, description="Unsettled rows by time zone, if the batch has sending hours.")
     waiting: Optional[List[BatchWait]] = Field(default=None, description="What the unsettled rows of each instance wait for.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["audience", "audience_checked_at", "audience_mode", "auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "max_people", "name", "not_before", "on_ambiguous", "only", "rate", "recipient_column", "replaced_by", "retry_of", "sealed", "sending_hours", "start_at", "start_refusal", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause", "attempts", "audience_check", "button_taps", "by_status", "cost", "deleted_instances", "duplicate_rows", "eta", "excluded", "expires_at", "failures", "first_batch", "held_back", "last_button_taps", "missing", "opt_outs", "pause", "per_instance", "rate_now", "refused", "replies", "retries", "retry_options", "retryable_unknown", "rows_received", "skipped", "suppressed", "taken", "template_change", "time_zones", "waiting"]
+    __properties: ClassVar[List[str]] = ["audience", "audience_checked_at", "audience_mode", "auto_pause", "country", "created_at", "date_order", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "max_people", "name", "not_before", "on_ambiguous", "only", "rate", "recipient_column", "replaced_by", "retry_of", "sealed", "sending_hours", "start_at", "start_refusal", "started_at", "state", "ttl", "unconfirmed", "unconfirmed_cause", "attempts", "audience_check", "button_taps", "by_status", "cost", "deleted_instances", "duplicate_rows", "eta", "excluded", "expires_at", "failures", "first_batch", "held_back", "languages", "last_button_taps", "missing", "not_in_filter", "opt_outs", "pause", "per_instance", "rate_now", "refused", "replies", "retries", "retry_options", "retryable_unknown", "rows_received", "skipped", "suppressed", "taken", "template_change", "time_zones", "waiting"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -198,6 +203,12 @@ class BatchDetail(BaseModel):
             for _item_failures in self.failures:
                 _items.append(_item_failures.to_dict() if _item_failures is not None else None)
             _dict['failures'] = _items
+        # override the default output from pydantic by calling `to_dict()` of each item in languages (list)
+        _items = []
+        if self.languages:
+            for _item_languages in self.languages:
+                _items.append(_item_languages.to_dict() if _item_languages is not None else None)
+            _dict['languages'] = _items
         # override the default output from pydantic by calling `to_dict()` of each item in last_button_taps (list)
         _items = []
         if self.last_button_taps:
@@ -263,6 +274,11 @@ class BatchDetail(BaseModel):
         # and model_fields_set contains the field
         if self.country is None and "country" in self.model_fields_set:
             _dict['country'] = None
+
+        # set to None if date_order (nullable) is None
+        # and model_fields_set contains the field
+        if self.date_order is None and "date_order" in self.model_fields_set:
+            _dict['date_order'] = None
 
         # set to None if deadline (nullable) is None
         # and model_fields_set contains the field
@@ -407,6 +423,7 @@ class BatchDetail(BaseModel):
             "auto_pause": AutoPause.from_dict(obj["auto_pause"]) if obj.get("auto_pause") is not None else None,
             "country": obj.get("country"),
             "created_at": obj.get("created_at"),
+            "date_order": obj.get("date_order"),
             "deadline": obj.get("deadline"),
             "duplicates": obj.get("duplicates"),
             "end_at": obj.get("end_at"),
@@ -448,8 +465,10 @@ class BatchDetail(BaseModel):
             "failures": [FailedRows.from_dict(_item) for _item in obj["failures"]] if obj.get("failures") is not None else None,
             "first_batch": obj.get("first_batch"),
             "held_back": obj.get("held_back"),
+            "languages": [LanguageResults.from_dict(_item) for _item in obj["languages"]] if obj.get("languages") is not None else None,
             "last_button_taps": [ButtonTaps.from_dict(_item) for _item in obj["last_button_taps"]] if obj.get("last_button_taps") is not None else None,
             "missing": obj.get("missing"),
+            "not_in_filter": obj.get("not_in_filter"),
             "opt_outs": obj.get("opt_outs"),
             "pause": BatchPause.from_dict(obj["pause"]) if obj.get("pause") is not None else None,
             "per_instance": [InstanceStats.from_dict(_item) for _item in obj["per_instance"]] if obj.get("per_instance") is not None else None,

@@ -13,6 +13,7 @@ from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.audience import Audience
 from zajil.generated.models.batch_template import BatchTemplate
+from zajil.generated.models.date_order import DateOrder
 from zajil.generated.models.media_choice import MediaChoice
 from typing import Optional, Set
 from typing_extensions import Self
@@ -25,11 +26,13 @@ class BatchReplacement(BaseModel):
     audience: Optional[Audience] = Field(default=None, description="The people to send to, in place of all lists and audiences of the draft.")
     channel_template: Optional[BatchTemplate] = Field(default=None, description="A template that WhatsApp approved, with all its parameters, in place of `content`.")
     content: Optional[StrictStr] = Field(default=None, description="Text for the rows that have no `content` of their own.")
+    date_order: Optional[DateOrder] = Field(default=None, description="How `only` reads a date such as 03/04/2027.")
     exclude: Optional[Audience] = Field(default=None, description="The people to exclude, in place of the present ones. `null` excludes nobody.")
     media: Optional[MediaChoice] = Field(default=None, description="A file for the new text or template. A text that replaces a text keeps its file.")
+    only: Optional[List[StrictStr]] = Field(default=None, description="The filter, in place of the present one. An empty list removes it. Groups and earlier batches are read again, but an uploaded list can only lose rows.")
     template_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of a template, in place of `content`.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["audience", "channel_template", "content", "exclude", "media", "template_id"]
+    __properties: ClassVar[List[str]] = ["audience", "channel_template", "content", "date_order", "exclude", "media", "only", "template_id"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -105,6 +108,11 @@ class BatchReplacement(BaseModel):
         if self.content is None and "content" in self.model_fields_set:
             _dict['content'] = None
 
+        # set to None if date_order (nullable) is None
+        # and model_fields_set contains the field
+        if self.date_order is None and "date_order" in self.model_fields_set:
+            _dict['date_order'] = None
+
         # set to None if exclude (nullable) is None
         # and model_fields_set contains the field
         if self.exclude is None and "exclude" in self.model_fields_set:
@@ -114,6 +122,11 @@ class BatchReplacement(BaseModel):
         # and model_fields_set contains the field
         if self.media is None and "media" in self.model_fields_set:
             _dict['media'] = None
+
+        # set to None if only (nullable) is None
+        # and model_fields_set contains the field
+        if self.only is None and "only" in self.model_fields_set:
+            _dict['only'] = None
 
         # set to None if template_id (nullable) is None
         # and model_fields_set contains the field
@@ -135,8 +148,10 @@ class BatchReplacement(BaseModel):
             "audience": Audience.from_dict(obj["audience"]) if obj.get("audience") is not None else None,
             "channel_template": BatchTemplate.from_dict(obj["channel_template"]) if obj.get("channel_template") is not None else None,
             "content": obj.get("content"),
+            "date_order": obj.get("date_order"),
             "exclude": Audience.from_dict(obj["exclude"]) if obj.get("exclude") is not None else None,
             "media": MediaChoice.from_dict(obj["media"]) if obj.get("media") is not None else None,
+            "only": obj.get("only"),
             "template_id": obj.get("template_id")
         })
         # store additional fields in additional_properties

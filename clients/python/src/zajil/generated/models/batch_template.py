@@ -20,11 +20,12 @@ class BatchTemplate(BaseModel):
     """ # noqa: E501
     components: Optional[List[Dict[str, Any]]] = Field(default=None, description="Parameters in Meta's own format, in place of `parameters`: for carousels, limited-time offers and products. `{{column}}` in a string inserts the value of a column.")
     language: Optional[StrictStr] = Field(default=None, description="Language of the template. Without it, the language that was approved first is sent.", json_schema_extra={"examples": ["en_US"]})
+    language_column: Optional[StrictStr] = Field(default=None, description="Only for batches: the column that chooses the translation of each row, with values such as `ar`, `Arabic` or `en-GB`. Rows for which the template has none get `language`.")
     name: StrictStr = Field(description="Name of the template.", json_schema_extra={"examples": ["order_update"]})
     parameters: Optional[Dict[str, StrictStr]] = Field(default=None, description="Values by the names of the template variables. `{{column}}` inserts the value of a column. A variable without a value here takes the column of its own name.")
     replace_line_breaks: Optional[StrictBool] = Field(default=None, description="Whether line breaks, tabs and runs of spaces in a row's value become one space. WhatsApp allows none in templates, so by default such a row is refused.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["components", "language", "name", "parameters", "replace_line_breaks"]
+    __properties: ClassVar[List[str]] = ["components", "language", "language_column", "name", "parameters", "replace_line_breaks"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -83,6 +84,11 @@ class BatchTemplate(BaseModel):
         if self.language is None and "language" in self.model_fields_set:
             _dict['language'] = None
 
+        # set to None if language_column (nullable) is None
+        # and model_fields_set contains the field
+        if self.language_column is None and "language_column" in self.model_fields_set:
+            _dict['language_column'] = None
+
         # set to None if parameters (nullable) is None
         # and model_fields_set contains the field
         if self.parameters is None and "parameters" in self.model_fields_set:
@@ -107,6 +113,7 @@ class BatchTemplate(BaseModel):
         _obj = cls.model_validate({
             "components": obj.get("components"),
             "language": obj.get("language"),
+            "language_column": obj.get("language_column"),
             "name": obj.get("name"),
             "parameters": obj.get("parameters"),
             "replace_line_breaks": obj.get("replace_line_breaks")

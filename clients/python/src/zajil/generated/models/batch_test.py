@@ -20,7 +20,7 @@ class BatchTest(BaseModel):
     Who gets which row.
     """ # noqa: E501
     recipients: Annotated[List[StrictStr], Field(max_length=5)] = Field(description="1 to 5 phone numbers.")
-    row: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Number of the row, from 0 to 9,999. Default: the first that became a message.")
+    row: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Number of the row, from 0 to 9,999. Default: the first that became a message. With a `language_column`, the first of each language among the first 1,000 messages.")
     additional_properties: Dict[str, Any] = {}
     __properties: ClassVar[List[str]] = ["recipients", "row"]
 

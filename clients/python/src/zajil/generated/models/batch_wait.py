@@ -35,9 +35,10 @@ class BatchWait(BaseModel):
     daily_limit: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="The number of new people in 24 hours, if this limit causes the wait.")
     faults: Optional[List[DeliveryFault]] = Field(default=None, description="Faults in the delivery of the instance.")
     instance: InstanceName = Field(description="The instance.")
+    language: Optional[StrictStr] = Field(default=None, description="Set if only the rows in this language wait, because WhatsApp has paused their translation.")
     rows: Annotated[int, Field(strict=True, ge=0)] = Field(description="Number of its rows without a final status.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["cause", "hold", "message", "reason", "remedy", "stalled", "until", "daily_limit", "faults", "instance", "rows"]
+    __properties: ClassVar[List[str]] = ["cause", "hold", "message", "reason", "remedy", "stalled", "until", "daily_limit", "faults", "instance", "language", "rows"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -123,6 +124,11 @@ class BatchWait(BaseModel):
         if self.daily_limit is None and "daily_limit" in self.model_fields_set:
             _dict['daily_limit'] = None
 
+        # set to None if language (nullable) is None
+        # and model_fields_set contains the field
+        if self.language is None and "language" in self.model_fields_set:
+            _dict['language'] = None
+
         return _dict
 
     @classmethod
@@ -145,6 +151,7 @@ class BatchWait(BaseModel):
             "daily_limit": obj.get("daily_limit"),
             "faults": [DeliveryFault.from_dict(_item) for _item in obj["faults"]] if obj.get("faults") is not None else None,
             "instance": InstanceName.from_dict(obj["instance"]) if obj.get("instance") is not None else None,
+            "language": obj.get("language"),
             "rows": obj.get("rows")
         })
         # store additional fields in additional_properties

@@ -29,6 +29,7 @@ class ChangeReason(str, Enum):
     NO_OPEN_WINDOW = 'no_open_window'
     NO_SUCH_RECIPIENT = 'no_such_recipient'
     NOT_ALLOWED = 'not_allowed'
+    NOT_IN_FILTER = 'not_in_filter'
     OFFLINE = 'offline'
     OUTCOME_CHANGED = 'outcome_changed'
     PAYMENT_REQUIRED = 'payment_required'

@@ -8,6 +8,7 @@ import pprint
 import re  # noqa: F401
 import json
 
+from datetime import datetime
 from pydantic import BaseModel, ConfigDict, Field, StrictInt, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
@@ -26,6 +27,7 @@ class ChannelTemplate(BaseModel):
     """ # noqa: E501
     category: TemplateCategory = Field(description="`marketing`, `utility` or `authentication`.")
     components: List[Dict[str, Any]] = Field(description="Parts of the template, in the channel's own format.")
+    edited_at: Optional[datetime] = Field(default=None, description="Time at which Zajil last found that the template was edited.")
     instance: InstanceName = Field(description="Instance that can send the template.")
     language: StrictStr = Field(description="Language of the template, such as `en_US`.")
     max_price: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="The most that 1,000 deliveries may cost, in the smallest unit of the currency of the business account.")
@@ -41,7 +43,7 @@ class ChannelTemplate(BaseModel):
     status: TemplateStatus = Field(description="`approved`, `pending`, `rejected`, `paused`, `disabled` or `archived`.")
     stop_buttons: Optional[List[StopButton]] = Field(default=None, description="The quick replies that opt a person out.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["category", "components", "instance", "language", "max_price", "message_send_ttl_seconds", "name", "next_category", "parameters", "quality", "rejection_explanation", "rejection_reason", "remedy", "remedy_cause", "status", "stop_buttons"]
+    __properties: ClassVar[List[str]] = ["category", "components", "edited_at", "instance", "language", "max_price", "message_send_ttl_seconds", "name", "next_category", "parameters", "quality", "rejection_explanation", "rejection_reason", "remedy", "remedy_cause", "status", "stop_buttons"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -102,6 +104,11 @@ class ChannelTemplate(BaseModel):
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
 
+        # set to None if edited_at (nullable) is None
+        # and model_fields_set contains the field
+        if self.edited_at is None and "edited_at" in self.model_fields_set:
+            _dict['edited_at'] = None
+
         # set to None if max_price (nullable) is None
         # and model_fields_set contains the field
         if self.max_price is None and "max_price" in self.model_fields_set:
@@ -161,6 +168,7 @@ class ChannelTemplate(BaseModel):
         _obj = cls.model_validate({
             "category": obj.get("category"),
             "components": obj.get("components"),
+            "edited_at": obj.get("edited_at"),
             "instance": InstanceName.from_dict(obj["instance"]) if obj.get("instance") is not None else None,
             "language": obj.get("language"),
             "max_price": obj.get("max_price"),

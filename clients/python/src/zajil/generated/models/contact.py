@@ -20,6 +20,7 @@ class Contact(BaseModel):
     """
     A contact.
     """ # noqa: E501
+    columns: Optional[Dict[str, StrictStr]] = Field(default=None, description="The columns beside `name` and `label` in which the contact has a text.")
     created_at: datetime = Field(description="Time at which the contact was created.")
     group_id: Optional[StrictInt] = Field(default=None, description="The first of `group_ids`.")
     group_ids: Optional[List[StrictInt]] = Field(default=None, description="All groups of the contact.")
@@ -28,7 +29,7 @@ class Contact(BaseModel):
     name: Optional[StrictStr] = Field(default=None, description="Name of the person.")
     phone_number: StrictStr = Field(description="Phone number in E.164 format.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["created_at", "group_id", "group_ids", "id", "label", "name", "phone_number"]
+    __properties: ClassVar[List[str]] = ["columns", "created_at", "group_id", "group_ids", "id", "label", "name", "phone_number"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -104,6 +105,7 @@ class Contact(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "columns": obj.get("columns"),
             "created_at": obj.get("created_at"),
             "group_id": obj.get("group_id"),
             "group_ids": obj.get("group_ids"),

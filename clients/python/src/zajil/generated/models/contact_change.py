@@ -18,13 +18,14 @@ class ContactChange(BaseModel):
     """
     Fields of a contact to change. `null` clears `name`, `label` or `group_id`.
     """ # noqa: E501
+    columns: Optional[Dict[str, StrictStr]] = Field(default=None, description="Columns to change. The others keep their texts. An empty text or `null` removes a column.")
     country: Optional[StrictStr] = Field(default=None, description="Country (ISO 3166) of a `phone_number` without a country code. Default: the account's country.", json_schema_extra={"examples": ["SA"]})
     group_id: Optional[StrictInt] = Field(default=None, description="Replaces the first group of the contact, and keeps its others. `null` removes it from all.")
     label: Optional[StrictStr] = Field(default=None, description="Free-text label.")
     name: Optional[StrictStr] = Field(default=None, description="Name of the person.")
     phone_number: Optional[StrictStr] = Field(default=None, description="Phone number. Unique in the account.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["country", "group_id", "label", "name", "phone_number"]
+    __properties: ClassVar[List[str]] = ["columns", "country", "group_id", "label", "name", "phone_number"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -73,6 +74,11 @@ class ContactChange(BaseModel):
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
 
+        # set to None if columns (nullable) is None
+        # and model_fields_set contains the field
+        if self.columns is None and "columns" in self.model_fields_set:
+            _dict['columns'] = None
+
         # set to None if country (nullable) is None
         # and model_fields_set contains the field
         if self.country is None and "country" in self.model_fields_set:
@@ -110,6 +116,7 @@ class ContactChange(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "columns": obj.get("columns"),
             "country": obj.get("country"),
             "group_id": obj.get("group_id"),
             "label": obj.get("label"),

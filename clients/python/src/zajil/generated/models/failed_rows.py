@@ -26,11 +26,12 @@ class FailedRows(BaseModel):
     message: StrictStr = Field(description="The reason as a sentence for people.")
     reason: FailureReason = Field(description="Stable code of the reason.")
     remedy: StrictStr = Field(description="What you can do.")
+    retry_wait_seconds: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Seconds for which WhatsApp asks you to wait between such a failure and its retry.")
     retryable: StrictBool = Field(description="Whether a retry without `reasons` takes such rows.")
     retryable_on_request: Optional[StrictBool] = Field(default=None, description="Whether a retry takes such rows only if `reasons` names them.")
     trace_id: Optional[StrictStr] = Field(default=None, description="The id of that row's request, which the channel's support asks for.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["channel_code", "count", "detail", "message", "reason", "remedy", "retryable", "retryable_on_request", "trace_id"]
+    __properties: ClassVar[List[str]] = ["channel_code", "count", "detail", "message", "reason", "remedy", "retry_wait_seconds", "retryable", "retryable_on_request", "trace_id"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -89,6 +90,11 @@ class FailedRows(BaseModel):
         if self.detail is None and "detail" in self.model_fields_set:
             _dict['detail'] = None
 
+        # set to None if retry_wait_seconds (nullable) is None
+        # and model_fields_set contains the field
+        if self.retry_wait_seconds is None and "retry_wait_seconds" in self.model_fields_set:
+            _dict['retry_wait_seconds'] = None
+
         # set to None if trace_id (nullable) is None
         # and model_fields_set contains the field
         if self.trace_id is None and "trace_id" in self.model_fields_set:
@@ -112,6 +118,7 @@ class FailedRows(BaseModel):
             "message": obj.get("message"),
             "reason": obj.get("reason"),
             "remedy": obj.get("remedy"),
+            "retry_wait_seconds": obj.get("retry_wait_seconds"),
             "retryable": obj.get("retryable"),
             "retryable_on_request": obj.get("retryable_on_request"),
             "trace_id": obj.get("trace_id")

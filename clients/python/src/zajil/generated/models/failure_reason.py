@@ -33,6 +33,7 @@ class FailureReason(str, Enum):
     OUTCOME_CHANGED = 'outcome_changed'
     TEMPLATE_EDITED = 'template_edited'
     NO_CONSENT = 'no_consent'
+    NOT_IN_FILTER = 'not_in_filter'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

@@ -8,7 +8,7 @@ import pprint
 import re  # noqa: F401
 import json
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from typing import Optional, Set
@@ -17,17 +17,22 @@ from pydantic_core import to_jsonable_python
 
 class ImportedContacts(BaseModel):
     """
-    What an import of contacts did about groups and names.
+    What an import of contacts did about groups, names and columns.
     """ # noqa: E501
     agreed_again: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="People whose yes lifts the no of an earlier import.")
+    columns: Optional[List[StrictStr]] = Field(default=None, description="The columns of the list that contacts keep beside `name` and `label`, at most 200.")
     declined: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that say no. Their people get no marketing until a later import says yes.")
+    dropped_columns: Optional[List[StrictStr]] = Field(default=None, description="The first of those columns.")
+    faulty_columns: Optional[List[StrictStr]] = Field(default=None, description="Columns in which a cell is not stored, because it has an error such as `#N/A`.")
     joined: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that put an existing contact into a group.")
     not_joined: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose contact cannot be in a further group.")
     not_renamed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that would have changed a name with `update_names`.")
     other_group: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that name another group than the parameter `group_id`, and follow their own.")
+    over_limit: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that are imported without some columns, because those exceed a limit.")
     renamed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that changed the name of an existing contact.")
+    updated: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that changed the label or other columns of an existing contact.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["agreed_again", "declined", "joined", "not_joined", "not_renamed", "other_group", "renamed"]
+    __properties: ClassVar[List[str]] = ["agreed_again", "columns", "declined", "dropped_columns", "faulty_columns", "joined", "not_joined", "not_renamed", "other_group", "over_limit", "renamed", "updated"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -89,12 +94,17 @@ class ImportedContacts(BaseModel):
 
         _obj = cls.model_validate({
             "agreed_again": obj.get("agreed_again"),
+            "columns": obj.get("columns"),
             "declined": obj.get("declined"),
+            "dropped_columns": obj.get("dropped_columns"),
+            "faulty_columns": obj.get("faulty_columns"),
             "joined": obj.get("joined"),
             "not_joined": obj.get("not_joined"),
             "not_renamed": obj.get("not_renamed"),
             "other_group": obj.get("other_group"),
-            "renamed": obj.get("renamed")
+            "over_limit": obj.get("over_limit"),
+            "renamed": obj.get("renamed"),
+            "updated": obj.get("updated")
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

@@ -16,6 +16,7 @@ from zajil.generated.models.audience import Audience
 from zajil.generated.models.audience_mode import AudienceMode
 from zajil.generated.models.auto_pause import AutoPause
 from zajil.generated.models.batch_template import BatchTemplate
+from zajil.generated.models.date_order import DateOrder
 from zajil.generated.models.duplicates import Duplicates
 from zajil.generated.models.media_choice import MediaChoice
 from zajil.generated.models.on_ambiguous import OnAmbiguous
@@ -36,6 +37,7 @@ class NewBatch(BaseModel):
     channel_template: Optional[BatchTemplate] = Field(default=None, description="A template that WhatsApp approved, in place of `content`. Every instance must have it.")
     content: Optional[StrictStr] = Field(default=None, description="Default text for rows that have no `content` of their own.")
     country: Optional[StrictStr] = Field(default=None, description="Country (ISO 3166) of recipients without a country code. Default: the account's country.", json_schema_extra={"examples": ["SA"]})
+    date_order: Optional[DateOrder] = Field(default=None, description="How `only` reads a date such as 03/04/2027. Without it, rows with such a date are answered with the error `date_order_needed`.")
     deadline: Optional[datetime] = Field(default=None, description="Target completion time. If the estimate is later, the response contains a warning; sending continues.")
     duplicates: Optional[Duplicates] = Field(default=None, description="What to do with rows whose recipient has an earlier row: `skip` (default) or `keep`.")
     end_at: Optional[datetime] = Field(default=None, description="Time at which unsent rows expire, even during a pause.")
@@ -47,7 +49,7 @@ class NewBatch(BaseModel):
     media: Optional[MediaChoice] = Field(default=None, description="A file for all messages. The text becomes its caption, and may be left out. With `channel_template`, the file fills its header.")
     name: StrictStr = Field(description="Name for your reference.")
     on_ambiguous: Optional[OnAmbiguous] = Field(default=None, description="What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate. Default: the account's setting.")
-    only: Optional[List[StrictStr]] = Field(default=None, description="Takes only the rows that have a value in a column, in all lists and audiences of the batch. Each item is `COLUMN=VALUE`. A row needs one of the values of each column. `COLUMN=*` takes every row, whatever the column says about consent.")
+    only: Optional[List[StrictStr]] = Field(default=None, description="Takes only the rows that meet these conditions, in all lists and audiences of the batch: `City=Jeddah`, `City!=Riyadh`, `City=` (is empty), or `<`, `<=`, `>` and `>=` with a date or a number. In one column, the conditions with `=` are alternatives. `COLUMN=*` takes every row, whatever the column says about consent.")
     purpose: Optional[Purpose] = Field(default=None, description="What the messages are for: `marketing` (default) or `service`. For a `channel_template`, its category decides.")
     rate: Optional[Rate] = Field(default=None, description="Highest rate of all its instances together.")
     recipient_column: Optional[StrictStr] = Field(default=None, description="Column of the uploaded lists that contains the phone numbers. Default: `recipient`, `phone`, or the only column with a usual name.", json_schema_extra={"examples": ["Mobile"]})
@@ -58,7 +60,7 @@ class NewBatch(BaseModel):
     template_variables: Optional[Dict[str, StrictStr]] = Field(default=None, description="Default values for the template variables. A row can override them.")
     ttl: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Time to live of each message in seconds, counted from the start of the batch. 60 to 604,800 (default).")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["account_rules", "audience_mode", "auto_pause", "channel_template", "content", "country", "deadline", "duplicates", "end_at", "exclude", "instance", "instances", "list_language", "max_people", "media", "name", "on_ambiguous", "only", "purpose", "rate", "recipient_column", "sending_hours", "skip_identical", "start_at", "template_id", "template_variables", "ttl"]
+    __properties: ClassVar[List[str]] = ["account_rules", "audience_mode", "auto_pause", "channel_template", "content", "country", "date_order", "deadline", "duplicates", "end_at", "exclude", "instance", "instances", "list_language", "max_people", "media", "name", "on_ambiguous", "only", "purpose", "rate", "recipient_column", "sending_hours", "skip_identical", "start_at", "template_id", "template_variables", "ttl"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -154,6 +156,11 @@ class NewBatch(BaseModel):
         # and model_fields_set contains the field
         if self.country is None and "country" in self.model_fields_set:
             _dict['country'] = None
+
+        # set to None if date_order (nullable) is None
+        # and model_fields_set contains the field
+        if self.date_order is None and "date_order" in self.model_fields_set:
+            _dict['date_order'] = None
 
         # set to None if deadline (nullable) is None
         # and model_fields_set contains the field
@@ -273,6 +280,7 @@ class NewBatch(BaseModel):
             "channel_template": BatchTemplate.from_dict(obj["channel_template"]) if obj.get("channel_template") is not None else None,
             "content": obj.get("content"),
             "country": obj.get("country"),
+            "date_order": obj.get("date_order"),
             "deadline": obj.get("deadline"),
             "duplicates": obj.get("duplicates"),
             "end_at": obj.get("end_at"),

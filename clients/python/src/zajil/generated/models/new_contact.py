@@ -18,13 +18,14 @@ class NewContact(BaseModel):
     """
     A contact to create.
     """ # noqa: E501
+    columns: Optional[Dict[str, StrictStr]] = Field(default=None, description="Texts by the name of their column, such as `City`.")
     country: Optional[StrictStr] = Field(default=None, description="Country (ISO 3166) of a `phone_number` without a country code. Default: the account's country.", json_schema_extra={"examples": ["SA"]})
     group_id: Optional[StrictInt] = Field(default=None, description="Your own number for a group of contacts.")
     label: Optional[StrictStr] = Field(default=None, description="Free-text label.")
     name: Optional[StrictStr] = Field(default=None, description="Name of the person.")
     phone_number: StrictStr = Field(description="Phone number. Unique in the account.", json_schema_extra={"examples": ["+966501234567"]})
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["country", "group_id", "label", "name", "phone_number"]
+    __properties: ClassVar[List[str]] = ["columns", "country", "group_id", "label", "name", "phone_number"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -73,6 +74,11 @@ class NewContact(BaseModel):
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
 
+        # set to None if columns (nullable) is None
+        # and model_fields_set contains the field
+        if self.columns is None and "columns" in self.model_fields_set:
+            _dict['columns'] = None
+
         # set to None if country (nullable) is None
         # and model_fields_set contains the field
         if self.country is None and "country" in self.model_fields_set:
@@ -105,6 +111,7 @@ class NewContact(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "columns": obj.get("columns"),
             "country": obj.get("country"),
             "group_id": obj.get("group_id"),
             "label": obj.get("label"),

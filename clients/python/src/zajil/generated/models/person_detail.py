@@ -8,7 +8,7 @@ import pprint
 import re  # noqa: F401
 import json
 
-from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
+from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictInt, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from zajil.generated.models.instance_name import InstanceName
 from zajil.generated.models.person_message import PersonMessage
@@ -26,6 +26,7 @@ class PersonDetail(BaseModel):
     addresses: List[StrictStr] = Field(description="The address that you asked for, then the phone numbers and user ids that WhatsApp has reported together with it.")
     capped: Optional[StrictBool] = Field(default=None, description="Whether the marketing cap of the account would skip a message now, on any of its numbers.")
     capped_by_simulation: Optional[StrictBool] = Field(default=None, description="Whether only simulated numbers would skip it, because only they count simulated messages.")
+    group_ids: Optional[List[StrictInt]] = Field(default=None, description="Groups of their contact. An API key gets them only with `manage_contacts`.")
     messages: List[PersonMessage] = Field(description="Messages to and from the person, newest first.")
     moved_to: Optional[StrictStr] = Field(default=None, description="The new phone number or user id, if WhatsApp has announced that the person left this address.")
     name: Optional[StrictStr] = Field(default=None, description="Name of their contact, or else the one that they have chosen in WhatsApp. An API key gets the first only with `manage_contacts`.")
@@ -35,7 +36,7 @@ class PersonDetail(BaseModel):
     windows: List[ReplyWindow] = Field(description="Instances that may send the person free-form messages now, because the person wrote lately.")
     written_to: Optional[List[InstanceName]] = Field(default=None, description="Instances that got one of the person's last 50 messages, the latest first.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["addresses", "capped", "capped_by_simulation", "messages", "moved_to", "name", "next_cursor", "opt_outs", "possible_opt_out", "windows", "written_to"]
+    __properties: ClassVar[List[str]] = ["addresses", "capped", "capped_by_simulation", "group_ids", "messages", "moved_to", "name", "next_cursor", "opt_outs", "possible_opt_out", "windows", "written_to"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -146,6 +147,7 @@ class PersonDetail(BaseModel):
             "addresses": obj.get("addresses"),
             "capped": obj.get("capped"),
             "capped_by_simulation": obj.get("capped_by_simulation"),
+            "group_ids": obj.get("group_ids"),
             "messages": [PersonMessage.from_dict(_item) for _item in obj["messages"]] if obj.get("messages") is not None else None,
             "moved_to": obj.get("moved_to"),
             "name": obj.get("name"),

@@ -13,14 +13,17 @@ from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.answer_column import AnswerColumn
+from zajil.generated.models.column_summary import ColumnSummary
 from zajil.generated.models.cost import Cost
 from zajil.generated.models.equal_refusals import EqualRefusals
 from zajil.generated.models.list_format import ListFormat
 from zajil.generated.models.preview_counts import PreviewCounts
+from zajil.generated.models.preview_language import PreviewLanguage
 from zajil.generated.models.refused_row import RefusedRow
 from zajil.generated.models.sample import Sample
 from zajil.generated.models.stop_button import StopButton
 from zajil.generated.models.time_zone_rows import TimeZoneRows
+from zajil.generated.models.uncompared_cells import UncomparedCells
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
@@ -31,6 +34,7 @@ class Preview(BaseModel):
     """ # noqa: E501
     answer_columns: Optional[List[AnswerColumn]] = Field(default=None, description="Columns about which you can decide with `only`: those that look like yes and no, those whose meaning Zajil has guessed, and those that `only` names already.")
     capped: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that the marketing cap would skip. They are among `counts.taken`, but not in `cost`.")
+    column_values: Optional[List[ColumnSummary]] = Field(default=None, description="The values of each column, counted in all rows before `only` is applied.")
     columns: List[StrictStr] = Field(description="Names of the columns, in their order.")
     consent_columns: Optional[List[StrictStr]] = Field(default=None, description="Columns that were read as consent.")
     cost: Optional[Cost] = Field(default=None, description="What Meta would charge if it delivered every template.")
@@ -42,6 +46,7 @@ class Preview(BaseModel):
     expiring: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Estimated number of rows that would expire before their turn. `null` if `eta` is.")
     format: ListFormat = Field(description="Format of the list: `csv`, `ndjson`, `json`, `xlsx`, `xls`, `ods` or `audience`.")
     hidden: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Hidden or filtered rows that would be left out. They are not among `rows`.")
+    languages: Optional[List[PreviewLanguage]] = Field(default=None, description="Messages by language, if the batch has a `language_column`. The most frequent comes first.")
     left_out: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that a column of consent or `only` would leave out. They are among `counts.suppressed`.")
     recipient_column: StrictStr = Field(description="Name of the column with the phone numbers.")
     recipient_column_reason: StrictStr = Field(description="Reason why this column was chosen.")
@@ -51,9 +56,10 @@ class Preview(BaseModel):
     samples: List[Sample] = Field(description="The first messages that would be sent, at most 10.")
     stop_buttons: Optional[List[StopButton]] = Field(default=None, description="The quick replies that opt a person out, if the batch sends a channel template.")
     time_zones: Optional[List[TimeZoneRows]] = Field(default=None, description="Messages by time zone, if the batch has sending hours.")
+    uncompared: Optional[List[UncomparedCells]] = Field(default=None, description="The cells that `only` could not compare, by column. Their rows are not in the filter.")
     worksheet: Optional[StrictStr] = Field(default=None, description="Name of the worksheet that was read.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["answer_columns", "capped", "columns", "consent_columns", "cost", "counts", "delimiter", "encoding", "eta", "expires_at", "expiring", "format", "hidden", "left_out", "recipient_column", "recipient_column_reason", "refusals", "refused", "rows", "samples", "stop_buttons", "time_zones", "worksheet"]
+    __properties: ClassVar[List[str]] = ["answer_columns", "capped", "column_values", "columns", "consent_columns", "cost", "counts", "delimiter", "encoding", "eta", "expires_at", "expiring", "format", "hidden", "languages", "left_out", "recipient_column", "recipient_column_reason", "refusals", "refused", "rows", "samples", "stop_buttons", "time_zones", "uncompared", "worksheet"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -103,12 +109,24 @@ class Preview(BaseModel):
             for _item_answer_columns in self.answer_columns:
                 _items.append(_item_answer_columns.to_dict() if _item_answer_columns is not None else None)
             _dict['answer_columns'] = _items
+        # override the default output from pydantic by calling `to_dict()` of each item in column_values (list)
+        _items = []
+        if self.column_values:
+            for _item_column_values in self.column_values:
+                _items.append(_item_column_values.to_dict() if _item_column_values is not None else None)
+            _dict['column_values'] = _items
         # override the default output from pydantic by calling `to_dict()` of cost
         if self.cost:
             _dict['cost'] = self.cost.to_dict()
         # override the default output from pydantic by calling `to_dict()` of counts
         if self.counts:
             _dict['counts'] = self.counts.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of each item in languages (list)
+        _items = []
+        if self.languages:
+            for _item_languages in self.languages:
+                _items.append(_item_languages.to_dict() if _item_languages is not None else None)
+            _dict['languages'] = _items
         # override the default output from pydantic by calling `to_dict()` of each item in refusals (list)
         _items = []
         if self.refusals:
@@ -139,6 +157,12 @@ class Preview(BaseModel):
             for _item_time_zones in self.time_zones:
                 _items.append(_item_time_zones.to_dict() if _item_time_zones is not None else None)
             _dict['time_zones'] = _items
+        # override the default output from pydantic by calling `to_dict()` of each item in uncompared (list)
+        _items = []
+        if self.uncompared:
+            for _item_uncompared in self.uncompared:
+                _items.append(_item_uncompared.to_dict() if _item_uncompared is not None else None)
+            _dict['uncompared'] = _items
         # puts key-value pairs in additional_properties in the top level
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
@@ -198,6 +222,7 @@ class Preview(BaseModel):
         _obj = cls.model_validate({
             "answer_columns": [AnswerColumn.from_dict(_item) for _item in obj["answer_columns"]] if obj.get("answer_columns") is not None else None,
             "capped": obj.get("capped"),
+            "column_values": [ColumnSummary.from_dict(_item) for _item in obj["column_values"]] if obj.get("column_values") is not None else None,
             "columns": obj.get("columns"),
             "consent_columns": obj.get("consent_columns"),
             "cost": Cost.from_dict(obj["cost"]) if obj.get("cost") is not None else None,
@@ -209,6 +234,7 @@ class Preview(BaseModel):
             "expiring": obj.get("expiring"),
             "format": obj.get("format"),
             "hidden": obj.get("hidden"),
+            "languages": [PreviewLanguage.from_dict(_item) for _item in obj["languages"]] if obj.get("languages") is not None else None,
             "left_out": obj.get("left_out"),
             "recipient_column": obj.get("recipient_column"),
             "recipient_column_reason": obj.get("recipient_column_reason"),
@@ -218,6 +244,7 @@ class Preview(BaseModel):
             "samples": [Sample.from_dict(_item) for _item in obj["samples"]] if obj.get("samples") is not None else None,
             "stop_buttons": [StopButton.from_dict(_item) for _item in obj["stop_buttons"]] if obj.get("stop_buttons") is not None else None,
             "time_zones": [TimeZoneRows.from_dict(_item) for _item in obj["time_zones"]] if obj.get("time_zones") is not None else None,
+            "uncompared": [UncomparedCells.from_dict(_item) for _item in obj["uncompared"]] if obj.get("uncompared") is not None else None,
             "worksheet": obj.get("worksheet")
         })
         # store additional fields in additional_properties

@@ -32,6 +32,7 @@ class SendButtons(BaseModel):
     footer: Optional[Annotated[str, Field(strict=True, max_length=60)]] = Field(default=None, description="Text below the message.")
     header: Optional[Annotated[str, Field(strict=True, max_length=60)]] = Field(default=None, description="Text above the message.")
     instance: StrictStr = Field(description="Id or name of the instance that sends the message.", json_schema_extra={"examples": ["my-instance"]})
+    last_seen_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="For an answer: the id of the last message, to or from the recipient, that its author has seen. If there is a newer one outside of batches, the request is refused with `unseen_messages`. An API key also needs `read_messages`.")
     on_ambiguous: Optional[OnAmbiguous] = Field(default=None, description="What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
     priority: Optional[Priority] = Field(default=None, description="`normal` (default) or `high`.")
     purpose: Optional[Purpose] = Field(default=None, description="What the message is for: `service` (default) or `marketing`, which recipients can opt out of. A marketing template is always `marketing`.")
@@ -40,7 +41,7 @@ class SendButtons(BaseModel):
     send_at: Optional[datetime] = Field(default=None, description="Earliest time at which the message is sent (RFC 3339), at most 30 days ahead.")
     ttl: Optional[Annotated[int, Field(le=604800, strict=True, ge=60)]] = Field(default=None, description="Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.", json_schema_extra={"examples": [86400]})
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["body", "buttons", "client_ref", "contact_id", "country", "footer", "header", "instance", "on_ambiguous", "priority", "purpose", "recipient", "reply_to", "send_at", "ttl"]
+    __properties: ClassVar[List[str]] = ["body", "buttons", "client_ref", "contact_id", "country", "footer", "header", "instance", "last_seen_id", "on_ambiguous", "priority", "purpose", "recipient", "reply_to", "send_at", "ttl"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -120,6 +121,11 @@ class SendButtons(BaseModel):
         if self.header is None and "header" in self.model_fields_set:
             _dict['header'] = None
 
+        # set to None if last_seen_id (nullable) is None
+        # and model_fields_set contains the field
+        if self.last_seen_id is None and "last_seen_id" in self.model_fields_set:
+            _dict['last_seen_id'] = None
+
         # set to None if on_ambiguous (nullable) is None
         # and model_fields_set contains the field
         if self.on_ambiguous is None and "on_ambiguous" in self.model_fields_set:
@@ -175,6 +181,7 @@ class SendButtons(BaseModel):
             "footer": obj.get("footer"),
             "header": obj.get("header"),
             "instance": obj.get("instance"),
+            "last_seen_id": obj.get("last_seen_id"),
             "on_ambiguous": obj.get("on_ambiguous"),
             "priority": obj.get("priority"),
             "purpose": obj.get("purpose"),

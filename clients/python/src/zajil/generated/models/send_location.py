@@ -28,6 +28,7 @@ class SendLocation(BaseModel):
     contact_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of a contact to send to.")
     country: Optional[StrictStr] = Field(default=None, description="Country (ISO 3166) of a `recipient` without a country code. Default: the account's country.", json_schema_extra={"examples": ["SA"]})
     instance: StrictStr = Field(description="Id or name of the instance that sends the message.", json_schema_extra={"examples": ["my-instance"]})
+    last_seen_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="For an answer: the id of the last message, to or from the recipient, that its author has seen. If there is a newer one outside of batches, the request is refused with `unseen_messages`. An API key also needs `read_messages`.")
     latitude: Union[StrictFloat, StrictInt] = Field(description="Degrees north, -90 to 90.", json_schema_extra={"examples": [24.7136]})
     longitude: Union[StrictFloat, StrictInt] = Field(description="Degrees east, -180 to 180.", json_schema_extra={"examples": [46.6753]})
     name: Optional[StrictStr] = Field(default=None, description="Name of the place.")
@@ -39,7 +40,7 @@ class SendLocation(BaseModel):
     send_at: Optional[datetime] = Field(default=None, description="Earliest time at which the message is sent (RFC 3339), at most 30 days ahead.")
     ttl: Optional[Annotated[int, Field(le=604800, strict=True, ge=60)]] = Field(default=None, description="Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.", json_schema_extra={"examples": [86400]})
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["address", "client_ref", "contact_id", "country", "instance", "latitude", "longitude", "name", "on_ambiguous", "priority", "purpose", "recipient", "reply_to", "send_at", "ttl"]
+    __properties: ClassVar[List[str]] = ["address", "client_ref", "contact_id", "country", "instance", "last_seen_id", "latitude", "longitude", "name", "on_ambiguous", "priority", "purpose", "recipient", "reply_to", "send_at", "ttl"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -108,6 +109,11 @@ class SendLocation(BaseModel):
         if self.country is None and "country" in self.model_fields_set:
             _dict['country'] = None
 
+        # set to None if last_seen_id (nullable) is None
+        # and model_fields_set contains the field
+        if self.last_seen_id is None and "last_seen_id" in self.model_fields_set:
+            _dict['last_seen_id'] = None
+
         # set to None if name (nullable) is None
         # and model_fields_set contains the field
         if self.name is None and "name" in self.model_fields_set:
@@ -165,6 +171,7 @@ class SendLocation(BaseModel):
             "contact_id": obj.get("contact_id"),
             "country": obj.get("country"),
             "instance": obj.get("instance"),
+            "last_seen_id": obj.get("last_seen_id"),
             "latitude": obj.get("latitude"),
             "longitude": obj.get("longitude"),
             "name": obj.get("name"),

@@ -30,6 +30,7 @@ class SendMedia(BaseModel):
     country: Optional[StrictStr] = Field(default=None, description="Country (ISO 3166) of a `recipient` without a country code. Default: the account's country.", json_schema_extra={"examples": ["SA"]})
     filename: Optional[Annotated[str, Field(strict=True, max_length=255)]] = Field(default=None, description="Name that recipients of a document see. Default: the name of the file.")
     instance: StrictStr = Field(description="Id or name of the instance that sends the message.", json_schema_extra={"examples": ["my-instance"]})
+    last_seen_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="For an answer: the id of the last message, to or from the recipient, that its author has seen. If there is a newer one outside of batches, the request is refused with `unseen_messages`. An API key also needs `read_messages`.")
     link: Optional[StrictStr] = Field(default=None, description="URL of a file. Zajil downloads it before it responds.", json_schema_extra={"examples": ["https://shop.example/menu.pdf"]})
     media_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of a stored file. Set either `media_id` or `link`.")
     on_ambiguous: Optional[OnAmbiguous] = Field(default=None, description="What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
@@ -41,7 +42,7 @@ class SendMedia(BaseModel):
     ttl: Optional[Annotated[int, Field(le=604800, strict=True, ge=60)]] = Field(default=None, description="Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.", json_schema_extra={"examples": [86400]})
     type: Optional[MediaKind] = Field(default=None, description="How WhatsApp shows the file: `image`, `video`, `audio`, `document` or `sticker`. Default: by the type of the file.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["caption", "client_ref", "contact_id", "country", "filename", "instance", "link", "media_id", "on_ambiguous", "priority", "purpose", "recipient", "reply_to", "send_at", "ttl", "type"]
+    __properties: ClassVar[List[str]] = ["caption", "client_ref", "contact_id", "country", "filename", "instance", "last_seen_id", "link", "media_id", "on_ambiguous", "priority", "purpose", "recipient", "reply_to", "send_at", "ttl", "type"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -115,6 +116,11 @@ class SendMedia(BaseModel):
         if self.filename is None and "filename" in self.model_fields_set:
             _dict['filename'] = None
 
+        # set to None if last_seen_id (nullable) is None
+        # and model_fields_set contains the field
+        if self.last_seen_id is None and "last_seen_id" in self.model_fields_set:
+            _dict['last_seen_id'] = None
+
         # set to None if link (nullable) is None
         # and model_fields_set contains the field
         if self.link is None and "link" in self.model_fields_set:
@@ -183,6 +189,7 @@ class SendMedia(BaseModel):
             "country": obj.get("country"),
             "filename": obj.get("filename"),
             "instance": obj.get("instance"),
+            "last_seen_id": obj.get("last_seen_id"),
             "link": obj.get("link"),
             "media_id": obj.get("media_id"),
             "on_ambiguous": obj.get("on_ambiguous"),

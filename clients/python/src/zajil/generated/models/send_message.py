@@ -28,6 +28,7 @@ class SendMessage(BaseModel):
     content: Optional[Annotated[str, Field(strict=True, max_length=4096)]] = Field(default=None, description="Message text, 1 to 4,096 characters. Set either `content` or `template_id`.", json_schema_extra={"examples": ["Hello from our API!"]})
     country: Optional[StrictStr] = Field(default=None, description="Country (ISO 3166) of a `recipient` without a country code. Default: the account's country.", json_schema_extra={"examples": ["SA"]})
     instance: StrictStr = Field(description="Id or name of the instance that sends the message.", json_schema_extra={"examples": ["my-instance"]})
+    last_seen_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="For an answer: the id of the last message, to or from the recipient, that its author has seen. If there is a newer one outside of batches, the request is refused with `unseen_messages`. An API key also needs `read_messages`.")
     link_preview: Optional[StrictBool] = Field(default=None, description="Whether the first link of the text gets a preview. Not for linked phones.")
     message_type: Optional[StrictStr] = Field(default=None, description="`text`. Other types have routes of their own, such as `/messages/send-media`.", json_schema_extra={"examples": ["text"]})
     on_ambiguous: Optional[OnAmbiguous] = Field(default=None, description="What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
@@ -40,7 +41,7 @@ class SendMessage(BaseModel):
     template_variables: Optional[Dict[str, StrictStr]] = Field(default=None, description="Values for the template variables. If this field is absent, `{{name}}` in `content` is sent as it is.")
     ttl: Optional[Annotated[int, Field(le=604800, strict=True, ge=60)]] = Field(default=None, description="Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.", json_schema_extra={"examples": [86400]})
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["client_ref", "contact_id", "content", "country", "instance", "link_preview", "message_type", "on_ambiguous", "priority", "purpose", "recipient", "reply_to", "send_at", "template_id", "template_variables", "ttl"]
+    __properties: ClassVar[List[str]] = ["client_ref", "contact_id", "content", "country", "instance", "last_seen_id", "link_preview", "message_type", "on_ambiguous", "priority", "purpose", "recipient", "reply_to", "send_at", "template_id", "template_variables", "ttl"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -108,6 +109,11 @@ class SendMessage(BaseModel):
         # and model_fields_set contains the field
         if self.country is None and "country" in self.model_fields_set:
             _dict['country'] = None
+
+        # set to None if last_seen_id (nullable) is None
+        # and model_fields_set contains the field
+        if self.last_seen_id is None and "last_seen_id" in self.model_fields_set:
+            _dict['last_seen_id'] = None
 
         # set to None if link_preview (nullable) is None
         # and model_fields_set contains the field
@@ -181,6 +187,7 @@ class SendMessage(BaseModel):
             "content": obj.get("content"),
             "country": obj.get("country"),
             "instance": obj.get("instance"),
+            "last_seen_id": obj.get("last_seen_id"),
             "link_preview": obj.get("link_preview"),
             "message_type": obj.get("message_type"),
             "on_ambiguous": obj.get("on_ambiguous"),

@@ -27,6 +27,7 @@ class SendPoll(BaseModel):
     contact_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of a contact to send to.")
     country: Optional[StrictStr] = Field(default=None, description="Country (ISO 3166) of a `recipient` without a country code. Default: the account's country.", json_schema_extra={"examples": ["SA"]})
     instance: StrictStr = Field(description="Id or name of the instance that sends the message.", json_schema_extra={"examples": ["my-instance"]})
+    last_seen_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="For an answer: the id of the last message, to or from the recipient, that its author has seen. If there is a newer one outside of batches, the request is refused with `unseen_messages`. An API key also needs `read_messages`.")
     name: Annotated[str, Field(strict=True, max_length=255)] = Field(description="Question of the poll.", json_schema_extra={"examples": ["What's your favorite color?"]})
     on_ambiguous: Optional[OnAmbiguous] = Field(default=None, description="What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
     priority: Optional[Priority] = Field(default=None, description="`normal` (default) or `high`.")
@@ -38,7 +39,7 @@ class SendPoll(BaseModel):
     ttl: Optional[Annotated[int, Field(le=604800, strict=True, ge=60)]] = Field(default=None, description="Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.", json_schema_extra={"examples": [86400]})
     values: Annotated[List[StrictStr], Field(min_length=2, max_length=12)] = Field(description="2 to 12 different options of 1 to 100 characters.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["client_ref", "contact_id", "country", "instance", "name", "on_ambiguous", "priority", "purpose", "recipient", "reply_to", "selectable_count", "send_at", "ttl", "values"]
+    __properties: ClassVar[List[str]] = ["client_ref", "contact_id", "country", "instance", "last_seen_id", "name", "on_ambiguous", "priority", "purpose", "recipient", "reply_to", "selectable_count", "send_at", "ttl", "values"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -102,6 +103,11 @@ class SendPoll(BaseModel):
         if self.country is None and "country" in self.model_fields_set:
             _dict['country'] = None
 
+        # set to None if last_seen_id (nullable) is None
+        # and model_fields_set contains the field
+        if self.last_seen_id is None and "last_seen_id" in self.model_fields_set:
+            _dict['last_seen_id'] = None
+
         # set to None if on_ambiguous (nullable) is None
         # and model_fields_set contains the field
         if self.on_ambiguous is None and "on_ambiguous" in self.model_fields_set:
@@ -158,6 +164,7 @@ class SendPoll(BaseModel):
             "contact_id": obj.get("contact_id"),
             "country": obj.get("country"),
             "instance": obj.get("instance"),
+            "last_seen_id": obj.get("last_seen_id"),
             "name": obj.get("name"),
             "on_ambiguous": obj.get("on_ambiguous"),
             "priority": obj.get("priority"),

@@ -28,6 +28,7 @@ class SendRaw(BaseModel):
     content: Optional[Any] = Field(description="What Meta expects in the field that is named after the type, at most 64 KiB. The `id` of a file in it is that of a stored file.")
     country: Optional[StrictStr] = Field(default=None, description="Country (ISO 3166) of a `recipient` without a country code. Default: the account's country.", json_schema_extra={"examples": ["SA"]})
     instance: StrictStr = Field(description="Id or name of the instance that sends the message.", json_schema_extra={"examples": ["my-instance"]})
+    last_seen_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="For an answer: the id of the last message, to or from the recipient, that its author has seen. If there is a newer one outside of batches, the request is refused with `unseen_messages`. An API key also needs `read_messages`.")
     on_ambiguous: Optional[OnAmbiguous] = Field(default=None, description="What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
     priority: Optional[Priority] = Field(default=None, description="`normal` (default) or `high`.")
     purpose: Optional[Purpose] = Field(default=None, description="What the message is for: `service` (default) or `marketing`, which recipients can opt out of. A marketing template is always `marketing`.")
@@ -37,7 +38,7 @@ class SendRaw(BaseModel):
     ttl: Optional[Annotated[int, Field(le=604800, strict=True, ge=60)]] = Field(default=None, description="Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.", json_schema_extra={"examples": [86400]})
     type: StrictStr = Field(description="Meta's `type` of the message.", json_schema_extra={"examples": ["interactive"]})
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["client_ref", "contact_id", "content", "country", "instance", "on_ambiguous", "priority", "purpose", "recipient", "reply_to", "send_at", "ttl", "type"]
+    __properties: ClassVar[List[str]] = ["client_ref", "contact_id", "content", "country", "instance", "last_seen_id", "on_ambiguous", "priority", "purpose", "recipient", "reply_to", "send_at", "ttl", "type"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -106,6 +107,11 @@ class SendRaw(BaseModel):
         if self.country is None and "country" in self.model_fields_set:
             _dict['country'] = None
 
+        # set to None if last_seen_id (nullable) is None
+        # and model_fields_set contains the field
+        if self.last_seen_id is None and "last_seen_id" in self.model_fields_set:
+            _dict['last_seen_id'] = None
+
         # set to None if on_ambiguous (nullable) is None
         # and model_fields_set contains the field
         if self.on_ambiguous is None and "on_ambiguous" in self.model_fields_set:
@@ -158,6 +164,7 @@ class SendRaw(BaseModel):
             "content": obj.get("content"),
             "country": obj.get("country"),
             "instance": obj.get("instance"),
+            "last_seen_id": obj.get("last_seen_id"),
             "on_ambiguous": obj.get("on_ambiguous"),
             "priority": obj.get("priority"),
             "purpose": obj.get("purpose"),

@@ -29,6 +29,7 @@ class SendTemplate(BaseModel):
     country: Optional[StrictStr] = Field(default=None, description="Country (ISO 3166) of a `recipient` without a country code. Default: the account's country.", json_schema_extra={"examples": ["SA"]})
     instance: StrictStr = Field(description="Id or name of the instance that sends the message.", json_schema_extra={"examples": ["my-instance"]})
     language: Optional[StrictStr] = Field(default=None, description="Language of the template. May be left out if the template has only one.", json_schema_extra={"examples": ["en_US"]})
+    last_seen_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="For an answer: the id of the last message, to or from the recipient, that its author has seen. If there is a newer one outside of batches, the request is refused with `unseen_messages`. An API key also needs `read_messages`.")
     name: StrictStr = Field(description="Name of the template.", json_schema_extra={"examples": ["order_update"]})
     on_ambiguous: Optional[OnAmbiguous] = Field(default=None, description="What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
     parameters: Optional[Dict[str, StrictStr]] = Field(default=None, description="Values of the template variables. Keys: `1`, `2` … or a name for a variable of the body, `header` for that of the header, or for its file: the id of a stored one, or a URL. `header.filename` names a document. `button.0` is the URL, code or payload of the first button.")
@@ -39,7 +40,7 @@ class SendTemplate(BaseModel):
     send_at: Optional[datetime] = Field(default=None, description="Earliest time at which the message is sent (RFC 3339), at most 30 days ahead.")
     ttl: Optional[Annotated[int, Field(le=604800, strict=True, ge=60)]] = Field(default=None, description="Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.", json_schema_extra={"examples": [86400]})
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["client_ref", "components", "contact_id", "country", "instance", "language", "name", "on_ambiguous", "parameters", "priority", "purpose", "recipient", "reply_to", "send_at", "ttl"]
+    __properties: ClassVar[List[str]] = ["client_ref", "components", "contact_id", "country", "instance", "language", "last_seen_id", "name", "on_ambiguous", "parameters", "priority", "purpose", "recipient", "reply_to", "send_at", "ttl"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -113,6 +114,11 @@ class SendTemplate(BaseModel):
         if self.language is None and "language" in self.model_fields_set:
             _dict['language'] = None
 
+        # set to None if last_seen_id (nullable) is None
+        # and model_fields_set contains the field
+        if self.last_seen_id is None and "last_seen_id" in self.model_fields_set:
+            _dict['last_seen_id'] = None
+
         # set to None if on_ambiguous (nullable) is None
         # and model_fields_set contains the field
         if self.on_ambiguous is None and "on_ambiguous" in self.model_fields_set:
@@ -171,6 +177,7 @@ class SendTemplate(BaseModel):
             "country": obj.get("country"),
             "instance": obj.get("instance"),
             "language": obj.get("language"),
+            "last_seen_id": obj.get("last_seen_id"),
             "name": obj.get("name"),
             "on_ambiguous": obj.get("on_ambiguous"),
             "parameters": obj.get("parameters"),

@@ -9,7 +9,7 @@ import re  # noqa: F401
 import json
 
 from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
-from typing import Any, ClassVar, Dict, List
+from typing import Any, ClassVar, Dict, List, Optional
 from zajil.generated.models.error_cause import ErrorCause
 from typing import Optional, Set
 from typing_extensions import Self
@@ -24,9 +24,10 @@ class TemplateChange(BaseModel):
     cause: ErrorCause = Field(description="What to do.")
     continues: StrictBool = Field(description="Whether the batch starts or resumes when the edit is accepted.")
     fits: StrictBool = Field(description="Whether the values in the rows still fit the variables. If not, the edit cannot be accepted.")
+    language: Optional[StrictStr] = Field(default=None, description="The translation that was edited, if the batch has a `language_column`.")
     version: StrictStr = Field(description="Identifies the new text in `POST /batches/{id}/accept-template`.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["after", "before", "cause", "continues", "fits", "version"]
+    __properties: ClassVar[List[str]] = ["after", "before", "cause", "continues", "fits", "language", "version"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -78,6 +79,11 @@ class TemplateChange(BaseModel):
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
 
+        # set to None if language (nullable) is None
+        # and model_fields_set contains the field
+        if self.language is None and "language" in self.model_fields_set:
+            _dict['language'] = None
+
         return _dict
 
     @classmethod
@@ -95,6 +101,7 @@ class TemplateChange(BaseModel):
             "cause": ErrorCause.from_dict(obj["cause"]) if obj.get("cause") is not None else None,
             "continues": obj.get("continues"),
             "fits": obj.get("fits"),
+            "language": obj.get("language"),
             "version": obj.get("version")
         })
         # store additional fields in additional_properties

@@ -13,6 +13,7 @@ from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.equal_refusals import EqualRefusals
 from zajil.generated.models.refused_row import RefusedRow
+from zajil.generated.models.uncompared_cells import UncomparedCells
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
@@ -28,13 +29,15 @@ class UploadResult(BaseModel):
     first_refusals: List[RefusedRow] = Field(description="The first rows that this upload refused, at most 100.")
     hidden: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Hidden or filtered rows that this upload left out. They are not among `rows_received`.")
     left_out: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows of this upload that a column of consent or `only` left out, and other rows of the people who said no. They are among `suppressed`.")
+    not_in_filter: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Those of `suppressed` that do not meet `only`. That is no opt-out.")
     refusals: Optional[List[EqualRefusals]] = Field(default=None, description="All rows that this upload refused, counted by their cause. The most frequent comes first.")
     refused: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that were refused because of errors.")
     rows_received: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows processed so far. Use this value as `from_row` to resume an upload.")
-    suppressed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose recipient opted out, or has not consented according to the list.")
+    suppressed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose recipient opted out, has not consented, or is not in the filter.")
     taken: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that became messages, without those that a later no of their person has skipped.")
+    uncompared: Optional[List[UncomparedCells]] = Field(default=None, description="The cells that `only` could not compare, by column. Their rows are not in the filter.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["consent_columns", "duplicates", "empty_values", "excluded", "first_refusals", "hidden", "left_out", "refusals", "refused", "rows_received", "suppressed", "taken"]
+    __properties: ClassVar[List[str]] = ["consent_columns", "duplicates", "empty_values", "excluded", "first_refusals", "hidden", "left_out", "not_in_filter", "refusals", "refused", "rows_received", "suppressed", "taken", "uncompared"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -90,6 +93,12 @@ class UploadResult(BaseModel):
             for _item_refusals in self.refusals:
                 _items.append(_item_refusals.to_dict() if _item_refusals is not None else None)
             _dict['refusals'] = _items
+        # override the default output from pydantic by calling `to_dict()` of each item in uncompared (list)
+        _items = []
+        if self.uncompared:
+            for _item_uncompared in self.uncompared:
+                _items.append(_item_uncompared.to_dict() if _item_uncompared is not None else None)
+            _dict['uncompared'] = _items
         # puts key-value pairs in additional_properties in the top level
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
@@ -114,11 +123,13 @@ class UploadResult(BaseModel):
             "first_refusals": [RefusedRow.from_dict(_item) for _item in obj["first_refusals"]] if obj.get("first_refusals") is not None else None,
             "hidden": obj.get("hidden"),
             "left_out": obj.get("left_out"),
+            "not_in_filter": obj.get("not_in_filter"),
             "refusals": [EqualRefusals.from_dict(_item) for _item in obj["refusals"]] if obj.get("refusals") is not None else None,
             "refused": obj.get("refused"),
             "rows_received": obj.get("rows_received"),
             "suppressed": obj.get("suppressed"),
-            "taken": obj.get("taken")
+            "taken": obj.get("taken"),
+            "uncompared": [UncomparedCells.from_dict(_item) for _item in obj["uncompared"]] if obj.get("uncompared") is not None else None
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

@@ -106,6 +106,7 @@ async fn list_batches(call: &Call<ListBatches>) -> Answer<Paged<BatchSummary>> {
 async fn get_batch(call: &Call<GetBatch>) -> Answer<BatchDetail> {
     let id = find_record(call, call.id).await?.id;
     let view = call.batches().get(call.account, id).await?;
+    call.warn(template::stop_warnings(call, &view.record).await);
     if call.query.with_attempts == Some(true) {
         return Box::pin(results::show_with_attempts(call, view)).await;
     }

@@ -21,6 +21,7 @@ use crate::page;
 use crate::router::Router;
 
 mod answers;
+mod cells;
 mod columns;
 mod export;
 mod group_column;

@@ -32,6 +32,7 @@ mod writer;
 
 pub(crate) use calendar::Epoch;
 use code::{Section, Token};
+pub(crate) use date::END_OF_DAYS;
 pub use language::Language;
 pub(crate) use number::plain_number;
 pub(crate) use writer::Writer;
@@ -77,6 +78,13 @@ impl NumberFormat {
             self.with_certain_sign(text, value, writer)?
         };
         Ok(section.locale.with_own_digits(text))
+    }
+
+    pub(crate) fn shows_gregorian_date(&self, value: f64, writer: Writer) -> bool {
+        self.section(value, writer).is_some_and(|(section, _)| {
+            section.locale.calendar == calendar::Calendar::Gregorian
+                && date::shows_date(&section.tokens)
+        })
     }
 
     /// Returns `None` if the format leaves texts as they are.

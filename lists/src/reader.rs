@@ -26,6 +26,9 @@ pub struct ListOptions {
     pub includes_hidden_rows: bool,
     /// Language of amounts and dates in workbooks whose formats name none.
     pub language: Language,
+    /// Whether dates and numbers of a workbook are rewritten if their displayed text is unclear, as
+    /// `03/04/2027`, `4-Mar` and `1,234` are.
+    pub clarifies_values: bool,
 }
 
 /// Reads CSV and JSON rows from bytes that arrive in pieces of any size.

@@ -180,10 +180,9 @@ pub struct Batch {
     /// checked whenever it resumes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub checked_at: Option<Timestamp>,
-    /// Whether the last check has paused the batch, because its people were gone. The next one
-    /// skips them.
+    /// Whether the last check has paused the batch. The next one skips the rows instead.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub was_deserted: bool,
+    pub was_paused_by_check: bool,
     /// Only in a draft.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub counted_start: Option<CountedStart>,
@@ -203,7 +202,7 @@ impl Batch {
             commands: 0,
             doubt: None,
             checked_at: None,
-            was_deserted: false,
+            was_paused_by_check: false,
             counted_start: None,
         }
     }

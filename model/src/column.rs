@@ -23,7 +23,9 @@ pub use consent::{
     says_no, says_stop, says_yes,
 };
 pub use contact::{ContactColumn, person_name};
-pub use filter::{DateOrder, Filter, Uncompared};
+pub use filter::{
+    DateOrder, Filter, Fit, LocalDate, Uncompared, is_clear_date, without_group_mark,
+};
 pub use language::choose_language;
 pub use names::{Admission, ColumnNames};
 pub use values::{ColumnValues, CountedColumn, ValueCounts};

@@ -85,7 +85,7 @@ pub enum Command {
     /// Send a message to many recipients as a campaign, and manage campaigns.
     #[command(name = "campaign", alias = "batch")]
     Batch(SharedArgs<batch::BatchAction>),
-    /// Manage contacts and their groups. A contact is a phone number with a name and a label.
+    /// Manage contacts and their groups. A contact is a phone number with columns, such as a name.
     Contact(SharedArgs<contact::ContactAction>),
     /// Manage opt-outs: the people who do not want your messages.
     #[command(name = "opt-out", alias = "suppression")]

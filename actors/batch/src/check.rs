@@ -241,19 +241,21 @@ impl Check {
             limit = max_people;
         }
         let findings = Box::pin(self.read_findings()).await?;
-        let refusal = limit.and_then(|_| TooManyPeople::of(findings.recipients(), limit));
-        let left = findings.leavers().count() as u64;
-        let waiting = findings.all_rows().count() as u64;
-        let is_deserted = life.is_deserted(waiting, left, findings.recipients());
-        if refusal.is_none() && !is_deserted {
+        let counts = findings.counts();
+        let refusal = TooManyPeople::of(counts.recipients + counts.unclear, limit);
+        let pause = life.pause_by_check(counts);
+        if refusal.is_none() && pause.is_none() {
             Box::pin(self.skip_rows(&findings)).await?;
+        }
+        // New members are added only at the start, so a pause must not lose them.
+        if refusal.is_none() {
             Box::pin(self.add_new_members(findings)).await?;
         }
         Ok(Checked {
             revision: life.revision,
             began_at,
             refusal,
-            is_deserted,
+            pause,
         })
     }
 

@@ -1,15 +1,20 @@
 //! The templates of a batch in all its languages. A batch without a language column has only one.
 
+use std::collections::BTreeSet;
 use std::iter::once;
 use std::sync::Arc;
 
 use zajil_model::batch::cohort::{LanguageIndex, UsedLanguages};
 use zajil_model::batch::review::Review;
 use zajil_model::channel_template::{ChannelTemplate, TemplateVersion};
+use zajil_model::column::are_same;
 use zajil_model::message::Payload;
+use zajil_model::problem::{self, Problem};
 use zajil_storage::StoreError;
 use zajil_tasks::boxed;
 
+use super::record::RefusedRow;
+use super::wording::LANGUAGE_FIELD;
 use super::{BatchRecord, BatchText, Batches, ChosenTemplate, store};
 
 impl BatchText {
@@ -39,6 +44,24 @@ impl BatchText {
         };
         let mut all = (0..).map(LanguageIndex).zip(self.templates());
         all.find_map(|(index, template)| (template.language == sent.language).then_some(index))
+    }
+
+    /// Fails if rows were refused for their translation, and names their cells.
+    pub(super) fn check_translations(&self, refused: &[RefusedRow]) -> Result<(), Problem> {
+        let mut errors = refused.iter().flat_map(|row| &row.errors);
+        let error = errors.find(|error| error.field() == Some(LANGUAGE_FIELD));
+        let Some((error, column)) = error.zip(self.language_column()) else {
+            return Ok(());
+        };
+        let values: BTreeSet<_> = refused
+            .iter()
+            .filter(|row| row.errors.contains(error))
+            .flat_map(|row| &row.source.cells)
+            .filter(|(name, _)| are_same(name, column))
+            .map(|(_, cell)| format!("`{}`", cell.trim()))
+            .collect();
+        let values = problem::unfit_language_values(Vec::from_iter(values).join(", "));
+        Err(problem::followed_by(error.clone(), values).at(LANGUAGE_FIELD))
     }
 
     pub(super) fn reviews(&self) -> impl Iterator<Item = (&ChannelTemplate, &Review)> {

@@ -28,7 +28,7 @@ use super::row_conversion::RowConverter;
 use super::row_notes::{RowNotes, RowWatch};
 use super::source::UploadRow;
 use super::upload::channels;
-use super::wording::{LANGUAGE_FIELD, Wording};
+use super::wording::Wording;
 use super::zones::UnsettledZones;
 use super::{BatchError, Batches, DeclinedRow, NewBatch, SHOWN_REFUSALS, ZoneRows};
 
@@ -217,11 +217,10 @@ impl BatchPreview {
         self.seen
             .extend(people.iter().flat_map(Person::consent_keys));
         let converted = converter.convert(self.progress, from, rows, people, &mut self.taken);
-        for error in converted.refused.iter().flat_map(|row| &row.errors) {
-            if error.field() == Some(LANGUAGE_FIELD) {
-                return Err(BatchError::Field(error.clone()));
-            }
-        }
+        self.record
+            .text
+            .check_translations(&converted.refused)
+            .map_err(BatchError::Field)?;
         self.progress = converted.progress;
         self.watch.note(&converted, true);
         let messages: Vec<_> = converted.messages.values().flatten().collect();

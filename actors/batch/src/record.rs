@@ -290,6 +290,9 @@ pub struct Progress {
     /// Those of `suppressed` that do not meet the filter. Stored from format 6 on.
     #[serde(default)]
     pub not_in_filter: u64,
+    /// Whether one of those came from a list, which cannot be read again as an audience can.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_filtered_list: bool,
     /// Those of `suppressed` for whose person another row says no.
     #[serde(default)]
     pub overruled: u64,

@@ -169,6 +169,8 @@ impl RowConverter<'_> {
             Ok(row) => self.message(row, number, &source, filler),
             Err(_) if source.is_left_out => {
                 converted.progress.not_in_filter += u64::from(source.is_not_in_filter);
+                converted.progress.has_filtered_list |=
+                    source.is_not_in_filter && !source.is_from_audience();
                 converted.progress.suppressed += 1;
                 return;
             }
@@ -184,7 +186,7 @@ impl RowConverter<'_> {
             }
             let zone = row
                 .as_ref()
-                .map_or(Ok(None), |row| self.record.zone_of(row))?;
+                .map_or(Ok(None), |row| self.record.zone_of(row, &source))?;
             let cohort = Cohort::new(zone, self.record.text.language_of(&message.payload));
             converted
                 .cohorts

@@ -89,7 +89,7 @@ impl RowNotes {
                 values.push(format!("\"{value}\""));
             }
         }
-        (rows > 0).then(|| problem::language_falls_back(rows, values.join(", ")))
+        (rows > 0).then(|| problem::language_falls_back(self.fallback_rows, values.join(", ")))
     }
 
     fn add_fallbacks(&mut self, cells: &[String]) {

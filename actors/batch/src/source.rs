@@ -76,6 +76,7 @@ impl UploadRow {
         let source = RowSource {
             is_left_out: true,
             is_not_in_filter: true,
+            copied_from: Some(SourceKind::Group),
             ..RowSource::default()
         };
         Self {
@@ -90,6 +91,10 @@ impl UploadRow {
 }
 
 impl RowSource {
+    pub(super) const fn is_from_audience(&self) -> bool {
+        self.copied_from.is_some() || self.copy_of.is_some()
+    }
+
     /// Adds the cells of a row that could be parsed, but is refused.
     pub(super) fn with_cells_of(mut self, row: &NewRow) -> Self {
         let fields = [

@@ -97,9 +97,9 @@ impl BatchRecord {
         match self.life.on_checked(checked, now) {
             CommandEffect::Unchanged => return Ok(CommandEffect::Unchanged),
             _ if checked.refusal.is_some() => self.drop_due_start(now),
-            _ if self.life.was_deserted => {
+            _ if self.life.was_paused_by_check => {
                 let cause = PauseCause {
-                    is_audience_gone: true,
+                    by_check: checked.pause,
                     ..PauseCause::restriction(None)
                 };
                 self.pause_for(cause, now)?;

@@ -13,7 +13,7 @@ use zajil_model::time::Timestamp;
 use zajil_model::zone::Zone;
 use zajil_storage::Totals;
 
-use super::{BatchRecord, NewRow, RowErrors, rate};
+use super::{BatchRecord, NewRow, RowErrors, RowSource, rate};
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct ZoneRows {
@@ -126,8 +126,21 @@ impl BatchRecord {
         zones
     }
 
+    /// Only a row of a file is refused for its time zone, because its sender can correct it. The
+    /// import of a contact has warned that the phone number decides instead.
+    pub(super) fn zone_of(
+        &self,
+        row: &NewRow,
+        source: &RowSource,
+    ) -> Result<Option<Zone>, RowErrors> {
+        match self.written_zone(row) {
+            Err(_) if source.is_from_audience() => Ok(row.recipient.phone().and_then(Zone::of)),
+            zone => zone,
+        }
+    }
+
     /// A column such as `time_zone` comes before the phone number.
-    pub(super) fn zone_of(&self, row: &NewRow) -> Result<Option<Zone>, RowErrors> {
+    fn written_zone(&self, row: &NewRow) -> Result<Option<Zone>, RowErrors> {
         if !self.has_zones {
             return Ok(None);
         }

@@ -5,6 +5,7 @@ use zajil_model::batch::BatchState;
 
 use super::find_record;
 use super::results::estimate_cost;
+use super::template::stop_warnings;
 use super::warnings::at_start;
 use crate::call::Call;
 use crate::error::Answer;
@@ -19,6 +20,8 @@ pub(super) async fn get_batch_content(call: &Call<GetBatchContent>) -> Answer<Ba
             .batches()
             .expected_charges(&record, view.progress.without_withdrawn().accepted);
         expected_cost = Some(estimate_cost(call, call.account, charges.await?).await);
+    } else {
+        call.warn(stop_warnings(call, &record).await);
     }
     let provenance = call.batches().provenance(record.id).await?;
     let chosen = record.text.channel_template.as_ref();

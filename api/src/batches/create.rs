@@ -173,13 +173,14 @@ pub(super) async fn complete_batch(
     Ok((new, warnings))
 }
 
-/// A node of version 0.5 would read every operator as `=`, and send to the wrong people.
+/// A node of version 0.5 would read every operator as `=` and every date as text, and send to the
+/// wrong people.
 pub(super) async fn check_filter(caller: &Caller, text: &BatchText) -> Answer<()> {
     let is_new = text
         .only
         .iter()
         .any(|condition| condition.operator != Operator::Is);
-    if is_new && !caller.is_upgraded().await {
+    if (is_new || text.date_order.is_some()) && !caller.is_upgraded().await {
         return Err(problem::filter_awaits_upgrade().into());
     }
     Ok(text.filter().check()?)

@@ -107,10 +107,12 @@ async fn revise(
     {
         people = People::SameLists;
         let uploads = call.batches().uploads_of(old).await?;
-        let has_lost_rows = uploads
-            .iter()
-            .any(|(_, progress)| progress.not_in_filter > 0);
-        call.warn((audience.is_empty() && has_lost_rows).then(problem::filtered_rows_stay_out));
+        // Version 0.5 has counted such rows only as suppressed.
+        let is_filtered = !old.text.only.is_empty();
+        let has_lost_rows = uploads.iter().any(|(_, rows)| {
+            rows.has_filtered_list || (is_filtered && audience.is_empty() && rows.suppressed > 0)
+        });
+        call.warn(has_lost_rows.then(problem::filtered_rows_stay_out));
     }
     let mut text = if body.has_text() {
         Box::pin(find_text(call, old, body)).await?

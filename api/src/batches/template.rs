@@ -62,12 +62,20 @@ pub(super) async fn warnings(api: &ApiState, record: &BatchRecord) -> Vec<Proble
             }
         }
     }
-    if templates.len() > 1
+    warnings.extend(stop_warnings(api, record).await);
+    warnings
+}
+
+/// Warns of translated stop buttons that stop nobody. Results have this warning, too, because they
+/// count such taps under the label of a button that does.
+pub(super) async fn stop_warnings(api: &ApiState, record: &BatchRecord) -> Vec<Problem> {
+    if record.text.language_column().is_some()
+        && let Ok(used) = api.batches().used_languages(record).await
         && let Ok(rules) = api.directory().button_rules(record.account).await
     {
-        warnings.extend(unrecognized_translations(&rules, &templates));
+        return unrecognized_translations(&rules, &record.text, used);
     }
-    warnings
+    Vec::new()
 }
 
 async fn warnings_of_language(

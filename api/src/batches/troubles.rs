@@ -8,6 +8,7 @@ use zajil_contract::time::ApiTime;
 use zajil_contract::words::PausedBy;
 use zajil_model::advice::{Advice, Resend};
 use zajil_model::batch::auto_pause::{PauseCause, PauseRule};
+use zajil_model::batch::check::CheckPause;
 use zajil_model::problem::{self, Problem};
 use zajil_model::refusal::Failure;
 
@@ -51,7 +52,11 @@ pub(crate) fn sentence(cause: PauseCause) -> Problem {
     match (cause.shown_rule(), why) {
         _ if cause.is_price_raised => problem::paused_by_price(),
         (PauseRule::TemplateEdited, _) => problem::paused_by_edit(),
-        (PauseRule::AudienceGone, _) => problem::paused_by_audience(),
+        (PauseRule::AudienceGone, _) => match cause.by_check {
+            Some(CheckPause::Unclear(rows)) => problem::paused_by_unclear_cells(rows),
+            Some(CheckPause::LeftFilter) => problem::paused_by_filter(),
+            Some(CheckPause::LeftGroups) | None => problem::paused_by_audience(),
+        },
         (PauseRule::Restriction, None) => problem::paused_by_quality(),
         (PauseRule::Restriction, Some(why)) => problem::quoted(why),
         (PauseRule::OptOuts, _) => problem::paused_by_opt_outs(count, of),

@@ -2,7 +2,7 @@
 
 use std::slice::from_ref;
 
-use zajil_actors::batch::BatchRecord;
+use zajil_actors::batch::{BatchRecord, BatchText};
 use zajil_contract::channel_templates::{
     DeclareStopButton, DeclaredStopButton, ListStopButtons, RemoveStopButton, StopButton,
     StopButtonChoice,
@@ -48,7 +48,7 @@ pub(crate) async fn of_batch(
             .iter()
             .flat_map(|one| show_stop_buttons(&rules, one)),
     );
-    warnings.extend(unrecognized_translations(&rules, &templates));
+    warnings.extend(unrecognized_translations(&rules, &batch.text, used));
     if buttons.is_empty() && chosen.template.category == TemplateCategory::Marketing {
         warnings.push(problem::stop_button_missing());
     }
@@ -58,15 +58,17 @@ pub(crate) async fn of_batch(
 /// Warns of buttons that do not opt out, although the same button of another language does.
 pub(crate) fn unrecognized_translations(
     rules: &ButtonRules,
-    templates: &[&ChannelTemplate],
+    text: &BatchText,
+    used: UsedLanguages,
 ) -> Vec<Problem> {
     let (mut stop_positions, mut others) = (Vec::new(), Vec::new());
-    for template in templates {
+    let used = text.used_templates(used);
+    for template in text.templates() {
         let stops = rules.stop_buttons(template);
         for (at, label) in template.quick_replies().into_iter().enumerate() {
             if stops.iter().any(|stop| stop.label == label) {
                 stop_positions.push(at);
-            } else {
+            } else if used.contains(&template) {
                 others.push((at, label, &template.language));
             }
         }

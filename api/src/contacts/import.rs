@@ -7,11 +7,12 @@ use zajil_contract::contacts::{
 use zajil_contract::lists::Imported;
 use zajil_lists::ListOptions;
 use zajil_model::address::Address;
-use zajil_model::column::{Columns, Filter};
+use zajil_model::column::{Columns, DateOrder, Filter};
 use zajil_model::phone::Country;
 use zajil_model::problem;
 
 use super::answers::{apply_answers, correct_contacts};
+use super::cells::CellReview;
 use super::group_column::GroupIds;
 use super::layout::Layout;
 use super::row::ContactReader;
@@ -27,6 +28,7 @@ struct Request {
     reading: ListOptions,
     country: Option<Country>,
     filter: Filter,
+    date_order: Option<DateOrder>,
     group: Option<i64>,
     update_names: Option<bool>,
     skip_columns: Option<SkippedColumns>,
@@ -44,6 +46,7 @@ pub(super) async fn import_contacts(call: &Call<ImportContacts>) -> Answer<Impor
         reading,
         country: query.country,
         filter: filter(query.only.as_ref(), query.date_order),
+        date_order: query.date_order,
         group: query.group_id,
         update_names: query.update_names,
         skip_columns: query.skip_columns.clone(),
@@ -65,6 +68,7 @@ pub(super) async fn preview_contact_import(call: &Call<PreviewContactImport>) ->
         reading,
         country: query.country,
         filter: filter(query.only.as_ref(), query.date_order),
+        date_order: query.date_order,
         group: query.group_id,
         update_names: query.update_names,
         skip_columns: query.skip_columns.clone(),
@@ -82,13 +86,23 @@ async fn run(call: &Context, request: Request, import_id: Option<&str>) -> Answe
     let options = ImportOptions {
         updates_names: request.update_names == Some(true),
     };
-    let mut list = ListSource::open(call, call.upload(), request.reading).await?;
+    let reading = ListOptions {
+        clarifies_values: true,
+        ..request.reading
+    };
+    let mut list = ListSource::open(call, call.upload(), reading).await?;
     // The layout names the columns that are not used.
     let mut import = Import::new(Subject::Contacts, country, request.filter, |_| true);
     let mut contacts = call.directory().import_contacts(call.account, options);
+    let (skip_columns, keeps_columns) = (
+        request.skip_columns.unwrap_or_default().0,
+        call.is_upgraded().await,
+    );
+    import.reader.columns.are_all_kept = keeps_columns && skip_columns.is_empty();
     let mut reader = ContactReader {
-        layout: Layout::new(request.skip_columns.unwrap_or_default().0),
-        keeps_columns: call.is_upgraded().await,
+        layout: Layout::new(skip_columns),
+        cells: CellReview::new(request.date_order, !import.reader.only.is_empty()),
+        keeps_columns,
         faulty: Vec::new(),
     };
     let mut counts = ImportedContacts::default();
@@ -176,6 +190,7 @@ async fn run(call: &Context, request: Request, import_id: Option<&str>) -> Answe
     import.result.ignored_columns = ignored;
     let (mut imported, warnings) = import.finish(&list)?;
     call.warn(warnings);
+    call.warn(reader.cells.warnings());
     call.warn(counts.warnings());
     imported.ignored_columns.extend(skipped);
     imported.contacts = Some(counts);

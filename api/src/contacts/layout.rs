@@ -1,6 +1,6 @@
 //! Decides what an import of contacts does with each column of its list.
 
-use zajil_model::column::{ContactColumn, are_same};
+use zajil_model::column::{ConsentColumn, ContactColumn, are_same, is_time_zone};
 use zajil_model::problem::{self, Problem};
 
 use super::{columns, export, group_column};
@@ -23,6 +23,8 @@ pub(super) struct ListColumn {
     /// The field of the contact that this column fills, alone or with others.
     pub(super) field: Option<ContactColumn>,
     pub(super) has_groups: bool,
+    pub(super) has_zones: bool,
+    pub(super) consent: Option<ConsentColumn>,
     /// Whether the contact keeps the cell under the name of the column.
     pub(super) is_kept: bool,
 }
@@ -89,6 +91,8 @@ impl Layout {
             // Without a column `First name`, the contact still has its whole name.
             field: field.filter(|_| !(is_skipped && is_whole_field)),
             has_groups: !is_skipped && are_same(name, group_column::NAME),
+            has_zones: is_time_zone(name),
+            consent: ConsentColumn::in_list(name, false, false),
             is_kept: false,
         };
         if !is_skipped && !is_whole_field && !column.has_groups {

@@ -7,12 +7,14 @@ use zajil_lists::Row;
 use zajil_model::column::{Columns, ContactColumn, person_name};
 use zajil_model::problem::{self, Problem};
 
+use super::cells::CellReview;
 use super::group_column;
 use super::layout::Layout;
 use crate::lists::columns::note_name;
 
 pub(super) struct ContactReader {
     pub(super) layout: Layout,
+    pub(super) cells: CellReview,
     /// False while a node of 0.5 runs, which drops the columns when it changes a contact.
     pub(super) keeps_columns: bool,
     /// Columns in which a cell has an error value.
@@ -24,6 +26,7 @@ impl ContactReader {
     pub(super) fn prepare(&mut self, row: &Row) {
         let Ok(content) = &row.content else { return };
         self.layout.adopt(&content.variables);
+        self.cells.may_say_stop |= self.layout.columns.iter().any(|column| column.has_groups);
         for (name, _) in &content.flagged.faulty {
             if !self.layout.skips(name) {
                 note_name(&mut self.faulty, name);
@@ -55,13 +58,17 @@ impl ContactReader {
             if is_whole && name.as_ref().is_some_and(|name| !name.contains(text)) {
                 note_name(&mut self.layout.ignored, &column.name);
             } else if column.is_kept && self.keeps_columns {
-                columns.push(&column.name, text);
+                columns.push(&column.name, &self.cells.prepare(column, text));
             }
         }
         let no_phone = || refusal("recipient", problem::contact_needs_phone());
         let group = cell(ContactColumn::GroupId).map(str::parse).transpose();
+        let phone = row.recipient.phone().ok_or_else(no_phone)?;
+        if !columns.is_empty() {
+            self.cells.note_person(phone);
+        }
         Ok(NewContact {
-            phone: row.recipient.phone().ok_or_else(no_phone)?,
+            phone,
             name: limited("name", name)?,
             label: limited("label", cell(ContactColumn::Label).map(str::to_owned))?,
             group_id: group.map_err(|_| refusal("group_id", problem::not_a_whole_number()))?,

@@ -80,6 +80,8 @@ pub(crate) struct Columns {
     pub(super) has_rows: bool,
     /// Whether one of Zajil's own exports is being imported.
     pub(super) is_export: bool,
+    /// Whether the rows become contacts that keep their cells, which campaigns then obey.
+    pub(crate) are_all_kept: bool,
     /// Placeholders with a default, for which no row has had a column so far.
     pub(super) unfilled: BTreeSet<String>,
 }
@@ -103,9 +105,12 @@ impl Columns {
         self.columns = names.iter().zip(uses).map(column).collect();
         let has = |own| names.iter().any(|name| are_same(name, own));
         self.is_export = wording.is_none() && (has(CONTACT_GROUPS) || has(OPT_OUT_SCOPE));
+        let reads_back = self.are_all_kept && has(CONTACT_GROUPS);
         for column in self.columns.iter_mut().filter(|_| self.is_export) {
-            // A contact with the label `Blocked` must come back from an export, too.
-            column.consent.take_if(|_| are_same(&column.name, "label"));
+            // A stored label or status, such as `Blocked` or `subscribed`, is no new answer.
+            column.consent.take_if(|kind| {
+                are_same(&column.name, "label") || (reads_back && !kind.is_certain())
+            });
         }
         only.note_columns(&names);
         for name in only.columns() {

@@ -49,7 +49,7 @@ pub(crate) struct RowReader {
     country: Option<Country>,
     /// `None` in an import, which sends no messages.
     wording: Option<Wording>,
-    columns: Columns,
+    pub(crate) columns: Columns,
     pub(crate) only: Filter,
     /// Whether the columns of contacts have been adopted.
     has_contacts: bool,

@@ -11,6 +11,7 @@ use crate::audiences::{
 };
 use crate::batch_replacements::replace;
 use crate::batches::upload;
+use crate::contacts::import;
 use crate::lists;
 use crate::support::TestServer;
 
@@ -223,4 +224,83 @@ async fn edited_draft_keeps_or_changes_its_filter() {
     let of_file = filled(&server, filtered(&["City=Riyadh"]), SHOP).await;
     let widened = post(&server, of_file, "replace", json!({ "only": [] })).await;
     assert!(widened.has_cause("filtered_rows_stay_out"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn widened_filter_warns_only_of_rows_of_files() {
+    for has_file in [false, true] {
+        let server = with_shop().await;
+        let id = create(&server, filtered(&["City=Riyadh"])).await;
+        if has_file {
+            upload(
+                &server,
+                &format!("/batches/{id}/recipients"),
+                "text/csv",
+                SHOP,
+            )
+            .await;
+        }
+        take(&server, id, club()).await;
+
+        let widened = post(&server, id, "replace", json!({ "only": [] })).await;
+
+        assert_eq!(widened.has_cause("filtered_rows_stay_out"), has_file);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn check_pauses_for_an_unclear_date_or_for_nobody() {
+    for (cells, cause, query, expected) in [
+        (
+            ["2026-12-05", "05/12/2026"],
+            "paused_by_unclear_cells",
+            "?date_order=day_first",
+            "01 sent, 02 sent",
+        ),
+        (
+            ["2026-12-05", "05/12/2026"],
+            "paused_by_unclear_cells",
+            "",
+            "01 sent, 02 not_in_filter",
+        ),
+        (
+            ["2020-01-01", ""],
+            "paused_by_filter",
+            "",
+            "01 not_in_filter, 02 not_in_filter",
+        ),
+    ] {
+        let server = with_club(2).await;
+        let list =
+            |[one, two]: [&str; 2]| format!("phone,At\n{},{one}\n{},{two}", number(1), number(2));
+        import(&server, "", &list(["2026-12-05"; 2])).await;
+        let id = to_club(
+            &server,
+            json!({ "only": ["At>=2026-12-01"], "start_at": SOON }),
+        )
+        .await;
+        import(&server, "", &list(cells)).await;
+
+        assert_eq!(fates(&server, id).await, ["01 pending", "02 pending"]);
+        assert_eq!(shown(&server, id).await["pause"]["cause"]["code"], cause);
+
+        import(&server, query, &list(cells)).await;
+        post(&server, id, "resume", json!({})).await;
+        assert_eq!(fates(&server, id).await.join(", "), expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn contact_with_an_unknown_zone_follows_its_number() {
+    let server = with_club(1).await;
+    let imported = import(&server, "", &format!("phone,Time zone\n{},AST", number(1))).await;
+    let hours = json!({ "time_zone": "recipient", "windows": [{ "days": ["fri"], "from": "08:00", "to": "20:00" }] });
+
+    let id = to_club(&server, json!({ "sending_hours": hours })).await;
+
+    assert!(imported.has_cause("contact_zone_unknown"));
+    assert_eq!(
+        shown(&server, id).await["time_zones"][0]["time_zone"],
+        "Asia/Riyadh"
+    );
 }

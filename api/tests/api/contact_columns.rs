@@ -195,8 +195,67 @@ async fn repeated_request_shows_no_columns_of_an_erased_person() {
         server.send(post.body(support::json(&new)).unwrap())
     };
     assert_eq!(create().await.data()["columns"], new["columns"]);
+    let export = server.get("/people/+966501110001/export").await.data();
+    assert_eq!(export["contacts"][0]["columns"], new["columns"]);
 
     server.delete("/people/+966501110001").await;
 
     assert_eq!(create().await.data()["columns"], json!({}));
+}
+
+#[tokio::test]
+async fn date_order_of_an_import_is_stored_in_its_dates() {
+    let server = TestServer::new().await;
+    let list = "phone,name,At,Since,App\n+966501110001,Ann,03/04/2027 10:30,25.12.2026,1.2.30";
+
+    let open = import(&server, "", list).await;
+    let wrong = import(&server, "?date_order=month_first", list).await;
+    import(&server, "?date_order=day_first", list).await;
+
+    assert!(
+        open.has_cause("contact_dates_ambiguous") && wrong.has_cause("date_order_contradicted")
+    );
+    assert_eq!(
+        columns(&server, "Ann").await,
+        json!({"At": "2027-04-03 10:30", "Since": "2026-12-25", "App": "1.2.30"})
+    );
+}
+
+#[tokio::test]
+async fn status_in_an_export_is_no_new_answer() {
+    let server = TestServer::new().await;
+    let list = "phone,Status\n+966501110001,Blocked\n+966501110002,subscribed";
+    import(&server, "?only=Status%3D*", list).await;
+    let export = server.get("/contacts/export").await.text;
+    import(&server, "", "phone,Opt-in\n+966501110002,no").await;
+
+    let again = import(&server, "", &export).await;
+    let with_consent = import(
+        &server,
+        "",
+        "phone,contact_groups,Opt-in\n+966501110001,,no",
+    )
+    .await;
+
+    let counts = again.data()["contacts"].take();
+    assert_eq!([&counts["declined"], &counts["agreed_again"]], [0, 0]);
+    assert!(again.has_cause("contact_cell_says_stop"));
+    assert_eq!(with_consent.data()["contacts"]["declined"], 1);
+}
+
+#[tokio::test]
+async fn second_row_of_a_person_gets_a_warning() {
+    let server = TestServer::new().await;
+
+    let done = import(
+        &server,
+        "",
+        "phone,City\n+966501110001,Abha\n+966501110001,Taif",
+    )
+    .await;
+
+    assert_eq!(
+        done.cause("contact_repeated")["values"]["phone"],
+        "+966501110001"
+    );
 }

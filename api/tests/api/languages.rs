@@ -95,7 +95,10 @@ async fn preview_counts_languages_and_names_what_falls_back() {
         "مرحباً A، خصم 20% على تشكيلة الشتاء هذا الأسبوع."
     );
     assert_eq!(shown["stop_buttons"][1]["label"], "إيقاف العروض");
-    assert!(answer.has_cause(code::LANGUAGE_FALLS_BACK));
+    assert_eq!(
+        answer.cause(code::LANGUAGE_FALLS_BACK)["values"]["rows"],
+        "2"
+    );
 }
 
 #[tokio::test]
@@ -139,6 +142,7 @@ async fn unfit_translation_is_refused_only_where_it_is_used() {
         let path = format!("/batches/{}", create(&server, offer()).await);
 
         assert!(used.status == 422 && used.has_cause(cause), "{}", used.text);
+        assert!(used.text.contains("`French`"), "{}", used.text);
         assert_eq!(unused.data()["counts"]["taken"], 5);
         assert_eq!(
             upload(&server, &path, "text/csv", LIST.into()).await,
@@ -184,7 +188,14 @@ async fn translated_stop_button_that_is_not_understood_gets_a_warning() {
     let shown = preview(&server, &offer(), LIST.as_bytes()).await;
     let id = filled(&server, offer(), LIST).await;
 
-    for answer in [shown, post(&server, id, "start", json!({})).await] {
+    for answer in [
+        shown,
+        post(&server, id, "start", json!({})).await,
+        server.get(&format!("/batches/{id}")).await,
+        server
+            .dashboard("GET", &format!("/batches/{id}/content"), Value::Null)
+            .await,
+    ] {
         assert!(
             answer.has_cause(code::TRANSLATED_BUTTON_DOES_NOT_STOP),
             "{}",

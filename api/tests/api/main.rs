@@ -54,5 +54,6 @@ mod specification;
 mod statuses;
 mod stops;
 mod support;
+mod upgrade;
 mod users;
 mod webhooks;

@@ -36,7 +36,7 @@ pub(crate) const OPERATOR: &str = "operator-token-of-a-test";
 
 /// Clock that follows tokio's time, which tests can pause.
 #[derive(Debug)]
-struct TestClock(tokio::time::Instant);
+pub(crate) struct TestClock(pub(crate) tokio::time::Instant);
 
 impl Clock for TestClock {
     fn now(&self) -> Timestamp {

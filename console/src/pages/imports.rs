@@ -3,6 +3,7 @@
 use askama::Template;
 use zajil_client::{Client, Reply};
 use zajil_contract::accounts::GetAccount;
+use zajil_contract::causes::code;
 use zajil_contract::contacts::{
     ContactGroup, ContactGroupName, CreateContactGroup, ImportContacts, ListContactGroups,
     PreviewContactImport,
@@ -10,7 +11,7 @@ use zajil_contract::contacts::{
 use zajil_contract::lists::Imported;
 use zajil_contract::opt_outs::{ImportSuppressions, PreviewSuppressionImport};
 use zajil_contract::route::{Call, Route};
-use zajil_contract::words::OptOutScope;
+use zajil_contract::words::{DateOrder, OptOutScope};
 
 use crate::failure::{Failure, Outcome};
 use crate::view::counts::Quantity;
@@ -53,6 +54,7 @@ pub(crate) async fn form(visit: &Visit) -> Outcome {
 pub(crate) async fn preview_contacts(visit: &Visit) -> Outcome {
     let call = reading!(PreviewContactImport, visit)
         .group_id(visit.form.optional("group_id"))
+        .date_order(choice(visit, "date_order"))
         .skip_columns(skipped_columns(visit))
         .update_names(visit.form.has("update_names"));
     preview(visit, call).await
@@ -70,6 +72,7 @@ pub(crate) async fn contacts(visit: &Visit) -> Outcome {
     };
     let call = reading!(ImportContacts, visit)
         .group_id(group)
+        .date_order(choice(visit, "date_order"))
         .skip_columns(skipped_columns(visit))
         .update_names(visit.form.has("update_names"));
     import(visit, call, "/console/contacts").await
@@ -83,6 +86,15 @@ pub(crate) async fn opt_outs(visit: &Visit) -> Outcome {
 impl ImportPage<'_> {
     fn has_contacts(&self) -> bool {
         self.visit.path().starts_with("/console/contacts")
+    }
+
+    fn has_ambiguous_dates(&self) -> bool {
+        let mut causes = self
+            .preview
+            .iter()
+            .flatten()
+            .flat_map(|reply| &reply.causes);
+        causes.any(|cause| cause.code == code::CONTACT_DATES_AMBIGUOUS)
     }
 
     fn worksheets(&self) -> Vec<String> {

@@ -66,6 +66,19 @@ impl Epoch {
         Some(days as f64 + seconds / DAY_SECONDS as f64)
     }
 
+    /// Returns a text such as `2027-03-05`, or `2027-03-05 14:30` if the number has a time.
+    pub(crate) fn text_of(self, number: f64) -> Option<String> {
+        let seconds = (number * DAY_SECONDS as f64).round() as i64;
+        let Day {
+            year, month, day, ..
+        } = Calendar::Gregorian.day(seconds / DAY_SECONDS, self)?;
+        let date = format!("{year:04}-{month:02}-{day:02}");
+        Some(match seconds % DAY_SECONDS / 60 {
+            0 => date,
+            minutes => format!("{date} {:02}:{:02}", minutes / 60, minutes % 60),
+        })
+    }
+
     /// Returns 1899-12-30 or 1904-01-01, counted from the year 1.
     const fn day_zero(self) -> i64 {
         match self {

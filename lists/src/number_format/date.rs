@@ -8,7 +8,7 @@ use super::writer::Writer;
 use crate::cell_fault::CellFault;
 
 /// Number of the first day of the year 10000. Spreadsheets show no date from there on.
-const END_OF_DAYS: f64 = 2_958_466.0;
+pub(crate) const END_OF_DAYS: f64 = 2_958_466.0;
 
 /// Spreadsheets show no finer times than milliseconds.
 const MAX_DECIMALS: usize = 3;
@@ -145,7 +145,7 @@ fn has_doubtful_calendar(Section { tokens, locale, .. }: &Section, writer: Write
     has_letters || (writer != Writer::Excel && locale.calendar == Calendar::UmmAlQura)
 }
 
-fn shows_date(tokens: &[Token]) -> bool {
+pub(super) fn shows_date(tokens: &[Token]) -> bool {
     tokens.iter().any(|token| {
         matches!(
             token,

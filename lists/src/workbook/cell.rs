@@ -1,7 +1,9 @@
 //! A cell of a worksheet, with the text that a spreadsheet shows.
 
+use zajil_model::column::{is_clear_date, without_group_mark};
+
 use crate::cell_fault::CellFault;
-use crate::number_format::plain_number;
+use crate::number_format::{Epoch, plain_number};
 use crate::{excel, phone};
 
 #[derive(Debug, Clone, Default)]
@@ -9,13 +11,15 @@ pub(super) struct Cell {
     pub(super) text: String,
     /// The value behind the text of a formatted number.
     pub(super) number: Option<f64>,
+    /// The day behind the text of a date.
+    pub(super) date: Option<(Epoch, f64)>,
 }
 
 impl Cell {
     pub(super) fn text(text: impl Into<String>) -> Self {
         Self {
             text: text.into(),
-            number: None,
+            ..Self::default()
         }
     }
 
@@ -41,6 +45,18 @@ impl Cell {
             self.text
         } else {
             clean.to_owned()
+        }
+    }
+
+    /// See [`ListOptions::clarifies_values`](crate::ListOptions::clarifies_values).
+    pub(super) fn clarify(&mut self) {
+        let clear = match (self.date, self.number) {
+            (Some((epoch, day)), _) if !is_clear_date(&self.text) => epoch.text_of(day),
+            (None, Some(number)) if number.abs() >= 1_000.0 => without_group_mark(&self.text),
+            _ => None,
+        };
+        if let Some(text) = clear {
+            self.text = text;
         }
     }
 

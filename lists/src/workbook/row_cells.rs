@@ -80,6 +80,10 @@ impl RowCells {
         Ok(())
     }
 
+    pub(super) fn clarify(&mut self) {
+        self.cells.iter_mut().for_each(Cell::clarify);
+    }
+
     /// `recipient` is the column with the phone numbers.
     pub(super) fn into_texts(mut self, recipient: usize) -> Vec<String> {
         if let Some(cell) = self.cells.get_mut(recipient) {

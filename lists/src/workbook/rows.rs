@@ -131,6 +131,9 @@ impl<'e> SheetRows<'e> {
                 return Ok(true);
             }
         }
+        if self.options.clarifies_values {
+            row.clarify();
+        }
         let mut cells = row.into_texts(table.recipient());
         // Workbooks do not store the empty cells at the end of a row.
         cells.resize(cells.len().max(table.width()), String::new());

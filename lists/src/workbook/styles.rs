@@ -61,9 +61,12 @@ impl Styles {
             Some(None) => Err(CellFault::Format),
             Some(Some(format)) => format.number(value, self.epoch, self.writer),
         };
+        let format = self.format(style).and_then(Option::as_ref);
+        let is_date = format.is_some_and(|format| format.shows_gregorian_date(value, self.writer));
         text.map_or_else(Cell::fault, |text| Cell {
             text,
             number: Some(value),
+            date: is_date.then_some((self.epoch, value)),
         })
     }
 

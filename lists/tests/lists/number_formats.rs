@@ -132,3 +132,27 @@ fn date_of_zero_is_refused_but_midnight_is_not() {
 
     assert_eq!(texts, ["#NO_DATE!", "#NO_DATE!", "#NO_DATE!", "0:00"]);
 }
+
+#[test]
+fn only_unclear_values_are_clarified() {
+    let options = ListOptions {
+        clarifies_values: true,
+        ..ListOptions::default()
+    };
+    let day = FRIDAY.floor();
+    for (code, value, text) in [
+        ("mm/dd/yyyy", day, "2027-03-05"),
+        ("d/m/yy h:mm", day + 0.5, "2027-03-05 12:00"),
+        ("mmm-yy", day, "2027-03-05"),
+        ("d mmmm yyyy", day, "5 March 2027"),
+        ("h:mm", 0.5, "12:00"),
+        ("$#,##0", 1_234.0, "$1234"),
+        ("#,##0.00", 1_234.0, "1,234.00"),
+        ("0.000", 1.234, "1.234"),
+        ("0.000", 999.75, "999.750"),
+    ] {
+        let row = show(&read_with(&formatted(code, &[value]), &options).unwrap().1).remove(0);
+
+        assert!(row.ends_with(&format!(" v={text} x=")), "{code}: {row}");
+    }
+}

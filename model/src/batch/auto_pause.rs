@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
 
+use super::check::CheckPause;
 use crate::advice::{Advice, Resend};
 use crate::failure_counts::{FailureCount, FailureCounts};
 use crate::refusal::Failure;
@@ -71,9 +72,9 @@ pub struct PauseCause {
     /// batch with another rule.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_template_edited: bool,
-    /// A check would have skipped everybody. Version 0.5 takes this for a restriction, too.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_audience_gone: bool,
+    /// Version 0.5 takes this for a restriction, too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub by_check: Option<CheckPause>,
 }
 
 impl PauseCause {
@@ -85,7 +86,7 @@ impl PauseCause {
             of: 0,
             is_price_raised: false,
             is_template_edited: false,
-            is_audience_gone: false,
+            by_check: None,
         }
     }
 
@@ -93,7 +94,7 @@ impl PauseCause {
     pub const fn shown_rule(self) -> PauseRule {
         if self.is_template_edited {
             PauseRule::TemplateEdited
-        } else if self.is_audience_gone {
+        } else if self.by_check.is_some() {
             PauseRule::AudienceGone
         } else {
             self.rule

@@ -44,8 +44,29 @@ pub struct Checked {
     pub began_at: Timestamp,
     /// Set if a counted start has too many people. The check has then changed no row.
     pub refusal: Option<TooManyPeople>,
-    /// See [`Batch::is_deserted`]. The check has then changed no row.
-    pub is_deserted: bool,
+    /// Set if the batch pauses. The check has then changed no row.
+    pub pause: Option<CheckPause>,
+}
+
+/// Why a check pauses a batch instead of skipping rows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum CheckPause {
+    LeftGroups,
+    LeftFilter,
+    /// The filter cannot judge this many recipients.
+    Unclear(u64),
+}
+
+/// The waiting rows of a batch, and what a check would do with them.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct CheckCounts {
+    pub waiting: u64,
+    pub left_groups: u64,
+    pub left_filter: u64,
+    /// Rows of people who are [`Standing::Unclear`].
+    pub unclear: u64,
+    pub recipients: u64,
 }
 
 /// What a check has found out about a person. Of two findings, the later one in this list counts.
@@ -55,6 +76,8 @@ pub enum Standing {
     Absent,
     /// The person is in a group of the audience, but their contact does not meet the filter.
     NotInFilter,
+    /// Whether their contact meets the filter depends on how a date or a number is read.
+    Unclear,
     /// The person is in a source of the audience.
     Member,
     /// The person is in a group of the audience, and has no row yet.
@@ -72,8 +95,10 @@ impl Standing {
             (Self::Excluded, _) => Some(Reason::Excluded),
             (Self::Absent, Some(SourceKind::Group)) => Some(Reason::LeftGroup),
             (Self::Declined, _) => Some(Reason::NoConsent),
-            (Self::NotInFilter, Some(SourceKind::Group)) => Some(Reason::NotInFilter),
-            (Self::Absent | Self::NotInFilter, Some(SourceKind::Batch)) => {
+            (Self::NotInFilter | Self::Unclear, Some(SourceKind::Group)) => {
+                Some(Reason::NotInFilter)
+            }
+            (Self::Absent | Self::NotInFilter | Self::Unclear, Some(SourceKind::Batch)) => {
                 Some(Reason::OutcomeChanged)
             }
             _ => None,
@@ -120,10 +145,21 @@ impl Batch {
         self.state == BatchState::Running && !self.checked_at.is_some_and(is_recent)
     }
 
-    /// Whether a check pauses the batch instead of skipping its waiting rows, because nobody would
-    /// be left, and most have left its groups. That is more often a mistake than their wish.
-    pub const fn is_deserted(&self, waiting: u64, left_groups: u64, recipients: u64) -> bool {
-        recipients == 0 && left_groups * 2 > waiting && !self.was_deserted
+    /// A check pauses the batch if it cannot judge somebody. It also does if nobody would be left,
+    /// mostly because of changed contacts, which is more often a mistake than their wish. The check
+    /// after the resume skips the rows, so that the pause can end.
+    pub const fn pause_by_check(&self, rows: CheckCounts) -> Option<CheckPause> {
+        if self.was_paused_by_check {
+            None
+        } else if rows.unclear > 0 {
+            Some(CheckPause::Unclear(rows.unclear))
+        } else if rows.recipients > 0 || (rows.left_groups + rows.left_filter) * 2 <= rows.waiting {
+            None
+        } else if rows.left_filter > rows.left_groups {
+            Some(CheckPause::LeftFilter)
+        } else {
+            Some(CheckPause::LeftGroups)
+        }
     }
 
     /// Makes rows wait for another check, unless the check that lasts until `seen` is outdated.
@@ -158,12 +194,12 @@ impl Batch {
             return CommandEffect::Changed;
         }
         // A draft starts all the same, and its next check pauses it.
-        self.was_deserted = checked.is_deserted && !self.is_counting();
+        self.was_paused_by_check = checked.pause.is_some() && !self.is_counting();
         if self.is_counting() {
             self.enter(BatchState::Running);
             self.started_at = Some(now);
         }
-        self.checked_at = (!checked.is_deserted).then_some(checked.began_at);
+        self.checked_at = checked.pause.is_none().then_some(checked.began_at);
         self.revision += 1;
         CommandEffect::Changed
     }

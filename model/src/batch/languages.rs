@@ -25,7 +25,7 @@ pub struct Translation {
 }
 
 /// Why a translation cannot be sent in the same batch as the fallback.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Misfit {
     /// Opt-outs and prices depend on the category, and a batch has only one.
@@ -33,7 +33,8 @@ pub enum Misfit {
     Header,
     /// Taps are added up by the position of their button.
     Buttons,
-    Variables,
+    /// Those of the translation, and those of the fallback.
+    Variables([String; 2]),
     /// Any instance may send any row.
     NotEverywhere,
     TooMany,
@@ -76,12 +77,14 @@ impl Languages {
 }
 
 impl Misfit {
-    pub fn problem(self, language: &str, fallback: &str) -> Problem {
+    pub fn problem(&self, language: &str, fallback: &str) -> Problem {
         match self {
             Self::Category => problem::translation_category_differs(language, fallback),
             Self::Header => problem::translation_header_differs(language, fallback),
             Self::Buttons => problem::translation_buttons_differ(language, fallback),
-            Self::Variables => problem::translation_variables_differ(language, fallback),
+            Self::Variables([found, expected]) => {
+                problem::translation_variables_differ(language, fallback, found, expected)
+            }
             Self::NotEverywhere => problem::translation_not_everywhere(language),
             Self::TooMany => problem::too_many_translations(language, MAX_LANGUAGES),
         }
@@ -102,9 +105,13 @@ impl Misfit {
         } else if kinds[0] != kinds[1] || is_reordered {
             Some(Self::Buttons)
         } else {
-            (!one.takes_values_of(fallback)).then_some(Self::Variables)
+            (!one.takes_values_of(fallback)).then(|| Self::Variables(both.map(variables)))
         }
     }
+}
+
+fn variables(template: &ChannelTemplate) -> String {
+    Vec::from_iter(TemplateSlots::of(template).names()).join(", ")
 }
 
 fn stop_positions(template: &ChannelTemplate, rules: &ButtonRules) -> Vec<usize> {

@@ -135,7 +135,9 @@ impl Condition {
     /// Returns whether a cell has the value, alone or as one of several tags.
     pub(super) fn has_value(&self, cell: &str) -> bool {
         let is_tag = |item| !self.value.is_empty() && is_same_value(item, &self.value);
-        self.covers(cell) || items(cell).any(is_tag)
+        self.covers(cell)
+            || without_zero_cents(cell) == without_zero_cents(&self.value)
+            || items(cell).any(is_tag)
     }
 
     /// Returns whether the condition covers the whole cell, so that Zajil need not read it as
@@ -155,6 +157,17 @@ impl fmt::Display for Condition {
 /// Case, accents and spaces do not count. Punctuation does, because `A+` is not `A-`.
 pub(super) fn comparable(value: &str) -> impl Iterator<Item = char> {
     plain(value).filter(|it| !it.is_whitespace() && !is_invisible(*it))
+}
+
+/// Turns `5.00` into `5`. Other zeros count: `007` may be a code, `1.10` a version, and `1.000` a
+/// thousand.
+fn without_zero_cents(value: &str) -> &str {
+    let whole = [".00", ",00", ".0"]
+        .into_iter()
+        .find_map(|zeros| value.strip_suffix(zeros));
+    whole
+        .filter(|whole| whole.parse::<i64>().is_ok())
+        .unwrap_or(value)
 }
 
 fn is_same_value(one: &str, other: &str) -> bool {

@@ -11,7 +11,11 @@ use bound::{Bound, Verdict};
 
 pub(super) mod bound;
 mod dates;
+mod notation;
 mod numbers;
+
+pub use dates::is_clear_date;
+pub use notation::{LocalDate, without_group_mark};
 
 /// Number of different cells that a warning names. A few show what is wrong with a column.
 const MAX_EXAMPLES: usize = 5;
@@ -27,6 +31,15 @@ crate::listed_enum! {
         DayFirst = 0 => "day_first",
         MonthFirst = 1 => "month_first",
     }
+}
+
+/// Whether a row meets a condition. Of several, the least counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Fit {
+    No,
+    /// It depends on the order of day and month, or on the decimal mark.
+    Unclear,
+    Yes,
 }
 
 /// Also remembers what the sender should know about the rows that it has judged.
@@ -54,6 +67,8 @@ struct ColumnFilter {
     /// The first cell with the verdict of the same name.
     ambiguous_date: Option<String>,
     by_decimal_mark: Option<String>,
+    other_order: Option<String>,
+    ambiguous_number: Option<String>,
 }
 
 #[derive(Clone, Debug)]
@@ -61,6 +76,8 @@ struct Test {
     condition: Condition,
     /// `None` for `=` and `!=`.
     bound: Option<Bound>,
+    /// The date of `=` or `!=`. Without a date order, these compare texts, as they do in 0.5.
+    day: Option<Bound>,
     /// Whether a cell has had the value, or has met the bound.
     has_hit: bool,
 }
@@ -78,9 +95,11 @@ impl Filter {
             if order.is_none() && bound.is_some_and(Bound::is_ambiguous) {
                 columns[place].ambiguous_date = Some(condition.value.clone());
             }
+            let day = order.and_then(|_| Bound::parse(&condition.value).ok());
             columns[place].tests.push(Test {
                 condition: condition.clone(),
                 bound,
+                day: day.filter(|day| matches!(day, Bound::Date(_))),
                 has_hit: false,
             });
         }
@@ -96,15 +115,22 @@ impl Filter {
         &mut self,
         cells: impl IntoIterator<Item = (&'r str, &'r str), IntoIter: Clone>,
     ) -> bool {
-        let (cells, mut is_taken) = (cells.into_iter(), true);
+        self.judge(cells) == Fit::Yes
+    }
+
+    pub fn judge<'r>(
+        &mut self,
+        cells: impl IntoIterator<Item = (&'r str, &'r str), IntoIter: Clone>,
+    ) -> Fit {
+        let (cells, mut fit) = (cells.into_iter(), Fit::Yes);
         // No column is passed over, so that the counts do not depend on the order of the conditions.
         for own in &mut self.columns {
             let exact = cells.clone().find(|(name, _)| *name == own.name());
             let written = &own.tests[0].condition;
             let cell = exact.or_else(|| cells.clone().find(|(name, _)| written.is_about(name)));
-            is_taken &= own.takes(cell, self.order);
+            fit = fit.min(own.judge(cell, self.order));
         }
-        is_taken
+        fit
     }
 
     /// Declares that these columns exist, even if no row has a cell in them.
@@ -148,16 +174,20 @@ impl Filter {
 
     /// Warns of the cells that were not compared, or only with an assumption.
     pub fn warnings(&self) -> Vec<Problem> {
-        let assumed = self.columns.iter().filter_map(|own| {
-            Some(problem::decimal_mark_assumed(
-                own.by_decimal_mark.as_ref()?,
-                own.name(),
-            ))
-        });
-        self.uncompared()
-            .map(Uncompared::warning)
-            .chain(assumed)
-            .collect()
+        let mut warnings = Vec::from_iter(self.uncompared().map(Uncompared::warning));
+        for own in &self.columns {
+            let name = own.name();
+            if let Some(cell) = &own.other_order {
+                warnings.push(problem::date_order_contradicted(cell, name));
+            }
+            if let Some(cell) = &own.ambiguous_number {
+                warnings.push(problem::decimal_mark_needed(cell, name));
+            }
+            if let Some(cell) = &own.by_decimal_mark {
+                warnings.push(problem::decimal_mark_assumed(cell, name));
+            }
+        }
+        warnings
     }
 
     /// Warns of each value that no row has had, because it may be misspelt. `values` lists the
@@ -231,43 +261,75 @@ impl ColumnFilter {
             .unwrap_or(&self.tests[0].condition.column)
     }
 
-    fn takes(&mut self, cell: Option<(&str, &str)>, order: Option<DateOrder>) -> bool {
+    fn judge(&mut self, cell: Option<(&str, &str)>, order: Option<DateOrder>) -> Fit {
         if self.found_as.is_none() {
             self.found_as = cell.map(|(name, _)| name.to_owned());
         }
         let text = cell.map_or("", |(_, text)| text.trim());
-        let (mut is_chosen, mut holds, mut is_uncompared) = (None, true, false);
+        let (mut is_chosen, mut holds, mut is_uncompared) = (None, [true; 2], false);
+        let mut is_unclear = false;
+        let note = |first: &mut Option<String>| {
+            first.get_or_insert_with(|| text.to_owned());
+        };
         for test in &mut self.tests {
             let operator = test.condition.operator;
-            let is_hit = match test.bound.map(|bound| bound.compare(text, operator, order)) {
-                None => test.condition.has_value(text),
-                Some(None) => {
+            // The result with the day first, and with the month first.
+            let hits = match test.compare(text, order) {
+                None => {
                     is_uncompared = !text.is_empty();
-                    false
+                    [false; 2]
                 }
-                Some(Some(Verdict::Certain(meets))) => meets,
-                Some(Some(Verdict::ByDecimalMark(meets))) => {
-                    self.by_decimal_mark.get_or_insert_with(|| text.to_owned());
+                Some(Verdict::Certain(meets)) => [meets; 2],
+                Some(Verdict::ByDecimalMark(meets)) => {
+                    note(&mut self.by_decimal_mark);
+                    [meets; 2]
+                }
+                Some(Verdict::AmbiguousDate(meets)) => {
+                    note(&mut self.ambiguous_date);
                     meets
                 }
-                Some(Some(Verdict::AmbiguousDate(meets))) => {
-                    self.ambiguous_date.get_or_insert_with(|| text.to_owned());
-                    meets
+                Some(Verdict::OtherOrder) => {
+                    note(&mut self.other_order);
+                    is_unclear = true;
+                    continue;
+                }
+                Some(Verdict::AmbiguousNumber) => {
+                    note(&mut self.ambiguous_number);
+                    is_unclear = true;
+                    continue;
                 }
             };
+            let is_hit = hits == [true; 2];
             test.has_hit |= is_hit;
             match operator {
                 Operator::Is => *is_chosen.get_or_insert(false) |= is_hit,
-                Operator::IsNot => holds &= !is_hit,
-                _ => holds &= is_hit,
+                Operator::IsNot => holds = holds.map(|held| held && !is_hit),
+                _ => holds = [holds[0] && hits[0], holds[1] && hits[1]],
             }
         }
-        if is_uncompared {
+        if is_uncompared || is_unclear {
             if self.uncompared.cells == 0 {
                 self.uncompared.column = self.name().to_owned();
             }
             self.uncompared.add(text);
         }
-        holds && is_chosen != Some(false)
+        match (holds, is_chosen) {
+            ([false, false], _) | (_, Some(false)) => Fit::No,
+            ([true, true], _) if !is_unclear => Fit::Yes,
+            _ => Fit::Unclear,
+        }
+    }
+}
+
+impl Test {
+    fn compare(&self, cell: &str, order: Option<DateOrder>) -> Option<Verdict> {
+        if let Some(bound) = self.bound {
+            return bound.compare(cell, self.condition.operator, order);
+        }
+        let day = self
+            .day
+            .and_then(|day| day.compare(cell, Operator::Is, order));
+        let is_same = day == Some(Verdict::Certain(true)) || self.condition.has_value(cell);
+        Some(Verdict::Certain(is_same))
     }
 }

@@ -10,7 +10,7 @@ const fn hour(hour: i64) -> Timestamp {
 
 const fn passed(batch: &Batch, began_at: Timestamp) -> Checked {
     Checked {
-        is_deserted: false,
+        pause: None,
         revision: batch.revision,
         began_at,
         refusal: None,

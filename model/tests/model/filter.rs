@@ -1,7 +1,7 @@
 //! Tests of the filter: its operators, and dates and numbers as people write them.
 
 use proptest::prelude::*;
-use zajil_model::column::{Condition, DateOrder, Filter, Operator, ValueCounts};
+use zajil_model::column::{Condition, DateOrder, Filter, Fit, Operator, ValueCounts};
 use zajil_model::problem::{self, code};
 
 /// `&` separates the conditions.
@@ -185,4 +185,45 @@ proptest! {
             prop_assert_eq!(taken(&mut filter(only, None), &cell), "");
         }
     }
+}
+
+#[test]
+fn equal_values_may_differ_only_in_notation() {
+    let (cells, order) = (
+        "0.00|0,00|00|1.000|1.10|25/12/2026",
+        Some(DateOrder::DayFirst),
+    );
+    for (only, order, expected) in [
+        ("C=0", None, "0.00|0,00"),
+        ("C=1&C=1.1", None, ""),
+        ("C=2026-12-25", None, ""),
+        ("C=2026-12-25", order, "25/12/2026"),
+    ] {
+        assert_eq!(taken(&mut filter(only, order), cells), expected, "{only}");
+    }
+}
+
+#[test]
+fn row_is_unclear_only_if_its_notation_decides() {
+    for (only, cell, fit) in [
+        ("C>=2026-12-01", "05/12/2026", Fit::Unclear),
+        ("C>=2026-12-01&D=x", "05/12/2026", Fit::No),
+        ("C>=2026-07-01&C<2026-08-01", "05/12/2026", Fit::No),
+        ("C>=2026-01-01", "05/12/2026", Fit::Yes),
+        ("C>500", "1,234", Fit::Unclear),
+        ("C>500", "soon", Fit::No),
+    ] {
+        assert_eq!(filter(only, None).judge([("C", cell)]), fit, "{only}");
+    }
+}
+
+#[test]
+fn wrong_date_order_is_named() {
+    let mut filter = filter("C>=2026-12-01", Some(DateOrder::MonthFirst));
+
+    assert_eq!(filter.judge([("C", "25/12/2026")]), Fit::Unclear);
+    assert_eq!(
+        filter.warnings()[1..],
+        [problem::date_order_contradicted("25/12/2026", "C")]
+    );
 }

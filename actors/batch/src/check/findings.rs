@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use rustc_hash::FxHashMap;
 use zajil_model::batch::audience::{Audience, SourceKind};
-use zajil_model::batch::check::Standing;
+use zajil_model::batch::check::{CheckCounts, Standing};
 use zajil_model::column::Filter;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::phone::Phone;
@@ -57,12 +57,22 @@ impl Findings {
             .count()
     }
 
-    /// Returns the number of messages that the batch sends once the findings are applied.
-    pub(super) fn recipients(&self) -> u64 {
-        let kept = self
-            .all_rows()
-            .filter(|row| self.reason_to_skip(row).is_none());
-        (kept.count() + self.new_members()) as u64
+    pub(super) fn counts(&self) -> CheckCounts {
+        let mut counts = CheckCounts {
+            recipients: self.new_members() as u64,
+            ..CheckCounts::default()
+        };
+        for row in self.all_rows() {
+            counts.waiting += 1;
+            match self.reason_to_skip(row) {
+                None => counts.recipients += 1,
+                Some(_) if self.people[&row.person] == Standing::Unclear => counts.unclear += 1,
+                Some(Reason::LeftGroup) => counts.left_groups += 1,
+                Some(Reason::NotInFilter) => counts.left_filter += 1,
+                Some(_) => {}
+            }
+        }
+        counts
     }
 
     /// Records a finding about a person who is known already. Returns whether they are.

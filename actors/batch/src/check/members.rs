@@ -6,7 +6,7 @@ use rustc_hash::FxHashMap;
 use zajil_actors_limits::opt_outs::SuppressionSet;
 use zajil_actors_records::directory::Contact;
 use zajil_model::batch::check::Standing;
-use zajil_model::column::{ConsentColumn, Filter, forbids};
+use zajil_model::column::{ConsentColumn, Filter, Fit, forbids};
 
 use super::Check;
 use super::findings::Findings;
@@ -69,15 +69,18 @@ impl Check {
                 let people = self.batches.people(account, &addresses).await?;
                 for (contact, person) in contacts.iter().zip(people) {
                     let is_known = findings.note(&person, Standing::NotInFilter);
-                    let mut meets = || {
-                        filters
-                            .iter_mut()
-                            .all(|filter| filter.takes(contact.cells()))
-                    };
-                    if is_known && meets() {
+                    if !is_known && !seeks_new_members {
+                        continue;
+                    }
+                    let fits = filters
+                        .iter_mut()
+                        .map(|filter| filter.judge(contact.cells()));
+                    let fit = fits.min().unwrap_or(Fit::Yes);
+                    if fit == Fit::Unclear {
+                        findings.note(&person, Standing::Unclear);
+                    } else if fit == Fit::Yes && is_known {
                         findings.note(&person, rules.standing(contact));
-                    } else if !is_known && seeks_new_members && meets() && rules.would_add(contact)
-                    {
+                    } else if fit == Fit::Yes && rules.would_add(contact) {
                         findings.people.insert(person.key(), Standing::NewMember);
                     }
                 }
@@ -109,7 +112,6 @@ impl MemberRules<'_> {
         let (text, row) = (&self.record.text, self.header.row(contact));
         self.standing(contact) == Standing::Member
             && !self.opt_outs.suppresses(&row.recipient, text.purpose())
-            && self.record.zone_of(&row).is_ok()
             && (text.is_file_alone()
                 || self
                     .wording

@@ -199,6 +199,7 @@ impl SimulatedBatch {
             languages: Default::default(),
             overruled: 0,
             not_in_filter: 0,
+            has_filtered_list: false,
             withdrawn: 0,
             rows_received: rows,
             accepted: accepted.len() as u64,

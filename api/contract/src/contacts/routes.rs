@@ -248,7 +248,7 @@ routes! {
                 the same in all of them, and new for each import. A yes does not lift a no with \
                 the same text",
             skip_columns: SkippedColumns = (SKIP_COLUMNS),
-            date_order: DateOrder = (about::DATE_ORDER),
+            date_order: DateOrder = (about::DATE_ORDER_OF_IMPORT),
         ],
         upload: [
             Content::file("application/x-ndjson")
@@ -279,7 +279,7 @@ routes! {
             update_names: bool = "Whether existing contacts get the names of the list. \
                 Default: false",
             skip_columns: SkippedColumns = (SKIP_COLUMNS),
-            date_order: DateOrder = (about::DATE_ORDER),
+            date_order: DateOrder = (about::DATE_ORDER_OF_IMPORT),
         ],
         upload: [
             Content::file("application/x-ndjson")

@@ -20,6 +20,8 @@ pub(crate) const ONLY: &str = "Takes only the rows that meet a condition, such a
     whatever the column says";
 pub(crate) const DATE_ORDER: &str =
     "How `only` reads a date such as 03/04/2027. Required if it meets such a date";
+pub(crate) const DATE_ORDER_OF_IMPORT: &str =
+    "How the list writes a date such as 03/04/2027. Contacts then store it with the year first";
 pub(crate) const PAGE: &str = "Page number, from 1";
 pub(crate) const PER_PAGE: &str = "Entries on a page: 50 by default, at most 200";
 pub(crate) const REAL_ONLY: &str = "Leaves out the messages of simulated instances";

@@ -2,7 +2,7 @@
 
 use crate::cell_fault::CellFault;
 use crate::limits::MAX_CELL_BYTES;
-use crate::number_format::plain_number;
+use crate::number_format::{END_OF_DAYS, Epoch, plain_number};
 use crate::workbook::cell::Cell;
 use crate::workbook::xml::{Attributes, Node};
 
@@ -16,7 +16,7 @@ pub(super) struct StoredCell {
     /// What the cell shows if a library wrote it without a text.
     fallback: Cell,
     is_error: bool,
-    is_date: bool,
+    day: Option<f64>,
     is_day_zero: bool,
     paragraphs: usize,
     /// Number of open elements in the cell. Paragraphs of notes and drawings are deeper than its
@@ -40,7 +40,10 @@ impl StoredCell {
         Self {
             number: tag.number("value").filter(|it: &f64| it.is_finite()),
             fallback,
-            is_date: tag.text("date-value").is_some(),
+            day: tag
+                .text("date-value")
+                .and_then(|date| Epoch::default().number_of(&date))
+                .filter(|day| day.abs() < END_OF_DAYS),
             is_day_zero: tag
                 .text("date-value")
                 .is_some_and(|date| date.starts_with("1899-12-30")),
@@ -72,12 +75,18 @@ impl StoredCell {
             _ if self.is_error => Cell::error(&text),
             _ if self.is_day_zero => Cell::fault(CellFault::NoDate),
             _ if self.paragraphs == 0 => self.fallback,
-            _ if self.is_date && has_calendar_letters(&text) => Cell::fault(CellFault::Calendar),
+            _ if self.day.is_some() && has_calendar_letters(&text) => {
+                Cell::fault(CellFault::Calendar)
+            }
             Some(_) if text.starts_with("###") => Cell::fault(CellFault::Format),
             Some(long) if long >= LONG_NUMBER && text.contains("E+") => {
                 Cell::text(plain_number(long))
             }
-            _ => Cell { text, number },
+            _ => Cell {
+                text,
+                number,
+                date: self.day.map(|day| (Epoch::default(), day)),
+            },
         }
     }
 

@@ -10,8 +10,8 @@ const MAX_BYTES: usize = 160;
 /// What a text means in each of two notations. At least one of them fits it.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::column) struct Readings {
-    values: [Option<i128>; 2],
-    is_ambiguous: bool,
+    pub(super) values: [Option<i128>; 2],
+    pub(super) is_ambiguous: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -21,13 +21,17 @@ pub(in crate::column) enum Bound {
 }
 
 /// The result of comparing a cell.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     Certain(bool),
     /// The result depends on the decimal mark, which was taken from the bound.
     ByDecimalMark(bool),
-    /// The order of day and month is needed. True if the cell meets the bound in both orders.
-    AmbiguousDate(bool),
+    /// The order of day and month is needed. Has the result in each order.
+    AmbiguousDate([bool; 2]),
+    /// The cell is a date only in the order that was not chosen.
+    OtherOrder,
+    /// The result depends on the decimal mark, and the bound has none.
+    AmbiguousNumber,
 }
 
 impl Readings {
@@ -68,7 +72,7 @@ impl Bound {
         matches!(self, Self::Date(date) if date.is_ambiguous)
     }
 
-    /// Returns `None` if the cell cannot be compared.
+    /// Returns `None` if the cell is not of the same kind.
     pub(super) fn compare(
         self,
         cell: &str,
@@ -84,16 +88,18 @@ impl Bound {
             operator.holds(found.preferring(notation).cmp(&bound.preferring(notation)))
         });
         Some(match (self, order) {
-            (Self::Date(_), Some(order)) => {
-                // A date that contradicts the order shows that the column mixes both.
-                found.values[order as usize]?;
-                Verdict::Certain(meets[order as usize])
-            }
+            (Self::Date(_), Some(order)) => match found.values[order as usize] {
+                Some(_) => Verdict::Certain(meets[order as usize]),
+                None => Verdict::OtherOrder,
+            },
             (Self::Date(_), None) if found.is_ambiguous || bound.is_ambiguous => {
-                Verdict::AmbiguousDate(meets == [true; 2])
+                Verdict::AmbiguousDate(meets)
             }
             _ if meets[0] == meets[1] => Verdict::Certain(meets[0]),
-            _ => Verdict::ByDecimalMark(meets[1 - bound.values.iter().position(Option::is_none)?]),
+            _ => match bound.values.iter().position(Option::is_none) {
+                Some(other) => Verdict::ByDecimalMark(meets[1 - other]),
+                None => Verdict::AmbiguousNumber,
+            },
         })
     }
 }

@@ -52,6 +52,11 @@ pub(super) fn read(cell: &str) -> Option<Readings> {
     Readings::new([certain; 2])
 }
 
+/// Returns whether a cell is a date that names its month, or begins with its year.
+pub fn is_clear_date(cell: &str) -> bool {
+    !matches!(parts(cell), Some([Part::Short(_), Part::Short(_), _])) && read(cell).is_some()
+}
+
 /// `word` is a key.
 pub(super) fn month(word: &str) -> Option<u32> {
     MONTHS.get(word).copied()
@@ -99,7 +104,7 @@ fn parts(mut rest: &str) -> Option<[Part; 3]> {
 }
 
 /// Splits a text before and behind its first run of digits.
-fn next_number(text: &str) -> Option<(&str, &str, &str)> {
+pub(super) fn next_number(text: &str) -> Option<(&str, &str, &str)> {
     let (before, rest) = text.split_at(text.find(|it| digit(it).is_some())?);
     let (digits, behind) = rest.split_at(rest.find(|it| digit(it).is_none()).unwrap_or(rest.len()));
     Some((before, digits, behind))

@@ -220,7 +220,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
         }
         ContactAction::DeleteMatching(matching) => return matching.delete(&client, json).await,
         ContactAction::Import {
-            list,
+            mut list,
             group,
             country,
             update_names,
@@ -228,6 +228,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
             dry_run,
         } => {
             let group = group::find(&client, group.as_deref()).await?;
+            list.has_contacts = true;
             let update_names = update_names.then_some(true);
             if dry_run {
                 output::warning("This is a dry run: no contact is added or changed.");

@@ -21,17 +21,27 @@ pub struct FilterArgs {
     #[arg(long, value_name = "CONDITION")]
     pub only: Vec<String>,
     /// How --only reads a date such as 03/04/2027. Without this option, the command asks on a
-    /// terminal, and otherwise fails at such a date.
+    /// terminal, and otherwise fails at such a date. An import of contacts with this option stores
+    /// such dates with the year first.
     #[arg(long, value_name = "ORDER", value_parser = date_orders())]
     pub date_order: Option<DateOrder>,
 }
 
 impl FilterArgs {
+    /// Whether a cell could lead to [the question](Self::ask_date_order).
+    pub fn may_ask(&self) -> bool {
+        self.date_order.is_none()
+            && input::has_person()
+            && self
+                .only
+                .iter()
+                .any(|condition| condition.contains(['<', '>']))
+    }
+
     /// Asks for the order of day and month, so that the caller can repeat its request. Returns the
     /// error if it is about something else, or if nobody answers.
     pub fn ask_date_order(&mut self, error: Error) -> Result<()> {
-        let may_ask = self.date_order.is_none() && input::has_person();
-        let Some(question) = date_question(&error).filter(|_| may_ask) else {
+        let Some(question) = date_question(&error).filter(|_| self.may_ask()) else {
             return Err(error);
         };
         let value = |name: &str| output::shown(&question.values.get(name));

@@ -18,8 +18,8 @@ use crate::progress::Progress;
 /// Whom a batch takes instead of a file, and whom it leaves out.
 #[derive(Args, Debug)]
 pub struct AudienceOptions {
-    /// Send to this group of contacts instead of a file. The message can use {{name}} and
-    /// {{label}}. Can be repeated.
+    /// Send to this group of contacts instead of a file. The message can use their columns, such
+    /// as {{name}}. Can be repeated.
     #[arg(long, value_name = "NAME|ID", allow_negative_numbers = true)]
     group: Vec<String>,
     /// Take the recipients from an earlier campaign instead of a file. For example, 4711:not-read

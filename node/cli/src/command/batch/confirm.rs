@@ -27,7 +27,10 @@ pub(super) async fn is_wanted(
     // A pipe cannot be read again, and a list may be too large for a preview.
     let is_readable = args.file.as_deref().is_none_or(|file| file.is_file());
     let preview = match request.filter(|_| is_readable) {
-        Some(request) => preview::fetch(client, args, request).await.ok(),
+        Some(request) => preview::fetch(client, args, request)
+            .await
+            .ok()
+            .inspect(output::warnings),
         None => None,
     };
     output::print(&match preview {

@@ -65,13 +65,19 @@ const LIST: &[Column<Preview>] = &[
 
 /// Prints the preview of the list or the audience. The node stores nothing.
 pub(super) async fn show(client: &NodeClient, args: &SendArgs, json: bool) -> Result<()> {
+    let preview = of_command(client, args).await?;
+    output::warnings(&preview);
+    Ok(output::print_reply(&preview, json, text)?)
+}
+
+pub(super) async fn of_command(client: &NodeClient, args: &SendArgs) -> Result<Reply<Preview>> {
     let excluded = args.audience.excluded(client).await?;
     let media = send::choose_media(client, args).await?;
     let preview = fetch(client, args, send::request(args, media.as_ref(), excluded)).await;
     if let Some(media) = media {
         media.discard(client).await?;
     }
-    Ok(output::print_reply(&preview?, json, text)?)
+    preview
 }
 
 pub(super) async fn fetch(
@@ -94,9 +100,7 @@ pub(super) async fn fetch(
             client.call(PreviewBatchAudience::call(body)).await
         }
     };
-    let preview = preview.map_err(|error| explain_instances(error, "instances", "--number"))?;
-    output::warnings(&preview);
-    Ok(preview)
+    preview.map_err(|error| explain_instances(error, "instances", "--number"))
 }
 
 /// Returns the media type and the body of the request.

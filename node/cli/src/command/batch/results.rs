@@ -16,6 +16,7 @@ const ZONES: &[Column<TimeZoneRows>] = &[
 const LANGUAGES: &[Column<LanguageResults>] = &[
     ("language", |one| shown(&one.language)),
     ("rows", |one| shown(&one.rows)),
+    ("pending", |one| shown(&one.by_status.of(&Status::Pending))),
     ("sent", |one| shown(&one.by_status.of(&Status::Sent))),
     ("delivered", |one| {
         shown(&one.by_status.of(&Status::Delivered))
@@ -24,6 +25,7 @@ const LANGUAGES: &[Column<LanguageResults>] = &[
     ("failed", |one| {
         shown(&one.shown_counts().of(&Status::Failed))
     }),
+    ("skipped", |one| shown(&one.skipped)),
     ("replied", |one| shown(&one.replies)),
     ("opted out", |one| shown(&one.opt_outs)),
     ("tapped", |one| {

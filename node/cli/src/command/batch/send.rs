@@ -175,6 +175,15 @@ pub(super) async fn send(client: &NodeClient, mut args: SendArgs, json: bool) ->
         }
         return Ok(());
     }
+    // A preview finds the question before a batch exists. A pipe cannot be read twice.
+    if args.filter.may_ask()
+        && args.resume.is_none()
+        && args.file.as_deref().is_none_or(Path::is_file)
+        && let Err(error) = Box::pin(preview::of_command(client, &args)).await
+        && date_question(&error).is_some()
+    {
+        args.filter.ask_date_order(error)?;
+    }
     let (id, request) = loop {
         match Box::pin(fill(client, &args)).await {
             Err(error) if args.resume.is_none() => args.filter.ask_date_order(error)?,

@@ -37,6 +37,7 @@ impl ListUpload {
             worksheet: args.worksheet.clone(),
             includes_hidden_rows: args.hidden_rows == HiddenRows::Include,
             language: Language::stored(args.list_language.as_deref()),
+            clarifies_values: false,
         };
         let recipient_column = options.recipient_column.as_ref().map(|_| "recipient");
         let stored_rows = batch.map_or(0, |detail| detail.rows_received);

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use clap::Args;
 use serde_json::json;
 use zajil_contract::lists::{Imported, RefusedRowBody};
@@ -15,6 +15,7 @@ use super::warnings::BlockWarnings;
 use super::{HiddenRows, RecipientFile, add_names};
 use crate::client::NodeClient;
 use crate::command::filter::FilterArgs;
+use crate::exit::Failure;
 use crate::output::{self, Column, shown};
 use crate::progress::Progress;
 
@@ -68,6 +69,9 @@ pub struct ImportFile {
     /// The filter.
     #[command(flatten)]
     pub filter: FilterArgs,
+    /// Whether the rows become contacts.
+    #[arg(skip)]
+    pub has_contacts: bool,
 }
 
 impl ImportFile {
@@ -83,6 +87,7 @@ impl ImportFile {
             recipient_column: self.recipient_column,
             worksheet: self.worksheet,
             includes_hidden_rows: self.hidden_rows == Some(HiddenRows::Include),
+            clarifies_values: self.has_contacts,
             ..ListOptions::default()
         };
         let mut rows = RecipientFile::open(&self.file, options, 0).await?;
@@ -99,8 +104,13 @@ impl ImportFile {
                     }
                 }
             };
-            let stopped = || format!("stopped after {} rows: run the command again", block.first);
-            let reply = reply.with_context(stopped)?;
+            let reply = reply.map_err(|error| match (Failure::of(&error), block.first) {
+                (Failure::Refused, 0) => error,
+                (Failure::Refused, rows) => error.context(format!("stopped after {rows} rows")),
+                (_, rows) => {
+                    error.context(format!("stopped after {rows} rows: run the command again"))
+                }
+            })?;
             warnings.add(&reply.causes);
             add(&mut total, reply.data, block.first);
             progress.set(block.first + block.rows, "");

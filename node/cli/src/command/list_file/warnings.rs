@@ -8,7 +8,13 @@ use zajil_model::problem;
 use crate::output;
 
 /// Warnings that hold for the list if any block has them. They name the first case.
-const OF_ANY_BLOCK: [&str; 9] = [
+const OF_ANY_BLOCK: [&str; 15] = [
+    code::CONTACT_CELL_SAYS_STOP,
+    code::CONTACT_DATES_AMBIGUOUS,
+    code::CONTACT_REPEATED,
+    code::CONTACT_ZONE_UNKNOWN,
+    code::DATE_ORDER_CONTRADICTED,
+    code::DECIMAL_MARK_NEEDED,
     code::DECIMAL_MARK_ASSUMED,
     code::CONTACT_COLUMNS_AWAIT_UPGRADE,
     code::COUNTRY_COLUMN_IGNORED,
@@ -28,7 +34,8 @@ const OF_EVERY_BLOCK: [&str; 3] = [
 ];
 
 /// Warnings that count the rows of earlier blocks, too.
-const OF_LAST_BLOCK: [&str; 3] = [
+const OF_LAST_BLOCK: [&str; 4] = [
+    code::LANGUAGE_FALLS_BACK,
     code::DUPLICATES_DIFFER,
     code::PEOPLE_MOVED,
     code::HEADER_LINK_DOUBTED,

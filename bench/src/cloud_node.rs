@@ -1,6 +1,7 @@
 //! The program `zajil` as its own process, with an instance for each number of a simulated Graph
 //! API. It is driven through HTTP only, as by a customer.
 
+use std::net::SocketAddr;
 use std::ops::Range;
 use std::path::Path;
 use std::time::Duration;
@@ -10,7 +11,7 @@ use http::Method;
 use serde_json::{Value, json};
 use zajil_model::batch::MAX_INSTANCES;
 use zajil_tasks::join_all;
-use zajil_tests::http::RequestOptions;
+use zajil_tests::http::{RequestOptions, Response};
 use zajil_tests::load::phone_number;
 use zajil_tests::node::NodeOptions;
 use zajil_tests::program::Program;
@@ -38,13 +39,16 @@ impl CloudNode {
         numbers: usize,
         rate: u32,
     ) -> Result<Self> {
-        let tls = graph.tls.as_ref().context("the simulator has no TLS")?;
         let options = NodeOptions::new()
             .run_as(Program::CurrentExecutable(ZAJIL_SUBCOMMAND))
             .with("node.first_run", "never")
-            .with("webhooks.allow_networks", "127.0.0.0/8")
-            .with("cloud.base_url", format!("https://{}", tls.address))
-            .with("cloud.tls_ca", tls.certificate.to_string_lossy());
+            .with("webhooks.allow_networks", "127.0.0.0/8");
+        let options = match &graph.tls {
+            Some(tls) => options
+                .with("cloud.base_url", format!("https://{}", tls.address))
+                .with("cloud.tls_ca", tls.certificate.to_string_lossy()),
+            None => options.with("cloud.base_url", format!("http://{}", graph.address)),
+        };
         let node = Node::start(&folder.join("data"), options).await?;
         let operator = node.operator();
         let account = operator.create_account("bench").await;
@@ -73,6 +77,21 @@ impl CloudNode {
         Ok(self.node.process().context("the node runs")?.pid())
     }
 
+    pub(crate) fn address(&self) -> Result<SocketAddr> {
+        self.node.addresses().api().context("the node runs")
+    }
+
+    /// Requests a login code with high priority. The phone number is also its idempotency key.
+    pub(crate) async fn send_code(&self, number: usize, phone: &str) -> Result<Response> {
+        let code = json!({
+            "instance": self.instances[number], "recipient": phone, "priority": "high",
+            "name": "login_code", "parameters": { "1": "4711" },
+        });
+        let request = RequestOptions::json(&code).with("idempotency-key", phone);
+        let path = "/messages/send-template";
+        Ok(self.customer.call(Method::POST, path, request).await?)
+    }
+
     /// Lets all numbers read their templates, which is no cost of a campaign.
     pub(crate) async fn read_templates(&self) {
         for instances in self.instances.chunks(MAX_INSTANCES) {
@@ -93,8 +112,9 @@ impl CloudNode {
 
     /// Creates as many batches as the numbers need, uploads lists with the column `name`, and
     /// starts the batches.
-    pub(crate) async fn start_batches(&self, batch: &Value, messages: u32) -> Result<()> {
-        let row = |number: usize| (number * messages as usize / self.instances.len()) as u32;
+    pub(crate) async fn start_batches(&self, batch: &Value, people: Range<u32>) -> Result<()> {
+        let row =
+            |number: usize| people.start + (number * people.len() / self.instances.len()) as u32;
         for (index, instances) in self.instances.chunks(MAX_INSTANCES).enumerate() {
             let first = index * MAX_INSTANCES;
             let rows = row(first)..row(first + instances.len());

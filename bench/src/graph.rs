@@ -30,9 +30,10 @@ pub(crate) struct GraphPlan {
     ledger: PathBuf,
     /// Number of phone numbers.
     numbers: u32,
-    /// If set, senders use TLS with the certificate in this file, and statuses follow the response to
-    /// their message.
+    /// If set, senders use TLS with the certificate in this file.
     certificate: Option<PathBuf>,
+    /// Whether statuses follow the response to their message.
+    has_late_statuses: bool,
 }
 
 /// A running simulator. Dropping this value stops the process.
@@ -68,6 +69,15 @@ pub(crate) fn limits() -> Limits {
 }
 
 impl GraphPlan {
+    fn new(ledger: PathBuf, numbers: usize) -> Self {
+        Self {
+            ledger,
+            numbers: numbers as u32,
+            certificate: None,
+            has_late_statuses: false,
+        }
+    }
+
     fn config(self) -> GraphConfig {
         let slow = Rule {
             fault: Fault::AnswerSlow(Wait::between(RESPONSE_MS, RESPONSE_MS)),
@@ -77,7 +87,7 @@ impl GraphPlan {
             first_attempts: None,
         };
         let mut statuses = StatusTimes::default();
-        if self.certificate.is_some() {
+        if self.has_late_statuses {
             statuses.sent = Wait::between(RESPONSE_MS + 250, RESPONSE_MS + 750);
             (statuses.delivered, statuses.read) =
                 (Wait::between(250, 750), Wait::between(250, 750));
@@ -117,24 +127,25 @@ impl Graph {
     /// Responses take 150 ms, and each status is a post of its own. The simulator sends no status
     /// callbacks until [`Self::post_statuses_to`] sets their address.
     pub(crate) async fn start(folder: &Path, numbers: usize) -> Result<Self> {
-        Self::start_with(folder, numbers, None).await
+        Self::start_with(GraphPlan::new(folder.join(LEDGER), numbers)).await
     }
 
     /// Like [`Self::start`], but behind TLS, and with `sent` after the response.
     pub(crate) async fn start_for_campaign(folder: &Path, numbers: usize) -> Result<Self> {
-        Self::start_with(folder, numbers, Some(folder.join("graph.pem"))).await
+        let mut plan = GraphPlan::new(folder.join(LEDGER), numbers);
+        plan.certificate = Some(folder.join("graph.pem"));
+        plan.has_late_statuses = true;
+        Self::start_with(plan).await
     }
 
-    async fn start_with(
-        folder: &Path,
-        numbers: usize,
-        certificate: Option<PathBuf>,
-    ) -> Result<Self> {
-        let plan = GraphPlan {
-            ledger: folder.join(LEDGER),
-            numbers: u32::try_from(numbers)?,
-            certificate,
-        };
+    /// Like [`Self::start_for_campaign`], but leaves more CPU time to the node.
+    pub(crate) async fn start_without_tls(ledger: PathBuf, numbers: usize) -> Result<Self> {
+        let mut plan = GraphPlan::new(ledger, numbers);
+        plan.has_late_statuses = true;
+        Self::start_with(plan).await
+    }
+
+    async fn start_with(plan: GraphPlan) -> Result<Self> {
         let mut process = ChildProcess::start(&ChildTask::Graph(plan)).await?;
         let addresses = serde_json::from_str(&process.read_line().await?);
         let (address, tls) = addresses.context("unexpected output of the simulator")?;
@@ -212,11 +223,7 @@ mod tests {
     #[tokio::test]
     async fn statuses_are_sent_to_nobody_by_default() {
         let folder = tempfile::tempdir().unwrap();
-        let plan = GraphPlan {
-            ledger: folder.path().join("ledger.ndjson"),
-            numbers: 1,
-            certificate: None,
-        };
+        let plan = GraphPlan::new(folder.path().join(LEDGER), 1);
         let server = GraphServer::bind(plan.config(), Arc::new(SystemClock::new())).await;
         let server = server.unwrap();
         let client = Client::new(server.address());

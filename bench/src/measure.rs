@@ -112,6 +112,11 @@ pub(crate) fn peak_memory_of(pid: u32) -> Result<u64> {
     bytes_in(&format!("/proc/{pid}/status"), "VmHWM:")
 }
 
+/// Resident memory of another process without that of mapped files, in bytes.
+pub(crate) fn anonymous_memory_of(pid: u32) -> Result<u64> {
+    bytes_in(&format!("/proc/{pid}/status"), "RssAnon:")
+}
+
 /// Bytes that another process has written to disks since its start.
 pub(crate) fn bytes_written_by(pid: u32) -> Result<u64> {
     let file = format!("/proc/{pid}/io");

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use zajil_model::lifecycle::Status;
 
 use crate::measure::{self, Measurement};
-use crate::test_node::{Speed, StoreKind, TestNode, TestTransport};
+use crate::test_node::{Speed, TestNode, TestTransport};
 use crate::worker::{ChildProcess, ChildTask, next_command};
 
 /// Settings of the node.
@@ -94,7 +94,7 @@ const TOTALS_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Runs the node in the child process.
 pub(crate) async fn run(plan: NodePlan) -> Result<()> {
-    let mut node = TestNode::open(&StoreKind::Folder(plan.dir), TestTransport::Instant).await?;
+    let mut node = TestNode::open(&plan.dir, TestTransport::Instant).await?;
     if let Some((address, key)) = plan.listen {
         node.listen(address, key).await?;
     }

@@ -5,7 +5,9 @@ use std::net::SocketAddr;
 
 use anyhow::{Result, ensure};
 use serde::{Deserialize, Serialize};
+use zajil_tests::wait::await_with_progress;
 
+use crate::progress::LOAD_MARGIN;
 use crate::worker::{ChildProcess, ChildTask};
 
 mod arrivals;
@@ -51,9 +53,15 @@ impl Receivers {
         Ok(Self { process, addresses })
     }
 
-    /// Returns the number of events `message.read` since the start or the last measurement.
-    pub(crate) async fn read_events(&mut self) -> Result<u64> {
-        self.process.call(&Command::CountReadEvents).await
+    /// Waits for this many events `message.read` since the start or the last measurement.
+    pub(crate) async fn await_read(&mut self, messages: u32) -> Result<()> {
+        await_with_progress("all events arrive", LOAD_MARGIN, async || {
+            match self.process.call::<u64>(&Command::CountReadEvents).await {
+                Ok(events) if events < u64::from(messages) => Err(events),
+                events => Ok(events.map(drop)),
+            }
+        })
+        .await
     }
 
     /// Waits for some seconds. Returns a report on the webhooks that arrived meanwhile.

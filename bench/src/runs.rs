@@ -17,6 +17,8 @@ mod cql;
 mod failover;
 mod handoff;
 mod idle;
+mod latency;
+mod memory;
 mod restart;
 mod rounds;
 mod webhooks;
@@ -100,6 +102,21 @@ const OF_SINGLE_NODES: &[Benchmark] = &[
         what: "5,000 events a second to 1,000 webhooks: delay, and CPU beside a bare client",
         run: |run| Box::pin(webhooks::delivery(run)),
     },
+    Benchmark {
+        name: "reply_latency",
+        what: "time from a reply to the webhook, idle and beside a campaign",
+        run: |run| Box::pin(latency::reply(run)),
+    },
+    Benchmark {
+        name: "code_latency",
+        what: "time from the request for a login code to Meta, idle and beside a campaign",
+        run: |run| Box::pin(latency::code(run)),
+    },
+    Benchmark {
+        name: "memory",
+        what: "memory over two million messages with keys, new user ids and a webhook",
+        run: |run| Box::pin(memory::run(run)),
+    },
 ];
 
 const OF_CLUSTERS: &[Benchmark] = &[
@@ -122,6 +139,11 @@ const OF_CLUSTERS: &[Benchmark] = &[
         name: "cql_slow",
         what: "300 numbers with a daily limit and a cap, a slow database and a killed node",
         run: |run| Box::pin(cql::many_numbers::slow_database::run(run)),
+    },
+    Benchmark {
+        name: "cql_reply",
+        what: "time from a reply to the webhook on three nodes; CQL requests of an idle webhook",
+        run: |run| Box::pin(cql::many_numbers::reply::run(run)),
     },
     Benchmark {
         name: "failover",

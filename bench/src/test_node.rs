@@ -2,7 +2,7 @@
 //! serve`.
 
 use std::net::{Ipv4Addr, SocketAddr};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -28,7 +28,6 @@ use zajil_node_host::clock::SystemClock;
 use zajil_simulator::SimulatorFactory;
 use zajil_simulator::script::INSTANT_SCRIPT;
 use zajil_storage::{Store, StoreError, Totals, TotalsFilter};
-use zajil_storage_engines::MemoryStore;
 use zajil_storage_engines::embedded::{EmbeddedConfig, EmbeddedStore};
 use zajil_tasks::{Task, Tasks};
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
@@ -51,14 +50,6 @@ const RETRY_DELAY: Duration = Duration::from_millis(5);
 
 /// Time limit for messages in flight when a node closes.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
-
-#[derive(Debug)]
-pub(crate) enum StoreKind {
-    /// Discards messages: see [`MemoryStore::discarding_appends`].
-    Nothing,
-    /// The embedded store in this folder.
-    Folder(PathBuf),
-}
 
 /// The simulated WhatsApp of a node.
 #[derive(Clone, Copy, Debug)]
@@ -147,15 +138,9 @@ fn open_embedded_store(dir: &Path, clock: &Arc<dyn Clock>) -> Result<EmbeddedSto
 
 impl TestNode {
     /// Opens a node without an HTTP server. Creates an account if there is none.
-    pub(crate) async fn open(
-        store_kind: &StoreKind,
-        test_transport: TestTransport,
-    ) -> Result<Self> {
+    pub(crate) async fn open(dir: &Path, test_transport: TestTransport) -> Result<Self> {
         let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
-        let store: Arc<dyn Store> = match store_kind {
-            StoreKind::Nothing => Arc::new(MemoryStore::discarding_appends()),
-            StoreKind::Folder(dir) => Arc::new(open_embedded_store(dir, &clock)?),
-        };
+        let store: Arc<dyn Store> = Arc::new(open_embedded_store(dir, &clock)?);
         let tasks = Tasks::new();
         let instant_transports = InstantTransports::new(clock.clone(), tasks.clone());
         let submit_log = instant_transports.submit_log();
@@ -194,12 +179,12 @@ impl TestNode {
 
     /// Opens a node with instances and an HTTP server.
     pub(crate) async fn open_with_http(
-        store_kind: &StoreKind,
+        dir: &Path,
         test_transport: TestTransport,
         instances: usize,
         speed: Speed,
     ) -> Result<Self> {
-        let mut node = Self::open(store_kind, test_transport).await?;
+        let mut node = Self::open(dir, test_transport).await?;
         node.populate(instances, speed).await?;
         let key = node.new_key().await?;
         node.listen(SocketAddr::from((Ipv4Addr::LOCALHOST, 0)), key)

@@ -32,7 +32,7 @@ impl Arrivals {
             let delay = at.since(event_at).as_micros() as u64;
             self.delays.saturating_record(delay);
         }
-        self.read_events += u64::from(request.contains(r#""type":"message.read""#));
+        self.read_events += request.matches(r#""type":"message.read""#).count() as u64;
         let first = self.requests.entry(receiver);
         first.or_insert_with(|| request.to_owned());
     }

@@ -15,7 +15,7 @@ use zajil_tests::http::{Http, RequestOptions, Response};
 use crate::measure::{self, Measurement};
 use crate::result::{BenchResult, Goal};
 use crate::runs::{BenchOptions, print_result};
-use crate::test_node::{Speed, StoreKind, TestNode, TestTransport};
+use crate::test_node::{Speed, TestNode, TestTransport};
 
 const BENCH: &str = "console";
 const TABS: u32 = 20;
@@ -40,7 +40,7 @@ struct Browser {
 
 pub(super) async fn run(run: BenchOptions) -> Result<()> {
     let (folder, instances, each) = (run.folder()?, run.count(10_000, 300), run.count(1_000, 100));
-    let data = StoreKind::Folder(folder.path().join("data"));
+    let data = folder.path().join("data");
     let mut node =
         TestNode::open_with_http(&data, TestTransport::Instant, SENDERS, Speed::Unlimited).await?;
     node.populate(instances - SENDERS, Speed::Unlimited).await?;

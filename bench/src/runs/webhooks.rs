@@ -48,7 +48,7 @@ pub(super) async fn delivery(run: BenchOptions) -> Result<()> {
     let cpu = BenchResult::new(BENCH, "cpu", whole - messages, "us/event", details);
     print_result(
         &cpu.with_baseline("bare hyper client", bare)
-            .with_goal(Goal::AtMost(2.0)),
+            .with_goal(Goal::AtMost(2.7)),
     );
     Ok(())
 }

@@ -26,6 +26,7 @@ use crate::server::Server;
 
 pub(in crate::runs) mod limits;
 pub(in crate::runs) mod rate;
+pub(in crate::runs) mod reply;
 pub(in crate::runs) mod slow_database;
 
 /// A marketing template of the simulator.

@@ -40,7 +40,13 @@ pub(crate) fn bytes_of(chunk: &Chunk) -> usize {
         | Payload::Media(_) => payload.size_bytes(),
     };
     let each = chunk.messages.iter().map(|message| {
-        96 + payload(&message.payload) + message.client_ref.as_ref().map_or(0, |name| name.len())
+        let extra = message.extra_fields.as_ref().map(|extra| &*extra.json);
+        let texts = [
+            message.client_ref.as_deref(),
+            message.reply_to.as_deref(),
+            extra,
+        ];
+        96 + payload(&message.payload) + texts.into_iter().flatten().map(str::len).sum::<usize>()
     });
     128 + each.sum::<usize>()
 }
@@ -104,5 +110,30 @@ impl<C: ChunkSource> ChunkCache<C> {
         let chunk = self.source.chunk(lsn, len)?;
         self.keep(lsn, Arc::clone(&chunk));
         Ok(chunk)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use zajil_model::message::ExtraFields;
+
+    use super::super::testing::{NoChunks, START, chunk};
+    use super::*;
+
+    #[test]
+    fn fields_beside_the_payload_count_against_the_budget() {
+        let mut large = Arc::into_inner(chunk(START, 0)).unwrap();
+        large.messages.truncate(1);
+        large.messages[0].reply_to = Some("w".repeat(200).into());
+        large.messages[0].extra_fields = Some(Box::new(ExtraFields {
+            json: " ".repeat(1_000).into(),
+            is_direct_send: false,
+            asks_marketing_api: false,
+        }));
+        let (cache, large) = (ChunkCache::new(NoChunks, 15_000), Arc::new(large));
+
+        (0..100).for_each(|lsn| cache.keep(lsn, Arc::clone(&large)));
+
+        assert_eq!(cache.entries.lock().chunks.len(), 10);
     }
 }

@@ -11,7 +11,7 @@ use zajil_model::id::{AccountId, Shard};
 use zajil_model::time::Timestamp;
 use zajil_tasks::boxed;
 
-use crate::{Blob, ChangePage, Cursor, StatusChange, StoreError};
+use crate::{Blob, ChangePage, Cursor, FeedSignals, StatusChange, StoreError};
 
 /// Minimum time for which the change feed keeps a change. A client that is away for longer lists
 /// its messages instead. Changes are deleted in steps, up to two hours after this time.
@@ -28,6 +28,9 @@ pub trait ChangeFeed: Send + Sync + fmt::Debug {
     ///
     /// Fails with [`StoreError::NotOpen`] if this node does not serve a shard of the query.
     async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError>;
+
+    /// Returns the signals that fire when an append to a stream is durable and visible.
+    fn feed_signals(&self) -> &FeedSignals;
 
     /// Makes sure that later appends to these shards get positions above `record`, also under later
     /// owners. `None` selects all shards that this node serves.

@@ -11,6 +11,7 @@ mod contents;
 pub mod dated;
 pub mod disk_pressure;
 pub mod error;
+mod feed_signals;
 pub mod idempotency;
 mod message_log;
 mod message_queries;
@@ -28,6 +29,7 @@ pub use contents::{Contents, Pages, StoredChunk};
 pub use dated::DatedPartition;
 pub use disk_pressure::DiskPressure;
 pub use error::StoreError;
+pub use feed_signals::{FeedSignal, FeedSignals};
 pub use message_log::{
     Append, AppendCallback, Entry, ExpiryRange, MessageLog, OwnLease, QueueBacklog, QueuedChunk,
     ShardOpened, WRITE_INTERVAL, initial_state,

@@ -26,6 +26,7 @@ mod read;
 pub mod restore;
 pub mod shards;
 mod unsent;
+mod watches;
 
 pub use cursor::FeedCursor;
 
@@ -37,6 +38,7 @@ struct FeedInner {
     node: Arc<NodeContext>,
     shards: shards::AccountShards,
     quiet: quiet::QuietFeeds,
+    watches: watches::Watches,
     unsent: unsent::UnsentEvents,
 }
 
@@ -47,6 +49,7 @@ impl Feed {
             unsent: unsent::UnsentEvents::new(&node.duties),
             node,
             quiet: quiet::QuietFeeds::new(),
+            watches: watches::Watches::default(),
         }))
     }
 }

@@ -2,6 +2,7 @@
 
 mod events;
 mod owners;
+mod wake;
 
 use std::sync::Arc;
 use std::time::Duration;

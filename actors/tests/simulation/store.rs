@@ -4,7 +4,7 @@
 //! under its first shard. The projection is the current state in memory, replayed from the log. The
 //! writer repeats each append unchanged until it gets a response.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use tokio::sync::oneshot;
 use tokio::time::timeout;
 use zajil_model::id::{Epoch, InstanceId, Shard};
 use zajil_model::lease::NodeId;
-use zajil_storage::StoreError;
+use zajil_storage::{FeedKey, FeedSignals, StoreError};
 use zajil_storage_engines::{Budgets, MemoryStore};
 
 use crate::clock::SimClock;
@@ -48,6 +48,9 @@ struct Inner {
     clock: Arc<SimClock>,
     /// Tick up to which readers of the change feed have seen all changes.
     seen_tick: Arc<AtomicU64>,
+    feed_signals: FeedSignals,
+    /// Only streams that were read can have a task that waits for them.
+    read_streams: Mutex<BTreeSet<FeedKey>>,
     /// Timestamp of the last row that was written without a condition.
     stamped: AtomicU64,
     shards: Mutex<BTreeMap<Shard, Arc<OwnedLog>>>,
@@ -69,6 +72,8 @@ impl NodeStore {
             budgets,
             clock,
             seen_tick: Arc::default(),
+            feed_signals: FeedSignals::default(),
+            read_streams: Mutex::default(),
             stamped: AtomicU64::default(),
             shards: Mutex::default(),
         }))

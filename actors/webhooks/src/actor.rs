@@ -5,7 +5,6 @@
 //! starts the work that has become possible.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
@@ -14,7 +13,7 @@ use tokio::sync::{Mutex, oneshot};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use zajil_actors_records::feed::FeedCursor;
 use zajil_model::time::Timestamp;
-use zajil_model::webhook::{DeliveryQueue, QueuedEvent, Recall};
+use zajil_model::webhook::{DeliveryQueue, FeedPart, QueuedEvent, Recall};
 use zajil_storage::StoreError;
 
 use super::context::EndpointContext;
@@ -41,8 +40,13 @@ use super::work::EndpointWork;
 const STOP_PATIENCE: Duration = Duration::from_secs(1);
 
 pub(super) enum EndpointMsg {
-    /// Sent when there was no other message for a second.
+    /// Sent every second.
     Tick,
+    /// A part of the change feed may have new events.
+    Woken {
+        part: FeedPart,
+        was_quiet: bool,
+    },
     /// The next page of the change feed.
     Read(NextRead, Result<NewEvents, StoreError>),
     /// Results of posts wait in [`EndpointWork::attempts`].
@@ -165,8 +169,6 @@ impl Actor for EndpointActor {
         message: EndpointMsg,
         state: &mut EndpointState,
     ) -> Result<(), ActorProcessingErr> {
-        let is_awake = !matches!(message, EndpointMsg::Tick);
-        state.figures.is_awake.store(is_awake, Ordering::Relaxed);
         state.on_message(message);
         state.make_progress();
         Ok(())
@@ -177,6 +179,7 @@ impl EndpointState {
     fn on_message(&mut self, message: EndpointMsg) {
         match message {
             EndpointMsg::Tick => {}
+            EndpointMsg::Woken { part, was_quiet } => self.reader.end_wait(part, was_quiet),
             EndpointMsg::Read(read, page) => self.on_read(&read, page),
             EndpointMsg::Attempted => self.take_attempts(),
             EndpointMsg::Saved(saved) => self.on_saved(saved),
@@ -232,7 +235,7 @@ impl EndpointState {
                 self.send_again(now);
                 self.start_posts(now);
                 self.recall();
-                self.read_feed();
+                self.read_feed(now);
             }
             Phase::Disabling => {}
             Phase::Leaving if self.in_flight == 0 && !self.saver.is_saving() => {

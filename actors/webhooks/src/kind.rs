@@ -1,7 +1,6 @@
 //! Lifecycle of the actors of webhook endpoints: start, regular ticks and stop.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -16,8 +15,8 @@ use super::context::EndpointContext;
 use super::metrics::EndpointGauges;
 use super::record::EndpointRecord;
 
-/// Interval of ticks, for actors without other messages. After each message, an actor does what is
-/// due, such as retries and writes of its progress.
+/// After each tick or other message, an actor does what is due, such as retries and writes of its
+/// progress.
 const TICK_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(super) struct EndpointKind(pub(super) Arc<EndpointContext>);
@@ -29,11 +28,9 @@ pub(super) struct EndpointHandle {
     pub(super) figures: Arc<EndpointFigures>,
 }
 
-/// State of a running endpoint for metrics and ticks.
+/// State of a running endpoint for metrics.
 #[derive(Default)]
 pub(super) struct EndpointFigures {
-    /// Whether the actor has had another message since the last tick.
-    pub(super) is_awake: AtomicBool,
     /// `None` until the actor has started.
     pub(super) gauges: Mutex<Option<EndpointGauges>>,
 }
@@ -88,11 +85,7 @@ impl ActorKind for EndpointKind {
     }
 
     fn on_tick(endpoints: &OwnedActors<Self>) {
-        let asleep = endpoints.collect(|handle| {
-            let was_awake = handle.figures.is_awake.swap(false, Ordering::Relaxed);
-            (!was_awake).then(|| handle.actor.clone())
-        });
-        for actor in asleep {
+        for actor in endpoints.collect(|handle| Some(handle.actor.clone())) {
             // An error means that the actor has stopped.
             actor.send_message(EndpointMsg::Tick).ok();
         }

@@ -3,9 +3,10 @@
 
 use std::sync::Arc;
 
+use tokio::time::{Instant, sleep, sleep_until};
 use zajil_actors_records::feed::{FeedEvent, FeedType};
 use zajil_model::time::Timestamp;
-use zajil_model::webhook::{FeedPart, WebhookFormat};
+use zajil_model::webhook::FeedPart;
 use zajil_storage::{FEED_RETENTION, StoreError};
 
 use super::actor::{EndpointMsg, EndpointState};
@@ -15,14 +16,12 @@ use super::resend_job::{RESEND_PAGE, ResendStep};
 use super::work::READ_RETRY_DELAY;
 
 impl EndpointState {
-    pub(super) fn read_feed(&mut self) {
+    pub(super) fn read_feed(&mut self, now: Timestamp) {
+        self.reader.set_now(now);
         let room = FeedPart::ALL.map(|part| self.queue.room(part));
-        let health = self.queue.health();
-        let is_down = health.is_outage() && health.is_unavailable();
-        while let Some(next) = self.reader.begin(room, is_down) {
+        while let Some(next) = self.reader.begin(room) {
             let work = Arc::clone(&self.work);
             let read = async move {
-                tokio::time::sleep(next.wait).await;
                 let (context, from) = (&work.context, (next.after, next.types()));
                 let page = context.read_events(&work.record, from, next.limit, |_| true);
                 EndpointMsg::Read(next, page.await)
@@ -30,6 +29,36 @@ impl EndpointState {
             let failed = move || EndpointMsg::Read(next, Err(StoreError::Closed));
             self.work.run(&self.stop, read, failed);
         }
+        for part in FeedPart::ALL {
+            self.wait_for_event(part);
+        }
+    }
+
+    fn wait_for_event(&mut self, part: FeedPart) {
+        let health = self.queue.health();
+        let is_down = health.is_outage() && health.is_unavailable();
+        let Some(next) = self.reader.begin_wait(part, is_down) else {
+            return;
+        };
+        let feed = self.work.context.feed.clone();
+        let key = next.stream.of(self.work.record.account);
+        let woken = move |was_quiet| EndpointMsg::Woken { part, was_quiet };
+        let wait = async move {
+            let begun = Instant::now();
+            let was_quiet = !next.is_retry && feed.wait_while_quiet(key, next.from).await;
+            let end = begun
+                + if was_quiet {
+                    next.interval
+                } else {
+                    next.backoff
+                };
+            // Even a timer that is overdue may wait for the next turn of the runtime.
+            if Instant::now() < end {
+                sleep_until(end).await;
+            }
+            woken(was_quiet)
+        };
+        self.work.run(&self.stop, wait, move || woken(false));
     }
 
     /// Returns the time up to which all events were posted at least once.
@@ -55,10 +84,14 @@ impl EndpointState {
                 let (context, format) = (&self.work.context, &*self.work.ports.format);
                 let (delivered, mono) = (self.queue.cursor(), context.node.clock.mono());
                 let mut events = Vec::with_capacity(page.events.len());
-                for (queued, message) in page.events {
-                    // A body in Meta's format needs further reads.
-                    if self.work.record.format == WebhookFormat::Zajil {
-                        let details = context.known_details(&queued.event, message, delivered);
+                for (queued, known) in page.events {
+                    let details = context.fresh_details(
+                        self.work.record.format,
+                        &queued.event,
+                        known,
+                        delivered,
+                    );
+                    if let Some(details) = details {
                         self.bodies.add(&details, format, mono);
                     }
                     events.push(queued);
@@ -95,7 +128,7 @@ impl EndpointState {
                     let page = context.read_events(record, from, RESEND_PAGE, filter);
                     let page = page.await;
                     if page.is_err() {
-                        tokio::time::sleep(READ_RETRY_DELAY).await;
+                        sleep(READ_RETRY_DELAY).await;
                     }
                     EndpointMsg::ReadAgain(job, page)
                 };

@@ -36,8 +36,8 @@ const NOISE: Duration = Duration::from_millis(10);
 /// connections cost both sides more than a few.
 const ENOUGH_IF_QUICK: usize = 32;
 
-/// Age at which an event is late. The time of a receipt is rounded down to a second, and the feed
-/// is read at least once a second.
+/// Age at which an event is late. The time of a receipt is rounded down to a second, and statuses
+/// gather for less than another second.
 const LATE: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]

@@ -16,9 +16,9 @@ use zajil_model::message::{Chunk, Queue};
 use zajil_model::time::Timestamp;
 use zajil_storage::{
     Append, AppendCallback, ChangeFeed, ChangePage, Contents, DatedPartition, ExpiryRange,
-    FeedItem, FeedQuery, Health, ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord,
-    QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError,
-    Table, Totals, TotalsFilter, WriteResult, is_violated,
+    FeedItem, FeedQuery, FeedSignals, Health, ListPage, ListRequest, MessageLog, MessageQueries,
+    MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store,
+    StoreError, Table, Totals, TotalsFilter, WriteResult, is_violated,
 };
 use zajil_tasks::boxed;
 
@@ -59,7 +59,7 @@ struct MemoryWriter {
 pub struct MemoryStore {
     projection: Arc<Projection<MapKv, MemoryChunks>>,
     writer: Mutex<MemoryWriter>,
-    discards_appends: bool,
+    feed_signals: FeedSignals,
 }
 
 impl Default for MemoryStore {
@@ -81,16 +81,7 @@ impl MemoryStore {
         Self {
             projection: Arc::new(projection),
             writer: Mutex::default(),
-            discards_appends: false,
-        }
-    }
-
-    /// Returns a store that keeps rows, but confirms appends without storing them. A benchmark uses
-    /// it to measure a node without the cost of storing messages.
-    pub fn discarding_appends() -> Self {
-        Self {
-            discards_appends: true,
-            ..Self::new()
+            feed_signals: FeedSignals::default(),
         }
     }
 
@@ -119,9 +110,6 @@ impl MemoryStore {
     }
 
     fn try_append(&self, append: Append) -> Result<(), StoreError> {
-        if self.discards_appends {
-            return Ok(());
-        }
         let records = codec::encode(append.entries)?;
         let mut writer = self.writer.lock();
         if writer.closed {
@@ -176,7 +164,7 @@ impl MemoryStore {
                 record,
             });
         }
-        self.projection.apply(positioned)?;
+        self.feed_signals.fire(&self.projection.apply(positioned)?);
         self.projection.advance(writer.lsn);
         Ok(())
     }
@@ -353,6 +341,10 @@ impl MessageQueries for MemoryStore {
 
 #[boxed]
 impl ChangeFeed for MemoryStore {
+    fn feed_signals(&self) -> &FeedSignals {
+        &self.feed_signals
+    }
+
     async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
         self.projection.feed(query.key, query.from, query.limit)
     }

@@ -13,7 +13,7 @@ use std::sync::atomic::AtomicU64;
 
 use parking_lot::{Mutex, RwLock};
 use zajil_model::id::InstanceId;
-use zajil_storage::StoreError;
+use zajil_storage::{FeedKey, StoreError};
 
 use crate::codec::Record;
 use crate::kv::Kv;
@@ -157,7 +157,9 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     /// Applies the records of an append. Other threads see either all changes of the append or
     /// none. The only exception is an append for which data has to be loaded, because that releases
     /// the lock. Only one thread at a time may call this.
-    pub(crate) fn apply(&self, records: Vec<Positioned>) -> Result<(), StoreError> {
+    ///
+    /// Returns the streams of the change feed that have grown.
+    pub(crate) fn apply(&self, records: Vec<Positioned>) -> Result<Vec<FeedKey>, StoreError> {
         // Prevents flushes until the whole append is applied.
         let mut is_consistent = self.is_consistent.lock();
         if !std::mem::take(&mut *is_consistent) {
@@ -171,7 +173,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             applier.state.evict(&self.budgets);
         }
         *is_consistent = true;
-        Ok(())
+        Ok(applier.grown)
     }
 
     /// Marks the log before this position as applied.

@@ -26,6 +26,7 @@ use super::Feed;
 use super::events::home_shard;
 use super::owned_shards::OwnedShards;
 use super::quiet::Freshness;
+use super::watches::Watch;
 
 /// Maximum number of attempts to read all shards. All attempts together take as long as a planned
 /// handover.
@@ -96,7 +97,13 @@ impl ReadFeed {
         if let Some(watcher) = self.watcher
             && page.end <= query.from.unwrap_or_default()
         {
-            feed.watch(watcher, (query, page.end), account_shards.clone());
+            feed.watch(Watch {
+                watcher,
+                key: query.key,
+                shards: shards.to_vec(),
+                end: page.end,
+                account_shards: account_shards.clone(),
+            });
         }
         Ok(OwnerPage {
             page,
@@ -170,7 +177,7 @@ impl Feed {
             if unread.is_empty() {
                 unread.extend(shards.iter().map(|shard| (*shard, None)));
             }
-            let watch = watcher.map(|_| self.begin_watch(&shards));
+            let watch = watcher.map(|_| self.begin_watch(query.key, &shards));
             parts.extend(self.ask_owners(query, &mut unread, reach, watcher).await?);
             let current = parts
                 .iter()
@@ -186,7 +193,7 @@ impl Feed {
                 }
                 return Ok(page);
             } else {
-                // An owner has one watch for each reader, which must cover all its shards.
+                // A stream is quiet only if one round has begun watches for all its shards.
                 watcher = None;
                 node.ownership.report_unreachable();
                 tokio::time::sleep(RETRY_DELAY).await;

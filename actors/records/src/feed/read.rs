@@ -23,8 +23,8 @@ impl Feed {
         self.read_page(request, Freshness::Current).await
     }
 
-    /// Like [`read`](Self::read), for a reader that polls all the time. While there is nothing new,
-    /// this calls no other node. The first event after that may be a moment late.
+    /// Like [`read`](Self::read), for a reader that [waits](Self::wait_while_quiet) between its
+    /// reads. While there is nothing new, this calls no other node.
     pub async fn follow(&self, request: FeedRequest<'_>) -> Result<FeedPage, StoreError> {
         self.read_page(request, Freshness::Notified).await
     }

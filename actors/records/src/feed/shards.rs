@@ -17,7 +17,7 @@ use zajil_actors_runtime::shard_router::owner_request;
 use zajil_model::id::{AccountId, Epoch, Shard};
 use zajil_model::lease::NodeId;
 use zajil_storage::transfer::FEED_SHARDS;
-use zajil_storage::{StoreError, Table};
+use zajil_storage::{FeedStream, StoreError, Table};
 use zajil_tasks::join_all;
 
 use super::Feed;
@@ -126,6 +126,9 @@ impl Feed {
             .shards
             .kept
             .forget_where(|(other, _)| *other == account);
+        // Lets the watches see that the list has changed.
+        let streams = FeedStream::ALL.map(|stream| stream.of(account));
+        store.feed_signals().fire(&streams);
         Ok(())
     }
 

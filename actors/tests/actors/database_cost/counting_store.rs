@@ -14,9 +14,9 @@ use zajil_model::shard_group::ShardGroup;
 use zajil_model::time::Timestamp;
 use zajil_storage::{
     Append, AppendCallback, ChangeFeed, ChangePage, DatedPartition, ExpiryRange, FeedItem,
-    FeedQuery, Health, ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord,
-    QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError,
-    Table, Totals, TotalsFilter, WRITE_INTERVAL, WriteResult,
+    FeedQuery, FeedSignals, Health, ListPage, ListRequest, MessageLog, MessageQueries,
+    MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store,
+    StoreError, Table, Totals, TotalsFilter, WRITE_INTERVAL, WriteResult,
 };
 use zajil_storage_engines::MemoryStore;
 use zajil_tasks::{Tasks, boxed};
@@ -274,6 +274,10 @@ impl MessageQueries for CountingStore {
 
 #[boxed]
 impl ChangeFeed for CountingStore {
+    fn feed_signals(&self) -> &FeedSignals {
+        self.inner.feed_signals()
+    }
+
     async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
         self.inner.feed(query).await
     }

@@ -16,10 +16,10 @@ use crate::support::per_second;
 use crate::support::test_cluster::TestCluster;
 
 /// Time in which an owner notifies a reader.
-const NOTIFIED: Duration = Duration::from_millis(500);
+const NOTIFIED: Duration = Duration::from_millis(50);
 
 /// Creates an account whose shard and whose only instance belong to these nodes.
-async fn account_on(cluster: &TestCluster, home: u64, owner: u64) -> Arc<Instance> {
+pub(super) async fn account_on(cluster: &TestCluster, home: u64, owner: u64) -> Arc<Instance> {
     loop {
         let (directory, name) = (
             cluster.engine(1).directory(),
@@ -39,7 +39,7 @@ async fn account_on(cluster: &TestCluster, home: u64, owner: u64) -> Arc<Instanc
     }
 }
 
-/// Polls on node 1, like a webhook.
+/// Reads on node 1, like a webhook.
 async fn follow(cluster: &TestCluster, account: AccountId, after: FeedCursor) -> FeedPage {
     let request = request(account, after, &[FeedType::Status, FeedType::Received]);
     cluster.engine(1).feed().follow(request).await.unwrap()

@@ -36,13 +36,17 @@ impl SimulatedReceiver {
     /// Makes an engine post all events to a new receiver.
     pub(crate) fn serve(engine: &Engine, max_in_flight: usize) -> Arc<Self> {
         let receiver = Arc::new(Self::default());
+        receiver.also_serve(engine, max_in_flight);
+        receiver
+    }
+
+    pub(crate) fn also_serve(self: &Arc<Self>, engine: &Engine, max_in_flight: usize) {
         engine.webhooks().start(EndpointPorts {
-            client: receiver.clone(),
+            client: self.clone(),
             format: Arc::new(ShortFormat),
             max_in_flight,
             polling: Default::default(),
         });
-        receiver
     }
 
     /// Creates a disabled endpoint.
@@ -51,7 +55,13 @@ impl SimulatedReceiver {
         events: &[EventKind],
         events_per_post: usize,
     ) -> EndpointRecord {
-        let new = NewEndpoint {
+        let new = Self::endpoint(events, events_per_post);
+        let created = world.engine.webhooks().create(world.account, new).await;
+        created.unwrap().0
+    }
+
+    pub(crate) fn endpoint(events: &[EventKind], events_per_post: usize) -> NewEndpoint {
+        NewEndpoint {
             url: "http://receiver.test/".parse().unwrap(),
             selection: Selection {
                 events: events.iter().copied().collect(),
@@ -63,9 +73,7 @@ impl SimulatedReceiver {
             verify_token: None,
             headers: Secrets::default(),
             enabled: false,
-        };
-        let created = world.engine.webhooks().create(world.account, new).await;
-        created.unwrap().0
+        }
     }
 
     pub(crate) fn refuse(&self, end_of_id: &'static str) {

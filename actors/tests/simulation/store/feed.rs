@@ -7,7 +7,8 @@ use std::sync::Arc;
 use zajil_model::id::{AccountId, Shard};
 use zajil_model::time::Clock as _;
 use zajil_storage::{
-    ChangeFeed, ChangePage, Cursor, FeedItem, FeedKey, FeedQuery, FeedStream, StoreError,
+    ChangeFeed, ChangePage, Cursor, FeedItem, FeedKey, FeedQuery, FeedSignals, FeedStream,
+    StoreError,
 };
 use zajil_storage_engines::cql::LogClock;
 use zajil_storage_engines::cql::feed::{FeedSource, advance_logs, merge_changes};
@@ -45,7 +46,12 @@ impl FeedSource for ShardFeed<'_> {
 
 #[boxed]
 impl ChangeFeed for NodeStore {
+    fn feed_signals(&self) -> &FeedSignals {
+        &self.0.feed_signals
+    }
+
     async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
+        self.0.read_streams.lock().insert(query.key);
         let shards = self.feed_sources(query.shards.as_deref())?;
         merge_changes(&shards, (&self.0.seen_tick, self.0.clock.now()), query).await
     }
@@ -66,6 +72,13 @@ impl ChangeFeed for NodeStore {
 }
 
 impl NodeStore {
+    /// Fires the signals of the streams that have items from the position `first` on.
+    pub(super) fn fire_signals(&self, owned: &OwnedLog, first: u64) {
+        let mut keys = Vec::from_iter(self.0.read_streams.lock().iter().copied());
+        keys.retain(|key| owned.feed_end(*key).record >= first);
+        self.0.feed_signals.fire(&keys);
+    }
+
     fn feed_sources(&self, shards: Option<&[Shard]>) -> Result<Vec<ShardFeed<'_>>, StoreError> {
         let served = self.0.shards.lock();
         let all: Vec<Shard> = served.keys().copied().collect();

@@ -71,6 +71,7 @@ impl NodeStore {
                 (call.done)(Ok(()));
             }
             owned.log.applied();
+            self.fire_signals(&owned, Tick(first).id(shard));
             if flushed_at.elapsed() >= FLUSH_INTERVAL {
                 flushed_at = Instant::now();
                 self.flush(shard, &owned).await;

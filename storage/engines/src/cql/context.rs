@@ -6,6 +6,7 @@ use std::sync::atomic::AtomicU64;
 use tokio::runtime::Handle;
 use zajil_model::id::{SHARDS, Shard};
 use zajil_model::shard_group::ShardGroup;
+use zajil_storage::FeedSignals;
 
 use super::db::CqlDatabase;
 use super::lifetime::GroupLifetime;
@@ -21,6 +22,7 @@ pub(super) struct OpenContext {
     /// Highest tick (the time part of a log position) of an item of the change feed that a reader
     /// has asked for. New log records get later positions.
     pub(super) seen_tick: Arc<AtomicU64>,
+    pub(super) feed_signals: Arc<FeedSignals>,
     requests: SharedRequests,
 }
 
@@ -32,6 +34,7 @@ pub(super) struct GroupContext {
     pub(super) handle: Handle,
     pub(super) lifetime: Arc<GroupLifetime>,
     pub(super) requests: SharedRequests,
+    pub(super) feed_signals: Arc<FeedSignals>,
 }
 
 #[derive(Clone, derive_more::Debug)]
@@ -51,6 +54,7 @@ impl OpenContext {
             handle,
             budgets,
             seen_tick: Arc::default(),
+            feed_signals: Arc::default(),
         }
     }
 
@@ -61,6 +65,7 @@ impl OpenContext {
             handle: self.handle.clone(),
             lifetime,
             requests: self.requests.clone(),
+            feed_signals: Arc::clone(&self.feed_signals),
         }
     }
 }

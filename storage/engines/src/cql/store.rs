@@ -13,9 +13,9 @@ use zajil_model::shard_group::ShardGroup;
 use zajil_model::time::Timestamp;
 use zajil_storage::{
     Append, AppendCallback, ChangeFeed, ChangePage, DatedPartition, ExpiryRange, FeedItem,
-    FeedQuery, Health, ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord, OwnLease,
-    QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError,
-    Table, Totals, TotalsFilter, WriteResult,
+    FeedQuery, FeedSignals, Health, ListPage, ListRequest, MessageLog, MessageQueries,
+    MessageRecord, OwnLease, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite,
+    ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult,
 };
 use zajil_tasks::{SpawnBoxed as _, boxed};
 
@@ -390,6 +390,10 @@ impl MessageQueries for CqlStore {
 
 #[boxed]
 impl ChangeFeed for CqlStore {
+    fn feed_signals(&self) -> &FeedSignals {
+        &self.shared.open_context.feed_signals
+    }
+
     async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
         let (shared, query) = (Arc::clone(&self.shared), query.clone());
         self.run(async move { shared.feed(&query).await }).await

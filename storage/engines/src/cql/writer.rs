@@ -13,7 +13,7 @@ use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout_at;
 use zajil_model::id::{SHARD_BITS, Shard, Tick};
-use zajil_storage::{StoreError, metrics};
+use zajil_storage::{FeedKey, StoreError, metrics};
 use zajil_tasks::{SpawnBoxed as _, try_join_all, try_join_some_at_a_time};
 
 use super::context::GroupContext;
@@ -184,8 +184,10 @@ async fn commit(open: &OpenGroup, ttl: i32, calls: &mut [AppendCall]) -> Result<
         }
     }
     let apply = |(shard, appends)| apply(open, shard, appends, ttl);
-    try_join_all(by_shard.into_iter().map(apply)).await?;
+    let grown = try_join_all(by_shard.into_iter().map(apply)).await?;
     open.on_applied(calls.iter().map(|call| call.size.bytes).sum());
+    // Only now does the log let readers pass the new records.
+    open.context.feed_signals.fire(&grown.concat());
     Ok(())
 }
 
@@ -253,17 +255,18 @@ async fn apply(
     shard: Shard,
     appends: Appends,
     ttl: i32,
-) -> Result<(), StoreError> {
+) -> Result<Vec<FeedKey>, StoreError> {
     let (shard, position) = (open.shard(shard).await?, open.log.next());
     let applied = open.context.handle.spawn_blocking_boxed(move || {
+        let mut grown = Vec::new();
         for records in appends {
             for record in &records {
                 shard.unindexed.lock().add(record, ttl);
             }
-            shard.projection.apply(records)?;
+            grown.extend(shard.projection.apply(records)?);
         }
         shard.projection.advance(position);
-        Ok(())
+        Ok(grown)
     });
     applied.await.unwrap_or(Err(StoreError::Closed))
 }

@@ -104,7 +104,8 @@ pub(super) fn apply(shared: &StoreInner, append_timer: &metrics::AppendTimer, gr
         let result = shared
             .check()
             .and_then(|()| shared.step(Failpoints::APPLY))
-            .and_then(|()| shared.projection.apply(records));
+            .and_then(|()| shared.projection.apply(records))
+            .map(|grown| shared.feed_signals.fire(&grown));
         if let Err(error) = &result {
             shared.fail("apply a record", error);
         }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex};
 use zajil_model::message::Chunk;
 use zajil_model::time::Clock;
-use zajil_storage::{StoreError, metrics};
+use zajil_storage::{FeedSignals, StoreError, metrics};
 
 use super::disk_space::{Demand, SpaceMonitor};
 use super::fjall_kv::FjallKv;
@@ -74,6 +74,7 @@ pub(super) struct StoreInner {
     pub(super) unapplied: AtomicUsize,
     pub(super) flusher: Flusher,
     pub(super) space_monitor: Arc<SpaceMonitor>,
+    pub(super) feed_signals: FeedSignals,
     closed: AtomicBool,
     failure: OnceLock<String>,
     on_fatal: OnStoreFailed,
@@ -103,6 +104,7 @@ impl StoreInner {
             unapplied: AtomicUsize::new(0),
             flusher: Flusher::default(),
             space_monitor,
+            feed_signals: FeedSignals::default(),
             closed: AtomicBool::new(false),
             failure: OnceLock::new(),
             on_fatal: Arc::clone(&config.on_fatal),

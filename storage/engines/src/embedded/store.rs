@@ -12,9 +12,9 @@ use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
 use zajil_storage::{
     Append, AppendCallback, ChangeFeed, ChangePage, Condition, Contents, DatedPartition,
-    DiskPressure, ExpiryRange, FeedItem, FeedQuery, Health, ListPage, ListRequest, MessageLog,
-    MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite,
-    ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult, metrics,
+    DiskPressure, ExpiryRange, FeedItem, FeedQuery, FeedSignals, Health, ListPage, ListRequest,
+    MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore,
+    RowWrite, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult, metrics,
 };
 use zajil_tasks::boxed;
 
@@ -116,6 +116,9 @@ impl RowStore for EmbeddedStore {
     async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
         self.shared.check()?;
         self.disk_pressure().admit(&rows)?;
+        if self.may_skip_log(&rows) {
+            return self.write_unlogged(rows).await;
+        }
         self.begin_write(rows)
             .await
             .map_err(|_| StoreError::Closed)?
@@ -392,6 +395,10 @@ impl MessageQueries for EmbeddedStore {
 
 #[boxed]
 impl ChangeFeed for EmbeddedStore {
+    fn feed_signals(&self) -> &FeedSignals {
+        &self.shared.feed_signals
+    }
+
     async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
         let (key, from, limit) = (query.key, query.from, query.limit);
         // Webhooks and clients read the feed all the time. As long as they keep up, this needs no

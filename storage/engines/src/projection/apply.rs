@@ -32,6 +32,8 @@ pub(crate) struct Applier<'a, K: Kv, C: ChunkSource> {
     record: u64,
     /// Number of change feed entries that the current record has created.
     within: u32,
+    /// Streams that have got items. A stream may be listed more than once.
+    pub(super) grown: Vec<FeedKey>,
 }
 
 impl<'a, K: Kv, C: ChunkSource> Applier<'a, K, C> {
@@ -41,6 +43,7 @@ impl<'a, K: Kv, C: ChunkSource> Applier<'a, K, C> {
             projection,
             record: 0,
             within: 0,
+            grown: Vec::new(),
         }
     }
 
@@ -132,6 +135,9 @@ impl<'a, K: Kv, C: ChunkSource> Applier<'a, K, C> {
         let Some(first) = changes.peek().map(|(cursor, _)| cursor.record) else {
             return;
         };
+        if self.grown.last() != Some(&feed) {
+            self.grown.push(feed);
+        }
         let state = &mut *self.state;
         let feed_range = state.feed_ranges.entry(feed).or_insert_with(|| {
             let start = Some(first.to_be_bytes().to_vec());

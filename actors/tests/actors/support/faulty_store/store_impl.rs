@@ -10,9 +10,9 @@ use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
 use zajil_storage::{
     Append, AppendCallback, ChangeFeed, ChangePage, DatedPartition, Entry, ExpiryRange, FeedItem,
-    FeedQuery, Health, ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord,
-    QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError,
-    Table, Totals, TotalsFilter, WriteResult,
+    FeedQuery, FeedSignals, Health, ListPage, ListRequest, MessageLog, MessageQueries,
+    MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store,
+    StoreError, Table, Totals, TotalsFilter, WriteResult,
 };
 use zajil_tasks::boxed;
 
@@ -366,6 +366,10 @@ impl MessageQueries for FaultyStore {
 
 #[boxed]
 impl ChangeFeed for FaultyStore {
+    fn feed_signals(&self) -> &FeedSignals {
+        self.inner.feed_signals()
+    }
+
     async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
         self.inner.feed(query).await
     }

@@ -12,9 +12,9 @@ use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
 use zajil_storage::{
     Append, AppendCallback, ChangeFeed, ChangePage, Contents, DatedPartition, DiskPressure, Entry,
-    ExpiryRange, FeedItem, FeedQuery, Health, ListPage, ListRequest, MessageLog, MessageQueries,
-    MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store,
-    StoreError, Table, Totals, TotalsFilter, WriteResult,
+    ExpiryRange, FeedItem, FeedQuery, FeedSignals, Health, ListPage, ListRequest, MessageLog,
+    MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite,
+    ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult,
 };
 use zajil_tasks::boxed;
 
@@ -221,6 +221,10 @@ impl MessageQueries for Mount {
 
 #[boxed]
 impl ChangeFeed for Mount {
+    fn feed_signals(&self) -> &FeedSignals {
+        self.disk.store.feed_signals()
+    }
+
     async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
         self.disk.store.feed(query).await
     }

@@ -126,7 +126,7 @@ impl Uncached {
         self.lsn += 1;
         let (lsn, len) = (self.lsn, 0);
         let records = vec![Positioned { lsn, len, record }];
-        self.during_a_flush(tag, |projection| projection.apply(records).unwrap());
+        self.during_a_flush(tag, |projection| drop(projection.apply(records).unwrap()));
     }
 
     /// Calls `work` during a flush. The flush ends, and its data is evicted, right after the first

@@ -63,6 +63,24 @@ fn days_ahead() -> u64 {
 }
 
 #[test]
+fn append_fires_only_the_signal_of_its_stream() {
+    for kind in durable_kinds() {
+        runtime().block_on(async {
+            let world = World::new(kind);
+            let signals = world.store.feed_signals();
+            let next = |stream: FeedStream| signals.next(stream.of(account()));
+            let [statuses, others] = FeedStream::ALL.map(next);
+
+            world.append(1, entries(0..2)).await.unwrap();
+
+            let fired =
+                [others, statuses, next(FeedStream::Events)].map(|signal| signal.has_fired());
+            assert_eq!(fired, [true, false, false], "{kind:?}");
+        });
+    }
+}
+
+#[test]
 fn events_keep_their_order_and_cursors_after_a_crash() {
     for kind in durable_kinds() {
         runtime().block_on(async {

@@ -38,6 +38,7 @@ use confirmation::Confirmed;
 use dispatch::{FOR_PARSING, Post, Verified};
 use intake::Intakes;
 use large_posts::{LARGE_POST, LargePosts};
+use plain::Changes;
 use report::ReportEvents;
 
 mod access;
@@ -212,9 +213,16 @@ impl Callbacks {
     /// # Errors
     /// The post is refused, or some of its events are not stored yet.
     pub async fn process(&self, app: AppKey, post: impl SignedBody) -> Result<(), Problem> {
-        let Some(pending) = self.add_plain(&app, &post) else {
+        let (mut changes, mut pending) = (Changes::Unread, None);
+        if let Some(plain) = self.read_plain(&app, &post) {
+            changes = self.relay_plain(&plain).await?;
+            if changes == Changes::Settled {
+                pending = self.add_plain(&plain);
+            }
+        }
+        let Some(pending) = pending else {
             // Boxed, so that the future of a plain status stays small.
-            return Box::pin(self.process_any(app, post)).await;
+            return Box::pin(self.process_any(app, post, changes)).await;
         };
         let instance = pending.instance();
         let storing = self.instances.watch_callback(instance);
@@ -226,7 +234,7 @@ impl Callbacks {
             Err(problem::events_not_stored())
         } else {
             // The general path follows the shard to its next owner.
-            Box::pin(self.process_any(app, post)).await
+            Box::pin(self.process_any(app, post, changes)).await
         }
     }
 
@@ -236,7 +244,12 @@ impl Callbacks {
     }
 
     /// The general path, for a post with any events.
-    async fn process_any(&self, app: AppKey, signed: impl SignedBody) -> Result<(), Problem> {
+    async fn process_any(
+        &self,
+        app: AppKey,
+        signed: impl SignedBody,
+        changes: Changes,
+    ) -> Result<(), Problem> {
         self.channel(app.kind).ok_or(problem::not_found())?;
         let arrived = self.node.clock.mono();
         let post = Post::new(&app, &signed, arrived);
@@ -244,7 +257,8 @@ impl Callbacks {
         if post.body.len() >= LARGE_POST {
             return Box::pin(self.store_large_post(app, signed, arrived, verified)).await;
         }
-        self.store_post(app, signed, arrived, verified).await
+        self.store_post(app, signed, arrived, verified, changes)
+            .await
     }
 
     async fn store_post(
@@ -253,6 +267,7 @@ impl Callbacks {
         signed: impl SignedBody,
         arrived: Mono,
         verified: Verified,
+        changes: Changes,
     ) -> Result<(), Problem> {
         let (factory, callback) = self.channel(app.kind).ok_or(problem::not_found())?;
         let post = Post::new(&app, &signed, arrived);
@@ -272,8 +287,10 @@ impl Callbacks {
                 .unrouted
                 .increment(dispatched.unknown as u64);
         }
-        self.add_changes(callback, &post, verified, &mut dispatched)
-            .await?;
+        if changes == Changes::Unread {
+            self.add_changes(callback, &post, verified, &mut dispatched)
+                .await?;
+        }
         if !dispatched.rivals.is_empty() {
             Box::pin(self.drop_unconfirmed_rivals(&mut dispatched)).await;
         }

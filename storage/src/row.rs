@@ -123,6 +123,10 @@ zajil_model::listed_enum! {
         /// Places in the marketing cap: partition = account id and the hash of an address, sort =
         /// time and message id. A database deletes a row after [`Table::PLACES_LIFETIME`].
         Places = 41,
+        /// Statuses as Meta posted them: partition = shard and a range of ids, sort = message id
+        /// and status. A database deletes a row after [`Table::STATUS_BODIES_LIFETIME`]. The
+        /// embedded store keeps a write of only such rows out of its log, which lives much longer.
+        StatusBodies = 42,
     }
 }
 
@@ -130,6 +134,11 @@ impl Table {
     /// How long a database keeps a row of [`Self::Places`] after its write: a day longer than the
     /// longest period of a cap. So an account can lengthen its period without losing a count.
     pub const PLACES_LIFETIME: Duration = Duration::from_secs((MAX_DAYS as u64 + 1) * 86_400);
+
+    /// How long a row of [`Self::StatusBodies`] is kept after its write: a day longer than the
+    /// change feed promises to keep its event, because events are deleted in steps.
+    pub const STATUS_BODIES_LIFETIME: Duration =
+        Duration::from_secs(crate::FEED_RETENTION.as_secs() + 86_400);
 
     pub fn from_number(number: u8) -> Option<Self> {
         Self::ALL.get(usize::from(number)).copied()

@@ -14,7 +14,7 @@ use zajil_model::results::{Charge, Money};
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
 
-use crate::{Secrets, TransportEvent};
+use crate::{Change, Secrets, TransportEvent};
 
 /// Identifies the instance that an event of a callback is for.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,7 +46,11 @@ pub struct Notice {
 pub struct PlainPost<'a> {
     /// The channel's id of the number that sent the message.
     pub number: Cow<'a, str>,
+    /// The channel's id of the message.
+    pub channel_id: Cow<'a, str>,
     pub status: PlainStatus,
+    /// The time that the request states, which stays the same when the channel repeats it.
+    pub stated_at: Timestamp,
     /// All addresses by which the request names the recipient.
     pub addresses: [Option<Address>; 3],
 }
@@ -104,6 +108,12 @@ pub trait Callback: Send + Sync + fmt::Debug {
     /// only if the request concerns an account that has a webhook in the channel's own format.
     fn read_changes(&self, _body: &[u8]) -> Vec<Notice> {
         Vec::new()
+    }
+
+    /// Returns the only change of a request without parsing it again. `None` if the request needs
+    /// [`Self::read_changes`].
+    fn plain_change(&self, _body: &[u8], _plain: &PlainPost<'_>) -> Option<Change> {
+        None
     }
 
     /// Lets the channel update its own state with the events of an instance. Called on the node

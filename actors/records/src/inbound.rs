@@ -17,6 +17,7 @@ pub mod earlier;
 mod list;
 mod recent;
 mod retention;
+pub mod status_bodies;
 pub mod tables;
 pub mod votes;
 pub mod window;

@@ -24,7 +24,7 @@ use crate::rows::{RowGroup, read_all};
 use crate::runtime::EngineError;
 
 /// Maximum number of rows in one log record. With the largest messages, these are 3 MiB.
-pub(super) const RECORD_ROWS: usize = 64;
+const RECORD_ROWS: usize = 64;
 
 /// What one append stores. The rows and events of its opt-outs follow from `requests` and `links`.
 #[derive(Default)]

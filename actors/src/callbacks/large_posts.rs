@@ -14,6 +14,7 @@ use zajil_model::problem::Problem;
 use zajil_model::time::Mono;
 
 use super::dispatch::Verified;
+use super::plain::Changes;
 use super::{AppKey, Callbacks, SignedBody};
 use crate::runtime::context::NodeContext;
 use crate::runtime::read_cache::{Lifetime, ReadCache};
@@ -66,13 +67,15 @@ impl Callbacks {
         }
         let kib = u32::try_from(body.len() >> 10).unwrap_or(u32::MAX);
         let Ok(room) = Arc::clone(&posts.room).try_acquire_many_owned(kib) else {
-            return self.store_post(app, signed, arrived, verified).await;
+            return self
+                .store_post(app, signed, arrived, verified, Changes::Unread)
+                .await;
         };
         let (callbacks, copy) = (self.clone(), (signature.to_owned(), body.to_vec()));
         drop(signed);
         let store = || async move {
             let _room = room;
-            Box::pin(callbacks.store_post(app, copy, arrived, verified)).await
+            Box::pin(callbacks.store_post(app, copy, arrived, verified, Changes::Unread)).await
         };
         posts.stored.get(&key, store).await
     }

@@ -16,17 +16,17 @@ use zajil_model::lifecycle::Status;
 use zajil_model::problem::Problem;
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{EventKind, Selection};
-use zajil_storage::{Entry, StoreError};
+use zajil_storage::StoreError;
 use zajil_transport::{Callback, Change, ChangeSubject, TransportEvent};
 
 use super::answered::Reference;
-use super::dispatch::{Dispatched, Post, Verified};
-use super::group::RECORD_ROWS;
+use super::dispatch::{Dispatched, InstanceKey, Post, Verified};
 use super::reply::Reply;
 use super::{Callbacks, not_stored};
 use crate::feed::events::{self, AccountEvent};
 use crate::inbound::InboundRecord;
 use crate::inbound::changes::{self, ChangeKey, StoredChange};
+use crate::inbound::status_bodies::release_key;
 use crate::rows::{RowGroup, read_all};
 use crate::runtime::EngineError;
 
@@ -104,25 +104,80 @@ impl Callbacks {
             let message = with_id.and_then(VecDeque::pop_front);
             reads.push(self.prepare_change(instance, change, message, &selections));
         }
-        let (mut statuses, mut released) = (RowGroup::default(), Vec::new());
+        let (mut bodies, mut released) = (Vec::new(), BTreeSet::new());
         for change in read_all(reads).await?.into_iter().flatten() {
             match change.place {
-                Place::Status(key) => {
-                    changes::put(&mut statuses, instance.account, key, &change.stored)
+                Place::Status(key) => bodies.push((key, change.stored)),
+                Place::Released(message) => {
+                    released.insert(message);
+                    bodies.push((release_key(message), change.stored));
                 }
-                Place::Released(message) => released.push((message, change.stored)),
                 _ => replies.push(Reply::change(change)),
             }
         }
-        if !statuses.rows.is_empty() {
-            let store = &*self.node.store;
-            store
-                .write(statuses.prepare(store, &self.periods).await?)
-                .await?;
+        if !bodies.is_empty() {
+            self.store_bodies(instance, bodies).await?;
         }
         if !released.is_empty() {
             Box::pin(self.append_released(instance, released)).await?;
         }
+        Ok(())
+    }
+
+    /// Like [`Self::keep_changes`], for the change of a plain status. Returns `false`, and stores
+    /// nothing, if the change needs an event of its own or something cannot be read.
+    pub(super) async fn keep_plain_change(
+        &self,
+        (account, id): InstanceKey,
+        change: Change,
+    ) -> Result<bool, EngineError> {
+        let prepared = async {
+            let selections = self.webhooks.meta_selections(account).await.ok()?;
+            let instance = self.directory.recent_instance(account, id).await.ok()??;
+            let subject = change.subject;
+            let change = self
+                .prepare_change(&instance, change, None, &selections)
+                .await
+                .ok()?;
+            let has_access = change.is_some() && self.has_access(&instance, subject).await.ok()?;
+            Some((instance, change.filter(|_| has_access)))
+        };
+        match prepared.await {
+            Some((
+                instance,
+                Some(NewChange {
+                    place: Place::Status(key),
+                    stored,
+                    ..
+                }),
+            )) => {
+                self.store_bodies(&instance, vec![(key, stored)]).await?;
+                Ok(true)
+            }
+            Some((_, None)) => Ok(true),
+            _ => Ok(false),
+        }
+    }
+
+    async fn store_bodies(
+        &self,
+        instance: &Instance,
+        bodies: Vec<(ChangeKey, StoredChange)>,
+    ) -> Result<(), EngineError> {
+        if self.node.is_upgraded().await {
+            return self
+                .webhooks
+                .store_status_bodies(instance.id.shard(), bodies)
+                .await;
+        }
+        // A node of 0.5 may post, export or erase them, and looks only among the other changes.
+        let (store, mut group) = (&*self.node.store, RowGroup::default());
+        for (key, body) in &bodies {
+            changes::put(&mut group, instance.account, *key, body);
+        }
+        store
+            .write(group.prepare(store, &self.periods).await?)
+            .await?;
         Ok(())
     }
 
@@ -131,18 +186,16 @@ impl Callbacks {
     async fn append_released(
         &self,
         instance: &Instance,
-        released: Vec<(MessageId, StoredChange)>,
+        released: BTreeSet<MessageId>,
     ) -> Result<(), EngineError> {
         let (account, shard) = (instance.account, instance.id.shard());
-        let (mut group, mut news) = (RowGroup::default(), Vec::new());
-        for (message, change) in BTreeMap::from_iter(released) {
-            changes::put(&mut group, account, changes::release_key(message), &change);
-            news.push(AccountEvent::Released { message });
-        }
-        let rows = group.prepare(&*self.node.store, &self.periods).await?;
-        let entries = Entry::of_rows(rows, RECORD_ROWS);
+        let news = Vec::from_iter(
+            released
+                .into_iter()
+                .map(|message| AccountEvent::Released { message }),
+        );
         let epoch = self.node.open_epoch(shard).await?;
-        events::append_with(&self.node, shard, epoch, entries, account, &news).await
+        events::append_with(&self.node, shard, epoch, Vec::new(), account, &news).await
     }
 
     /// Returns `None` if no webhook wants the change, or its message is erased. `message` is its
@@ -208,9 +261,8 @@ impl Callbacks {
                 at: change.at,
                 person: &stored.people,
             };
-            let id = self
-                .our_id((instance.account, instance.id), reference)
-                .await?;
+            // Boxed, because a status names no other message, and its future should stay small.
+            let id = Box::pin(self.our_id((instance.account, instance.id), reference)).await?;
             stored.ids.extend(id.map(|id| (named, id)));
         }
         let at = change.at;

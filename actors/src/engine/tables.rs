@@ -131,6 +131,7 @@ const RECORDS: &[Declaration] = &[
     inbound::earlier::CONVERSATIONS.declaration,
     inbound::earlier::INDEXED.declaration,
     inbound::earlier::MESSAGES.declaration,
+    inbound::status_bodies::BODIES.declaration,
     inbound::tables::BY_INSTANCE.declaration,
     inbound::tables::DAYS.declaration,
     inbound::tables::DISMISSED.declaration,

@@ -10,7 +10,7 @@ use zajil_actors_records::channel::{Channels, errors};
 use zajil_actors_records::directory::{Directory, DirectoryError};
 use zajil_actors_records::feed::events::AccountEvent;
 use zajil_actors_records::feed::{Feed, FeedCursor, FeedEvent};
-use zajil_actors_records::inbound::{self, InboundRecord, changes};
+use zajil_actors_records::inbound::{self, InboundRecord, changes, status_bodies};
 use zajil_actors_records::media::{InboundFile, MediaError, MediaLibrary};
 use zajil_actors_runtime::context::NodeContext;
 use zajil_model::id::{AccountId, MessageId};
@@ -20,7 +20,9 @@ use zajil_model::webhook::{DEFAULT_MAX_IN_FLIGHT, DeliveryLimits, EventKind, Web
 use zajil_storage::{MessageQueries, MessageRecord, StoreError};
 use zajil_transport::polling::PollingThreads;
 
+use super::body_writer::BodyWriter;
 use super::event::{EndpointEvent, EventDetails, EventFormat};
+use super::new_events::KnownStatus;
 use super::post_slots::PostSlots;
 use super::relay::RelayCache;
 use super::{EndpointClient, EndpointRecord};
@@ -68,6 +70,7 @@ pub(super) struct EndpointContext {
     pub(super) ports: OnceLock<EndpointPorts>,
     pub(super) slots: PostSlots,
     pub(super) relay: RelayCache,
+    pub(super) body_writer: BodyWriter,
     pub(super) metrics: EndpointMetrics,
 }
 
@@ -150,8 +153,24 @@ impl EndpointContext {
         Ok(details)
     }
 
-    /// Returns the details that need no further read: all those of a status in Zajil's format.
-    pub(super) fn known_details(
+    /// Returns the details of a status that was just read from the feed, unless they need further
+    /// reads, as a translation into Meta's format does.
+    pub(super) fn fresh_details(
+        &self,
+        format: WebhookFormat,
+        event: &EndpointEvent,
+        known: Option<KnownStatus>,
+        delivered: FeedCursor,
+    ) -> Option<EventDetails> {
+        let KnownStatus { message, change } = known?;
+        (format == WebhookFormat::Zajil || change.is_some()).then(|| EventDetails {
+            format,
+            change,
+            ..self.known_details(event, Some(message), delivered)
+        })
+    }
+
+    fn known_details(
         &self,
         event: &EndpointEvent,
         message: Option<MessageRecord>,
@@ -214,11 +233,20 @@ impl EndpointContext {
                 details.is_erased = set.is_erased(recipient, cursor.at);
             }
             FeedEvent::Account(_, AccountEvent::Released { message }) => {
-                let key = changes::release_key(*message);
-                details.change = changes::find(&*self.node.store, key).await?;
+                // An erased message hides its bodies.
+                let key = self
+                    .message(*message)
+                    .await?
+                    .map(|sent| status_bodies::release_key(sent.id()));
+                if let Some(key) = key {
+                    details.change = status_bodies::find(&*self.node.store, key).await?;
+                }
             }
             FeedEvent::Status(_, change) if is_meta => {
                 Box::pin(self.complete_status(&mut details, change.status)).await?;
+                if details.change.is_some() {
+                    return Ok(details);
+                }
             }
             FeedEvent::Status(..) | FeedEvent::Account(..) => {}
         }
@@ -246,7 +274,11 @@ impl EndpointContext {
             return Ok(());
         };
         let (store, recipient) = (&*self.node.store, &record.message().recipient);
-        details.change = changes::find(store, changes::key(record.id(), Some(status))).await?;
+        let key = changes::key(record.id(), Some(status));
+        details.change = match status_bodies::find(store, key).await? {
+            None => changes::find(store, key).await?,
+            found => found,
+        };
         if details.change.is_some() {
             return Ok(());
         }

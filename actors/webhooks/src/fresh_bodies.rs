@@ -14,6 +14,7 @@ use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::Cursor;
 
 use super::event::{EndpointEvent, EventDetails, EventFormat};
+use super::relay::SENT_PATIENCE;
 
 /// Time for which a body counts as current. Events wait less for a receiver that keeps up.
 const MAX_AGE: Duration = Duration::from_secs(1);
@@ -33,11 +34,13 @@ pub(super) struct FreshBody {
 impl FreshBodies {
     pub(super) fn add(&mut self, details: &EventDetails, format: &dyn EventFormat, now: Mono) {
         if let (FeedEvent::Status(cursor, _), Some(record)) = (&details.event, &details.message) {
+            // Meta's own body never changes, and may be queued behind a `sent` that waits for one.
+            let max_age = details.change.as_ref().map_or(MAX_AGE, |_| SENT_PATIENCE);
             let body = FreshBody {
                 body: format.body(details),
                 recipient: record.message().recipient.clone(),
                 stored_since: record.stored_since(),
-                until: now + MAX_AGE,
+                until: now + max_age,
             };
             self.0.insert(*cursor, body);
         }

@@ -29,6 +29,7 @@ use zajil_model::problem::{self, Problem};
 use zajil_tasks::boxed;
 
 use crate::metrics::EndpointMetrics;
+use body_writer::BodyWriter;
 use context::EndpointContext;
 use kind::EndpointKind;
 use post_slots::PostSlots;
@@ -37,6 +38,7 @@ use shards::DueShards;
 
 mod actor;
 mod backlog;
+mod body_writer;
 mod challenge;
 mod client;
 mod context;
@@ -123,6 +125,7 @@ impl Webhooks {
         let tasks = node.tasks.clone();
         let context = Arc::new(EndpointContext {
             relay: RelayCache::new(&node),
+            body_writer: BodyWriter::new(),
             node,
             queries,
             channels: directory.channels().clone(),

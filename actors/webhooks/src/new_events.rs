@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use zajil_actors_records::feed::events::AccountEvent;
 use zajil_actors_records::feed::{FeedCursor, FeedEvent, FeedRequest, FeedType};
-use zajil_actors_records::inbound::changes;
+use zajil_actors_records::inbound::changes::{self, StoredChange};
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, InstanceId, MessageId};
 use zajil_model::time::Timestamp;
@@ -34,8 +34,15 @@ pub(super) struct NewEvents<E = Located> {
     pub(super) is_complete: bool,
 }
 
-/// An event, and its message if it is a status.
-pub(super) type Located = (QueuedEvent<EndpointEvent>, Option<MessageRecord>);
+/// An event, and what was read about it if it is the status of a stored message.
+pub(super) type Located = (QueuedEvent<EndpointEvent>, Option<KnownStatus>);
+
+#[derive(Debug)]
+pub(super) struct KnownStatus {
+    pub(super) message: MessageRecord,
+    /// Meta's own body, if the endpoint has Meta's format.
+    pub(super) change: Option<StoredChange>,
+}
 
 impl EndpointContext {
     /// Reads up to `limit` events of some types after a cursor, and returns those that the endpoint
@@ -105,19 +112,25 @@ impl EndpointContext {
         let others = stream::iter(others).buffered(MAX_READS);
         let others: Vec<Subject> = others.try_collect().await?;
         let (mut others, messages) = (others.into_iter(), self.messages(&ids).await?);
-        let replaced = self.replaced_by_release(record, &events, &messages).await?;
+        let mut bodies = self.page_bodies(record, &events, &messages).await?;
         let mut messages = messages.into_iter();
         let mut located = Vec::with_capacity(events.len());
         for (kind, event) in events {
-            let (subject, message) = match &event {
+            let (subject, known) = match &event {
                 FeedEvent::Status(_, change) => {
                     let message = messages.next().flatten();
-                    if kind == EventKind::MessageSent && replaced.contains(&change.id) {
+                    if kind == EventKind::MessageSent
+                        && message
+                            .as_ref()
+                            .is_some_and(|sent| bodies.replaces_sent(sent))
+                    {
                         continue;
                     }
+                    let subject = self.subject_of_status(change.id, message.as_ref()).await?;
+                    let change = bodies.take(change);
                     (
-                        self.subject_of_status(change.id, message.as_ref()).await?,
-                        message,
+                        subject,
+                        message.map(|message| KnownStatus { message, change }),
                     )
                 }
                 FeedEvent::Account(..) => (others.next().unwrap_or_default(), None),
@@ -125,7 +138,7 @@ impl EndpointContext {
             let is_skipped = record.selection.skip_batch_statuses && subject.is_of_batch;
             let queued = queued(kind, event, subject);
             if record.wants(&queued.event) && !is_skipped {
-                located.push((queued, message));
+                located.push((queued, known));
             }
         }
         Ok(located)

@@ -1,18 +1,18 @@
 //! Tells callbacks whether the changes of Meta are to be stored, and lets a status wait for one.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use zajil_actors_records::feed::FeedEvent;
-use zajil_actors_records::inbound::changes;
+use zajil_actors_records::inbound::changes::{self, ChangeKey, StoredChange};
+use zajil_actors_records::inbound::status_bodies::{self, release_key};
 use zajil_actors_runtime::context::NodeContext;
 use zajil_actors_runtime::read_cache::{Lifetime, ReadCache};
-use zajil_actors_runtime::rows::read_all;
-use zajil_model::id::{AccountId, MessageId};
+use zajil_model::id::AccountId;
 use zajil_model::lifecycle::Status;
 use zajil_model::webhook::{EventKind, Selection, WebhookFormat};
-use zajil_storage::{MessageRecord, StoreError};
+use zajil_storage::{MessageRecord, StatusChange, StoreError};
 use zajil_tasks::boxed;
 
 use super::context::EndpointContext;
@@ -29,6 +29,26 @@ const PATIENCE: Duration = Duration::from_millis(200);
 /// How long after Meta has accepted a message the event `sent` waits for Meta's own status. That
 /// usually takes a second or two, and later events of the person wait meanwhile.
 pub(super) const SENT_PATIENCE: Duration = Duration::from_secs(10);
+
+/// Meta's bodies for the statuses on a page of the feed. `None` if the endpoint gets none of them.
+pub(super) struct PageBodies(Option<BTreeMap<ChangeKey, StoredChange>>);
+
+impl PageBodies {
+    /// Whether the endpoint skips the event `sent` of a message, because Meta holds the message back
+    /// or has done so. The endpoint gets Meta's own status when the message is
+    /// [released](zajil_actors_records::feed::events::AccountEvent::Released).
+    pub(super) fn replaces_sent(&self, message: &MessageRecord) -> bool {
+        self.0.as_ref().is_some_and(|bodies| {
+            message.state.held_back || bodies.contains_key(&release_key(message.id()))
+        })
+    }
+
+    pub(super) fn take(&mut self, change: &StatusChange) -> Option<StoredChange> {
+        self.0
+            .as_mut()?
+            .remove(&changes::key(change.id, Some(change.status)))
+    }
+}
 
 pub(super) struct RelayCache {
     selections: ReadCache<AccountId, Arc<[Selection]>>,
@@ -87,34 +107,30 @@ impl EndpointContext {
             && self.channels.route_of(instance).is_some()
     }
 
-    /// Returns the messages whose event `sent` an endpoint skips, because Meta holds them back or
-    /// has done so. It gets Meta's own status when they are
-    /// [released](zajil_actors_records::feed::events::AccountEvent::Released). `messages` has an
-    /// entry for each status among `events`.
-    pub(super) async fn replaced_by_release(
+    /// `messages` has an entry for each status among `events`.
+    pub(super) async fn page_bodies(
         &self,
         endpoint: &EndpointRecord,
         events: &[(EventKind, FeedEvent)],
         messages: &[Option<MessageRecord>],
-    ) -> Result<BTreeSet<MessageId>, StoreError> {
+    ) -> Result<PageBodies, StoreError> {
         if endpoint.format != WebhookFormat::Meta || !self.node.is_upgraded().await {
-            return Ok(BTreeSet::new());
+            return Ok(PageBodies(None));
         }
-        let (mut messages, mut reads) = (messages.iter(), Vec::new());
+        let (selection, mut messages, mut keys) =
+            (&endpoint.selection, messages.iter(), Vec::new());
         for (kind, event) in events {
-            if let FeedEvent::Status(..) = event
-                && let Some(Some(message)) = messages.next()
-                && *kind == EventKind::MessageSent
+            if let FeedEvent::Status(_, change) = event
+                && let Some(Some(MessageRecord { chunk, .. })) = messages.next()
+                && selection.wants_instance(chunk.instance)
+                && !(selection.skip_batch_statuses && chunk.queue.batch().is_some())
             {
-                reads.push(async move {
-                    let release =
-                        changes::find(&*self.node.store, changes::release_key(message.id()));
-                    let was_held = message.state.held_back || release.await?.is_some();
-                    Ok::<_, StoreError>(was_held.then(|| message.id()))
-                });
+                keys.push(changes::key(change.id, Some(change.status)));
+                keys.extend((*kind == EventKind::MessageSent).then_some(release_key(change.id)));
             }
         }
-        Ok(read_all(reads).await?.into_iter().flatten().collect())
+        let bodies = status_bodies::find_all(&*self.node.store, keys).await?;
+        Ok(PageBodies(Some(bodies)))
     }
 }
 

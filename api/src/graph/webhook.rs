@@ -21,6 +21,7 @@ use replacements::Replacements;
 
 mod inbound;
 mod replacements;
+mod splice;
 mod status;
 #[cfg(test)]
 mod tests;
@@ -31,6 +32,11 @@ const ERROR_CODES: &str =
 /// `public_url` is the start of the addresses of files.
 pub(crate) fn body(event: &EventDetails, public_url: Option<&str>) -> Bytes {
     let change = event.change.as_ref();
+    if let FeedEvent::Status(..) = event.event
+        && let Some(body) = change.and_then(splice::status)
+    {
+        return body.into();
+    }
     let relayed = change.and_then(|change| serde_json::from_str(&change.body).ok());
     let mut post = relayed.unwrap_or_else(|| translate(event));
     let replacements = Replacements {

@@ -6,9 +6,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt, TryStreamExt, stream};
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use zajil_actors::engine::{ListFilter, ListRequest};
-use zajil_actors::inbound::{self, changes};
+use zajil_actors::inbound::{self, changes, status_bodies};
 use zajil_contract::people::{ExportPerson, PersonExport, PersonRequest, PersonRow};
 use zajil_contract::time::ApiTime;
 use zajil_contract::words::RequestKind;
@@ -44,6 +45,7 @@ pub(super) async fn export_person(call: &Call<ExportPerson>) -> Answer<Reply<Per
         api: call.api.clone(),
         account,
         url: call.url(),
+        exported: Mutex::default(),
     });
     let fields = json!(export.without_messages().await?).to_string();
     call.changed(address.masked(), None);
@@ -70,6 +72,8 @@ struct Export {
     addresses: Vec<Address>,
     instances: Vec<Arc<Instance>>,
     url: RequestUrl,
+    /// The outbound messages that were exported, and whose statuses are still to follow.
+    exported: Mutex<Vec<MessageId>>,
 }
 
 /// Messages, and the id below which more may follow.
@@ -154,13 +158,32 @@ impl Export {
         self: Arc<Self>,
         keys: BTreeSet<changes::ChangeKey>,
     ) -> impl Stream<Item = Result<Bytes, StreamError>> {
-        array_members(stream::iter(keys).map(Ok).try_filter_map(move |key| {
+        let statuses = stream::try_unfold(Arc::clone(&self), |export| async move {
+            let keys = export.next_status_keys();
+            if keys.is_empty() {
+                return Ok::<_, StreamError>(None);
+            }
+            let found = status_bodies::find_all(export.api.rows(), keys).await;
+            let found = found.map_err(stream_error)?.into_values();
+            let bodies = Vec::from_iter(found.map(|change| Ok::<_, StreamError>(change.body)));
+            Ok(Some((stream::iter(bodies), export)))
+        });
+        let others = stream::iter(keys).map(Ok).try_filter_map(move |key| {
             let export = Arc::clone(&self);
             async move {
                 let change = changes::find(export.api.rows(), key).await;
                 Ok(change.map_err(stream_error)?.map(|change| change.body))
             }
-        }))
+        });
+        array_members(others.chain(statuses.try_flatten()))
+    }
+
+    fn next_status_keys(&self) -> Vec<changes::ChangeKey> {
+        let mut ids = self.exported.lock();
+        let first = ids.len().saturating_sub(STEP);
+        ids.drain(first..)
+            .flat_map(status_bodies::keys_of)
+            .collect()
     }
 
     async fn inbound(&self, before: Option<MessageId>) -> Answer<Step> {
@@ -200,6 +223,7 @@ impl Export {
             let detail =
                 show_message_detail(&self.api, record, Some(instance), None, particulars, None);
             messages.push(json!(detail));
+            self.exported.lock().push(record.id());
         }
         Ok((messages, page.next))
     }

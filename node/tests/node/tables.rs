@@ -7,6 +7,8 @@
 
 mod activities;
 mod channel;
+mod earlier_statuses;
+mod status_bodies;
 mod test_node;
 
 use std::collections::BTreeSet;

@@ -36,6 +36,7 @@ mod redo_file;
 mod restore;
 mod shared;
 mod store;
+mod unlogged;
 
 pub use last_backup::last_backup_time;
 pub use open::{OpenError, exists};

@@ -22,13 +22,13 @@ use crate::meta_posts::{
 };
 
 /// A webhook and its server.
-struct Bot {
-    receiver: WebhookReceiver,
+pub(crate) struct Bot {
+    pub(crate) receiver: WebhookReceiver,
     path: String,
 }
 
 impl Bot {
-    async fn register(customer: &Customer, mut webhook: Value) -> Result<Self> {
+    pub(crate) async fn register(customer: &Customer, mut webhook: Value) -> Result<Self> {
         let receiver = WebhookReceiver::start().await?;
         webhook["url"] = receiver.webhook()["url"].take();
         let created = customer
@@ -58,7 +58,7 @@ impl Bot {
 }
 
 /// The simulator posts no statuses, so that the scenarios can post their own.
-async fn start() -> Result<CloudScenario> {
+pub(crate) async fn start() -> Result<CloudScenario> {
     let faults = json!([{ "fault": "statuses_lost", "probability": 1 }]);
     CloudScenarioBuilder::new()
         .script(json!({ "limits": { "window": false }, "faults": faults }))
@@ -163,7 +163,7 @@ async fn sent_is_translated_if_meta_posts_no_status() -> Result<()> {
 }
 
 /// Returns the only message or status of a post.
-fn item<'a>(post: &'a Value, list: &str) -> &'a Value {
+pub(crate) fn item<'a>(post: &'a Value, list: &str) -> &'a Value {
     &post["entry"][0]["changes"][0]["value"][list][0]
 }
 
@@ -457,7 +457,7 @@ async fn account_gets_only_its_verified_numbers_under_its_secret() -> Result<()>
     Ok(())
 }
 
-async fn stored_about(customer: &Customer, person: &str) -> Value {
+pub(crate) async fn stored_about(customer: &Customer, person: &str) -> Value {
     let mut export = customer.must_get(&format!("/people/{person}/export")).await;
     export["callbacks"].take()
 }

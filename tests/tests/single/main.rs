@@ -41,6 +41,7 @@ mod graph_chatwoot;
 mod graph_ids;
 mod graph_recipients;
 mod graph_relay;
+mod graph_statuses;
 mod graph_webhooks;
 mod idempotency;
 mod isolation;

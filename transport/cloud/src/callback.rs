@@ -5,7 +5,7 @@ use zajil_model::hold::HoldScope;
 use zajil_model::id::AccountId;
 use zajil_model::instance::TransportSettings;
 use zajil_transport::{
-    Callback, Notice, PlainPost, Secrets, SessionEvent, TransportEvent, Verifier,
+    Callback, Change, Notice, PlainPost, Secrets, SessionEvent, TransportEvent, Verifier,
 };
 
 use crate::accounts::Business;
@@ -62,11 +62,17 @@ impl Callback for CloudFactory {
     }
 
     fn read_plain<'a>(&self, body: &'a [u8]) -> Option<PlainPost<'a>> {
-        single_status::read_plain(body, self.shared.clock.now())
+        single_status::read_plain(body, self.shared.clock.now()).map(|(_, plain)| plain)
     }
 
     fn read_changes(&self, body: &[u8]) -> Vec<Notice> {
-        changes::read(body, self.shared.clock.now())
+        let now = self.shared.clock.now();
+        let single = single_status::read_change(body, now);
+        single.map_or_else(|| changes::read(body, now), |notice| vec![notice])
+    }
+
+    fn plain_change(&self, body: &[u8], plain: &PlainPost<'_>) -> Option<Change> {
+        single_status::change(body, plain, self.shared.clock.now())
     }
 
     fn on_events(&self, owner: AccountId, settings: &TransportSettings, events: &[TransportEvent]) {

@@ -15,7 +15,7 @@ use zajil_actors_runtime::rows::{
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::marketing_cap::Place;
 use zajil_model::time::Timestamp;
-use zajil_storage::{Contents, DiskPressure, Row, RowStore, RowWrite, StoreError, Table};
+use zajil_storage::{Contents, Row, RowStore, RowWrite, StoreError, Table};
 
 use super::MarketingCaps;
 use super::earlier::pages::Pages;
@@ -110,22 +110,8 @@ fn place_in(row: &Row, person: u64) -> Option<Place> {
 }
 
 fn delete_expired<'a>(sweep: Sweep<'a>, contents: &'a dyn Contents) -> Swept<'a> {
-    let is_expired = move |row: &Row| {
-        Timestamp::split_from(&row.key.sort).is_some_and(|(use_by, _)| use_by < sweep.oldest_kept)
-    };
-    let work = Box::pin(async move {
-        for page in contents.table_rows(Table::Places) {
-            let expired = page?.into_iter().filter(is_expired);
-            let deletions = Vec::from_iter(expired.map(|row| RowWrite::delete(row.key)));
-            if !deletions.is_empty() {
-                let pressure = sweep.store.disk_pressure();
-                pressure.refuse_from(DiskPressure::Reserve)?;
-                sweep.store.write(deletions).await?;
-            }
-            // Reading a page blocks the thread.
-            tokio::task::yield_now().await;
-        }
-        Ok(())
+    let work = sweep.delete_rows(contents, Table::Places, |row, oldest_kept| {
+        Timestamp::split_from(&row.key.sort).is_some_and(|(use_by, _)| use_by < oldest_kept)
     });
     sweep.at_most_every(SWEEP_INTERVAL, 0, "delete old places", work)
 }

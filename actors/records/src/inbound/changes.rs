@@ -1,5 +1,8 @@
 //! The changes in Meta's callbacks, as Meta posted them. They are stored only for webhooks in
 //! Meta's format, which relay them.
+//!
+//! The statuses of Zajil's own messages have [a table of their own](super::status_bodies). Only those
+//! from before the last node of 0.5 has left are here.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,8 +19,7 @@ use zajil_tasks::boxed;
 
 use super::tables::day_of;
 
-/// The stored changes, partitioned by the day of their message and a hash. A number that sends 1,000
-/// messages a second all day adds 40 MB to each partition.
+/// The stored changes, partitioned by the day of their message and a hash.
 pub const CHANGES: ExpiringTable<ChangeKey, Vec<u8>> = ExpiringTable::new(
     Table::Inbound,
     "changes",
@@ -54,12 +56,6 @@ pub struct StoredChange {
 /// has its own id, and any other change gets one.
 pub fn key(id: MessageId, status: Option<Status>) -> ChangeKey {
     (id, status.map_or(u16::MAX, |status| status as u16))
-}
-
-/// The status `sent` of a message that Meta had held back has a key of its own. Its row tells a
-/// webhook that is behind to skip Zajil's earlier event for that status.
-pub const fn release_key(id: MessageId) -> ChangeKey {
-    (id, u16::MAX - 1)
 }
 
 pub fn put(group: &mut RowGroup, account: AccountId, key: ChangeKey, change: &StoredChange) {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use zajil_model::clock_watch::is_ahead;
 use zajil_model::time::Timestamp;
-use zajil_storage::{RowStore, Table};
+use zajil_storage::{Contents, DiskPressure, Row, RowStore, RowWrite, Table};
 
 use super::{Kept, Personal, TypedTable};
 
@@ -39,6 +39,31 @@ impl<'a> Sweep<'a> {
     pub fn feature<F: Any>(self) -> &'a F {
         let found = self.features.iter().find_map(|any| any.downcast_ref());
         found.expect("the type is listed in `features!` of the engine")
+    }
+
+    /// Reads all rows of a table, and deletes the old ones. `is_expired` also gets `oldest_kept`.
+    pub fn delete_rows(
+        self,
+        contents: &'a dyn Contents,
+        table: Table,
+        is_expired: fn(&Row, Timestamp) -> bool,
+    ) -> Swept<'a> {
+        Box::pin(async move {
+            for page in contents.table_rows(table) {
+                let mut rows = page?;
+                rows.retain(|row| is_expired(row, self.oldest_kept));
+                let deletions =
+                    Vec::from_iter(rows.into_iter().map(|row| RowWrite::delete(row.key)));
+                if !deletions.is_empty() {
+                    let pressure = self.store.disk_pressure();
+                    pressure.refuse_from(DiskPressure::Reserve)?;
+                    self.store.write(deletions).await?;
+                }
+                // Reading a page blocks the thread.
+                tokio::task::yield_now().await;
+            }
+            Ok(())
+        })
     }
 
     /// Runs `work`, unless it has succeeded within the last `interval`. `owner` and `name` are the

@@ -4,7 +4,9 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use zajil_model::id::MessageId;
 use zajil_model::inbound::InboundMessage;
+use zajil_model::lifecycle::Status;
 use zajil_storage::{RowKey, RowStore as _, RowWrite, Table};
 use zajil_transport::{Change, ChangeSubject, TransportEvent};
 
@@ -99,7 +101,9 @@ impl Activity {
                 node.receive(person, json!({"kind": "text", "text": "STOP"}))
                     .await
             }
-            Self::GetsMessage | Self::IsRefused => send(node, person).await,
+            Self::GetsMessage | Self::IsRefused => {
+                send(node, person).await;
+            }
             Self::IsContact => add_contact(node, person).await,
             Self::IsContactOfLargeAccount => {
                 let mark = [&b"spread"[..], &node.instance.account.get().to_be_bytes()].concat();
@@ -118,23 +122,34 @@ impl Activity {
     }
 }
 
-async fn send(node: &TestNode, person: Person) {
+pub(super) async fn send(node: &TestNode, person: Person) -> MessageId {
     let message =
         json!({"instance": "my-instance", "recipient": person.phone(), "content": person.words});
-    node.post("/messages/send", &message).await;
+    let accepted = node.post("/messages/send", &message).await;
     tokio::time::sleep(SETTLE).await;
+    accepted["message_id"].to_string().parse().unwrap()
 }
 
-/// Stores a change that Zajil does not know, for a webhook in Meta's format.
+/// Stores a status and a change that Zajil does not know, for a webhook in Meta's format.
 async fn relay(node: &TestNode, person: Person) {
     // Omar is always the first.
     if person.number == OMAR.number {
         node.add_webhook_for_all_changes().await;
     }
+    let status = status_of(node, send(node, person).await);
+    store_change(node, person, status).await;
+    store_change(node, person, ChangeSubject::Number).await;
+}
+
+pub(super) fn status_of(node: &TestNode, message: MessageId) -> ChangeSubject {
+    ChangeSubject::Status(node.engine.wa_id(message), Some(Status::Read))
+}
+
+pub(super) async fn store_change(node: &TestNode, person: Person, subject: ChangeSubject) {
     let body = json!({"wa_id": person.number, "new": person.words});
     let change = Change {
         body: body.to_string().into(),
-        subject: ChangeSubject::Number,
+        subject,
         channel_id: Box::default(),
         references: Vec::new(),
         people: vec![person.phone().parse().unwrap()],

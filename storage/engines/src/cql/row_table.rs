@@ -20,7 +20,7 @@ pub(super) use prefixes::{Wanted, rows_of_many};
 
 /// Tables without conditional writes: rows that one owner overwrites often, and rows that are only
 /// added.
-const UNCONDITIONAL_TABLES: [Table; 17] = [
+const UNCONDITIONAL_TABLES: [Table; 18] = [
     Table::Checkpoints,
     Table::Audit,
     Table::RefusedRows,
@@ -38,6 +38,7 @@ const UNCONDITIONAL_TABLES: [Table; 17] = [
     Table::People,
     Table::DeviceRows,
     Table::Places,
+    Table::StatusBodies,
 ];
 
 /// Tables with unique names, leases, owners and limits. A read must not miss an acknowledged write,
@@ -70,6 +71,8 @@ fn time_to_live(key: &RowKey) -> i32 {
         idempotency::EXPIRY.as_secs() as i32
     } else if key.table == Table::Places {
         Table::PLACES_LIFETIME.as_secs() as i32
+    } else if key.table == Table::StatusBodies {
+        Table::STATUS_BODIES_LIFETIME.as_secs() as i32
     } else {
         0
     }
@@ -277,6 +280,14 @@ mod tests {
 
     use super::super::{intents, testing};
     use super::*;
+
+    #[test]
+    fn database_deletes_status_bodies_after_eight_days() {
+        let key = RowKey::new(Table::StatusBodies, [1], [2]);
+
+        assert!(is_plain(&key));
+        assert_eq!(time_to_live(&key), 8 * 86_400);
+    }
 
     #[test]
     #[ignore = "needs a CQL server: ./test cluster"]

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use fjall::{
@@ -158,8 +158,14 @@ impl FjallKv {
         Ok(keyspace)
     }
 
-    /// Writes a batch. The caller has locked `redo_file`.
-    fn write(&self, writes: Vec<KvWrite>) -> Result<(), StoreError> {
+    /// Whether a write need not wait for fjall's worker, nor for an interrupted flush.
+    pub(super) fn is_ready(&self) -> bool {
+        self.unfinished_bytes.load(Ordering::Relaxed) == 0
+            && self.main.sealed_memtable_count() < MAX_SEALED_MEMTABLES - 1
+    }
+
+    /// Writes a batch. The caller has locked `redo_file`, unless a snapshot may have a part of it.
+    pub(super) fn write(&self, writes: Vec<KvWrite>) -> Result<(), StoreError> {
         let mut batch = self.db.batch().durability(Some(PersistMode::SyncData));
         let mut keyspaces = BTreeMap::new();
         for KvWrite { space, key, value } in writes {

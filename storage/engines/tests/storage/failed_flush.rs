@@ -28,7 +28,7 @@ impl Clock for Still {
 }
 
 /// Returns a configuration, and the number of failures that the store has reported.
-fn usual(dir: &Path) -> (EmbeddedConfig, Arc<AtomicU32>) {
+pub(crate) fn usual(dir: &Path) -> (EmbeddedConfig, Arc<AtomicU32>) {
     let failures = Arc::new(AtomicU32::new(0));
     let count = Arc::clone(&failures);
     let on_fatal = move |_: &str| {

@@ -4,3 +4,4 @@
 mod conformance;
 mod failed_flush;
 mod log;
+mod unlogged;

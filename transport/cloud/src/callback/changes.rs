@@ -48,7 +48,7 @@ const VALUE: &str = "/entry/0/changes/0/value";
 
 /// Maximum size of a change: many times that of the longest text. The 64 rows that share a record
 /// of the log must stay below 16 MiB.
-const MAX_CHANGE_BYTES: usize = 192 << 10;
+pub(super) const MAX_CHANGE_BYTES: usize = 192 << 10;
 
 /// Maximum size of all changes of a post, four times that of the largest post. Every change repeats
 /// what surrounds it, so without this limit, a crafted post could fill the memory.
@@ -56,7 +56,7 @@ const MAX_TOTAL_BYTES: usize = 16 << 20;
 
 /// Meta repeats a callback for this long. A change with an older time, such as a message in a
 /// history, counts as of now.
-const REPEATED_FOR: Duration = Duration::from_secs(7 * 86_400);
+pub(super) const REPEATED_FOR: Duration = Duration::from_secs(7 * 86_400);
 
 /// Returns a notice for each change.
 pub(super) fn read(body: &[u8], now: Timestamp) -> Vec<Notice> {

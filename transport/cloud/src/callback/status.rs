@@ -23,9 +23,9 @@ use crate::outcome::ErrorData;
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, bound = "'de: 'a")]
 pub(super) struct Status<'a> {
-    id: Scalar<'a>,
+    pub(super) id: Scalar<'a>,
     status: Scalar<'a>,
-    timestamp: Scalar<'a>,
+    pub(super) timestamp: Scalar<'a>,
     biz_opaque_callback_data: Scalar<'a>,
     recipient_id: Scalar<'a>,
     recipient_user_id: Scalar<'a>,

@@ -191,7 +191,9 @@ impl World {
             ));
         }
         for row in self.disk.rows() {
-            if String::from_utf8_lossy(&row.value).contains(PRIVATE) {
+            // A contact keeps its columns until the account deletes it.
+            let is_kept = row.key.table == zajil_storage::Table::Contacts;
+            if !is_kept && String::from_utf8_lossy(&row.value).contains(PRIVATE) {
                 self.fail(format!(
                     "a text in {:?} outlives its retention",
                     row.key.table

@@ -172,6 +172,12 @@ impl<T> SendWindow<T> {
         Some(self.begin_flight(at))
     }
 
+    /// Returns the highest lane that had a ready message at the last update of the window.
+    pub fn highest_ready_lane(&self) -> Option<Lane> {
+        let ready = self.queues.ready_lanes();
+        Lane::ALL.into_iter().find(|lane| ready[*lane as usize])
+    }
+
     /// Returns a ready message that may pass those which have to wait. Of the rows of a batch, only
     /// the next one can do so.
     pub fn find_ready(&self, may_pass: impl Fn(&WindowEntry<T>) -> bool) -> Option<MessageId> {

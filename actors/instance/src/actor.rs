@@ -107,6 +107,7 @@ mod passed_rows;
 pub(crate) mod pending_reports;
 mod places;
 mod prepare;
+mod prepared_queue;
 pub mod purge;
 mod queue_checks;
 mod queue_reader;

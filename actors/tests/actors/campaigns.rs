@@ -27,6 +27,7 @@ mod identity;
 mod languages;
 mod listing;
 mod marketing_cap;
+mod priority;
 mod repeats;
 mod restore;
 mod results;

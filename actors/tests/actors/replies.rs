@@ -10,6 +10,7 @@ use zajil_actors::replies::{ReplyPage, ReplyQuery};
 use zajil_model::id::{MessageId, Tick};
 use zajil_model::inbound::{InboundMessage, Selected};
 use zajil_model::lifecycle::Status;
+use zajil_model::message::Lane;
 use zajil_model::wait::WaitDetail;
 use zajil_storage::{RowKey, RowWrite, Table};
 use zajil_storage_engines::MemoryStore;
@@ -218,7 +219,14 @@ async fn sending_slows_down_while_statuses_back_up_and_says_why() {
     callbacks.store(&world.instance, status).await.unwrap();
 
     let flooded = async { (sent_in_4_s().await, is_slowed().await) };
-    let (_, (slow, says_why)) = tokio::join!(join_all((0..4_000).map(post)), flooded);
+    let codes = async {
+        for n in 0..10 {
+            sleep(Duration::from_millis(330)).await;
+            let waited = world.time_to_send(Lane::High, n).await;
+            assert!(waited <= Duration::from_millis(20), "code {n}: {waited:?}");
+        }
+    };
+    let (_, (slow, says_why), ()) = tokio::join!(join_all((0..4_000).map(post)), flooded, codes);
     sleep(Duration::from_secs(2)).await;
 
     assert!((10..200).contains(&slow) && says_why, "{slow}");

@@ -2,6 +2,7 @@
 //!
 //! Each message comes back as up to three callbacks. A node that sends faster than it stores them
 //! only makes the channel repeat them. So when many are late, its instances pause briefly.
+//! Messages with high priority are still sent, because a person waits for each.
 
 use std::time::Duration;
 

@@ -67,6 +67,18 @@ impl PrepareLead {
         self.max
     }
 
+    /// Returns for how long after its preparation a message lets those of higher lanes pass. The
+    /// limit keeps the share of the lower lanes in a flood of urgent messages.
+    ///
+    /// Nothing passes on an instance that is too slow to prepare two messages at once. The passed
+    /// message would stay prepared for a whole interval, in which a crash makes it `unknown`.
+    pub fn passing_reach(self, rate_per_second: f64) -> Duration {
+        if rate_per_second * self.max.as_secs_f64() < 1.0 {
+            return Duration::ZERO;
+        }
+        self.max + MAX_PREPARE_LEAD
+    }
+
     /// Returns the lead times of claims, for a store that takes `lag` longer to store a claim than
     /// a plain append. So claims are made earlier by `lag`. All messages that are due within
     /// [`MAX_PREPARE_LEAD`] plus twice `lag` are claimed together. Claims do not wait in memory for
@@ -191,6 +203,13 @@ mod tests {
         assert!(!may_append_early(now + ms(1), due, Some(due)));
         assert!(!may_append_early(now, due, Some(due - ms(1))));
         assert!(!may_append_early(now, due, None));
+    }
+
+    #[test]
+    fn nothing_passes_on_a_slow_instance() {
+        assert_eq!(PLAIN.passing_reach(9.0), ms(0));
+        assert_eq!(PLAIN.passing_reach(80.0), ms(200));
+        assert_eq!(PrepareLead::of_claims(ms(200)).passing_reach(9.0), ms(600));
     }
 
     #[test]

@@ -60,18 +60,20 @@ impl InstanceState {
     fn sends_at(&self, now: Timestamp, mono: Mono) -> Option<Mono> {
         let submits = self.outbox.submits_at(mono);
         let prepares = self.window.next_wake_at(now).and_then(|wake| {
-            let ready = match self.next_turn(mono) {
+            let (turn, lane) = self.next_to_prepare(mono);
+            let ready = match turn {
                 NextTurn::NoneUntil(until) => until.max(mono + wake.since(now)),
                 NextTurn::InOrder | NextTurn::Only(_) => mono + wake.since(now),
             };
             let prepares = match self.cap.until(now) {
                 Some(until) => Some(mono + until.since(now)),
-                None => self.outbox.prepares_at(mono, &self.claims),
+                None => self.outbox.prepares_at(lane, mono, &self.claims),
             };
             prepares.map(|at| at.max(ready))
         });
-        let at = submits.into_iter().chain(prepares).min()?;
-        Some(self.braked_until(mono).map_or(at, |until| until.max(at)))
+        let has_work = !self.window.is_empty() || !self.outbox.is_empty();
+        let released = self.outbox.braked_until().filter(|_| has_work);
+        [submits, prepares, released].into_iter().flatten().min()
     }
 
     pub(super) fn is_drained(&self) -> bool {

@@ -4,18 +4,18 @@
 //! and the pacing allows it, the message is submitted. The message is then in flight until the
 //! transport answers or the time limit ends.
 
-use std::collections::VecDeque;
 use std::time::Duration;
 
 use rustc_hash::FxHashSet;
 use zajil_model::address::Address;
 use zajil_model::id::MessageId;
 use zajil_model::instance::Instance;
+use zajil_model::message::Lane;
 use zajil_model::pace::{
     GATHER_TIME, LostAnswers, PaceSpec, Pacer, PacerHandover, SUBMIT_TICK, SavedPace,
     messages_to_prepare, next_unprepared_in, prepare_at,
 };
-use zajil_model::send_window::{KEPT_CAPACITY, WindowEntry, max_in_flight};
+use zajil_model::send_window::{WindowEntry, max_in_flight};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_model::wa_id::WaId;
 use zajil_model::wait::SLOW_AFTER;
@@ -25,6 +25,7 @@ use crate::actor::claims::OpenClaims;
 use crate::actor::handover::ReceivedHandover;
 use crate::actor::in_flight::InFlightMessages;
 use crate::actor::message_window::QueuedMessage;
+use crate::actor::prepared_queue::{LaneCounts, PreparedQueue};
 
 /// Delay before another attempt if the last one could not be recorded, or if the transport did not
 /// accept the message.
@@ -50,6 +51,10 @@ pub(super) struct PreparedMessage {
 }
 
 impl PreparedMessage {
+    pub(super) const fn lane(&self) -> Lane {
+        self.ready.queue.lane()
+    }
+
     /// Returns the message for the window, where it waits for its next attempt.
     pub(super) fn into_waiting(self) -> WindowEntry<QueuedMessage> {
         let mut ready = self.ready;
@@ -62,11 +67,11 @@ pub(super) struct Outbox {
     pace: Pacer,
     /// Maximum rate that the channel has reported for the WhatsApp number, in messages per second.
     channel_rate: Option<u32>,
-    /// Number of messages whose attempts are being recorded.
-    recording: usize,
-    prepared: VecDeque<PreparedMessage>,
-    /// No prepared message expires before this time.
-    expires_at: Option<Timestamp>,
+    /// Messages whose attempts are being recorded.
+    recording: LaneCounts,
+    prepared: PreparedQueue,
+    /// Until when only messages with high priority are sent, because callbacks back up.
+    braked_until: Option<Mono>,
     flights: InFlightMessages,
     /// End of a pause after the transport did not accept a message.
     blocked_until: Option<Mono>,
@@ -78,9 +83,9 @@ impl Outbox {
         Self {
             pace: Pacer::restored(pace, saved, mono),
             channel_rate: None,
-            recording: 0,
-            prepared: VecDeque::new(),
-            expires_at: None,
+            recording: LaneCounts::default(),
+            prepared: PreparedQueue::default(),
+            braked_until: None,
             flights: InFlightMessages::default(),
             blocked_until: None,
             lost_answers: LostAnswers::default(),
@@ -114,13 +119,13 @@ impl Outbox {
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.prepared.is_empty() && self.recording == 0 && self.flights.is_empty()
+        self.busy() == 0
     }
 
     /// Returns `true` if neither a result of the store nor an answer of the transport is
     /// outstanding.
     pub(super) fn is_quiet(&self) -> bool {
-        self.recording == 0 && self.flights.is_empty()
+        !self.is_recording() && self.flights.is_empty()
     }
 
     pub(super) fn set_pace(&mut self, instance: &Instance, mono: Mono) {
@@ -136,6 +141,32 @@ impl Outbox {
 
     pub(super) const fn set_grouped(&mut self, is_grouped: bool) {
         self.pace.set_grouped(is_grouped);
+    }
+
+    pub(super) const fn set_brake(&mut self, until: Option<Mono>) {
+        self.braked_until = until;
+    }
+
+    pub(super) const fn braked_until(&self) -> Option<Mono> {
+        self.braked_until
+    }
+
+    /// Returns the lowest lane whose messages may be sent now.
+    const fn lowest_lane(&self) -> Lane {
+        match self.braked_until {
+            Some(_) => Lane::High,
+            None => Lane::Bulk,
+        }
+    }
+
+    /// Whether a prepared message may be submitted when the pacing allows it.
+    fn has_next(&self) -> bool {
+        self.prepared.counts().down_to(self.lowest_lane()) > 0
+    }
+
+    /// Whether the attempt of such a message is being recorded.
+    fn records_next(&self) -> bool {
+        self.recording.down_to(self.lowest_lane()) > 0
     }
 
     /// Returns when the pacing allows the next group. `None` if submissions are not grouped.
@@ -179,35 +210,37 @@ impl Outbox {
         &mut self.lost_answers
     }
 
-    /// Returns how many more messages to prepare now.
-    pub(super) fn wants(&self, mono: Mono, claims: &OpenClaims) -> usize {
-        let count = messages_to_prepare(self.next_turn(mono), self.rate(), claims.lead());
-        if count == 0 || self.is_blocked(mono) {
+    /// Returns how many more messages to prepare now, if the next one is in this lane.
+    pub(super) fn wants(&self, lane: Lane, mono: Mono, claims: &OpenClaims) -> usize {
+        let turn = self.next_turn(lane, mono, claims);
+        let count = messages_to_prepare(turn, self.rate(), claims.lead());
+        if count == 0 || self.is_blocked(mono) || lane > self.lowest_lane() {
             return 0;
         }
         let room = self.max_in_flight().saturating_sub(self.busy());
         count.min(room).min(claims.remaining())
     }
 
-    /// Number of messages that are prepared or being recorded.
-    fn waiting(&self) -> usize {
-        self.prepared.len() + self.recording
+    /// Number of messages in this lane or a higher one that are prepared or being recorded.
+    fn waiting(&self, lane: Lane) -> usize {
+        self.prepared.counts().down_to(lane) + self.recording.down_to(lane)
     }
 
     /// Number of messages that are prepared or in flight.
     pub(super) fn busy(&self) -> usize {
-        self.waiting() + self.flights.len()
+        self.waiting(Lane::Bulk) + self.flights.len()
     }
 
-    /// Returns how long the pacing delays the next message that is not prepared yet.
-    fn next_turn(&self, mono: Mono) -> Duration {
-        let next = self.pace.ready_at(mono).since(mono);
-        next_unprepared_in(next, self.waiting(), self.rate())
+    /// Returns how long the pacing delays the next message of a lane that is not prepared yet.
+    fn next_turn(&self, lane: Lane, mono: Mono, claims: &OpenClaims) -> Duration {
+        let passes = !claims.lead().passing_reach(self.rate()).is_zero();
+        let ahead = self.waiting(if passes { lane } else { self.lowest_lane() });
+        next_unprepared_in(self.pace.ready_at(mono).since(mono), ahead, self.rate())
     }
 
     /// Whether a message could be sent now if its attempt were durable.
     pub(super) fn waits_for_record(&self, mono: Mono) -> bool {
-        self.recording > 0 && self.prepared.is_empty() && self.pace.ready_at(mono) <= mono
+        self.records_next() && !self.has_next() && self.pace.ready_at(mono) <= mono
     }
 
     fn is_blocked(&self, mono: Mono) -> bool {
@@ -220,19 +253,19 @@ impl Outbox {
         let ready = self.pace.ready_at(mono);
         // If the send time has come while the attempt is still being recorded, no wake-up is
         // needed: the result of the append wakes the actor.
-        let none = self.prepared.is_empty() && (self.recording == 0 || ready <= mono);
+        let none = !self.has_next() && (!self.records_next() || ready <= mono);
         if none || self.flights.len() >= self.max_in_flight() {
             return None;
         }
         Some(ready.max(self.blocked_until.unwrap_or(mono)))
     }
 
-    /// Returns when the attempt of the next message has to be recorded. `None` if too many attempts
-    /// have no outcome yet.
-    pub(super) fn prepares_at(&self, mono: Mono, claims: &OpenClaims) -> Option<Mono> {
+    /// Returns when the attempt of the next message of a lane has to be recorded. `None` if too
+    /// many attempts have no outcome yet, or if the brake stops the lane.
+    pub(super) fn prepares_at(&self, lane: Lane, mono: Mono, claims: &OpenClaims) -> Option<Mono> {
         let has_room = self.busy() < self.max_in_flight() && claims.remaining() > 0;
-        has_room.then(|| {
-            let by = prepare_at(mono + self.next_turn(mono), claims.lead());
+        (has_room && lane <= self.lowest_lane()).then(|| {
+            let by = prepare_at(mono + self.next_turn(lane, mono, claims), claims.lead());
             by.max(self.blocked_until.unwrap_or(mono)).max(mono)
         })
     }
@@ -267,12 +300,12 @@ impl Outbox {
     }
 
     /// Counts one more message whose attempt is being recorded.
-    pub(super) fn on_recording(&mut self) {
-        self.recording += 1;
+    pub(super) fn on_recording(&mut self, message: &PreparedMessage) {
+        self.recording.add(message);
     }
 
-    pub(super) const fn is_recording(&self) -> bool {
-        self.recording > 0
+    pub(super) fn is_recording(&self) -> bool {
+        self.recording.down_to(Lane::Bulk) > 0
     }
 
     /// Whether the next submission is so far ahead that the results of appends must not wait for
@@ -282,8 +315,10 @@ impl Outbox {
     }
 
     /// Ends the recording of attempts, failed or not.
-    pub(super) fn on_recorded(&mut self, messages: usize) {
-        self.recording -= messages;
+    pub(super) fn on_recorded(&mut self, messages: &[PreparedMessage]) {
+        for message in messages {
+            self.recording.remove(message);
+        }
     }
 
     /// Makes room for more prepared messages, so that the buffers grow only once for them.
@@ -292,41 +327,31 @@ impl Outbox {
         self.flights.reserve(messages);
     }
 
-    /// Frees large buffers that are empty. See [`KEPT_CAPACITY`].
+    /// Frees large buffers that are empty.
     pub(super) fn free_unused(&mut self) {
-        if self.prepared.is_empty() {
-            if self.prepared.capacity() > KEPT_CAPACITY {
-                self.prepared = VecDeque::new();
-            }
+        if !self.has_next() {
+            self.prepared.free_unused();
             self.flights.free_unused();
         }
     }
 
     /// Adds a message whose attempt is durable.
-    pub(super) fn add(&mut self, prepared: PreparedMessage) {
-        self.note_expiry(&prepared);
-        self.prepared.push_back(prepared);
-    }
-
-    fn note_expiry(&mut self, prepared: &PreparedMessage) {
-        let expires_at = prepared.ready.expires_at;
-        self.expires_at = Some(self.expires_at.map_or(expires_at, |at| at.min(expires_at)));
+    pub(super) fn add(&mut self, prepared: PreparedMessage, claims: &OpenClaims) {
+        let reach = claims.lead().passing_reach(self.rate());
+        self.prepared.add(prepared, reach);
     }
 
     /// Returns the next message to submit now, if there is one.
     pub(super) fn next_due(&mut self, mono: Mono) -> Option<PreparedMessage> {
-        let may_submit = !self.prepared.is_empty()
+        let may_submit = self.has_next()
             && self.pace.ready_at(mono) <= mono
             && !self.is_blocked(mono)
             && self.flights.len() < self.max_in_flight();
         if !may_submit {
             return None;
         }
-        let next = self.prepared.pop_front();
-        if self.prepared.is_empty() {
-            self.expires_at = None;
-        }
-        next
+        let lowest = self.lowest_lane();
+        self.prepared.remove(&|message| message.lane() <= lowest)
     }
 
     /// Puts a message from [`Self::next_due`] in flight, and counts it towards the pacing. If there
@@ -371,8 +396,7 @@ impl Outbox {
         self.flights.forget_timeouts(&ids);
         for frame in refused.iter().rev() {
             if let Some((prepared, _)) = self.flights.remove(id(frame)) {
-                self.note_expiry(&prepared);
-                self.prepared.push_front(prepared);
+                self.prepared.put_first(prepared);
             }
         }
     }
@@ -410,28 +434,16 @@ impl Outbox {
         &mut self,
         selects: impl Fn(&PreparedMessage) -> bool,
     ) -> Option<PreparedMessage> {
-        let index = self.prepared.iter().position(selects)?;
-        self.prepared.remove(index)
+        self.prepared.remove(&selects)
     }
 
     /// Removes an expired message that is prepared.
     pub(super) fn take_expired(&mut self, now: Timestamp) -> Option<PreparedMessage> {
-        if self.expires_at.is_none_or(|at| at > now) {
-            return None;
-        }
-        let expired = self.remove_prepared(|prepared| prepared.ready.expires_at <= now);
-        if expired.is_none() {
-            let expiries = self
-                .prepared
-                .iter()
-                .map(|prepared| prepared.ready.expires_at);
-            self.expires_at = expiries.min();
-        }
-        expired
+        self.prepared.take_expired(now)
     }
 
     /// Returns when to check the prepared messages for expired ones.
     pub(super) const fn expires_at(&self) -> Option<Timestamp> {
-        self.expires_at
+        self.prepared.expires_at()
     }
 }

@@ -4,11 +4,11 @@
 
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::MessageEvent;
-use zajil_model::message::Queue;
+use zajil_model::message::{Lane, Queue};
 use zajil_model::refusal::Failure;
 use zajil_model::retry::AmbiguousDecision;
 use zajil_model::send_window::{BlockedBy, Dequeued, WindowEntry};
-use zajil_model::time::Timestamp;
+use zajil_model::time::{Mono, Timestamp};
 use zajil_model::verdict::{Cause, Count, MessageFacts, NumberFacts, Verdict, Wait, verdict};
 use zajil_storage::StoreError;
 
@@ -27,16 +27,18 @@ impl InstanceState {
         }
         self.claims
             .follow(self.outbox.rate(), self.outbox.latency());
-        let count = self.outbox.wants(mono, &self.claims);
-        if count == 0 {
-            return;
-        }
-        // The attempts of all messages share one append, which is due when the first of them must
-        // be recorded.
-        let record_at = self.outbox.prepares_at(mono, &self.claims).unwrap_or(mono);
-        let mut prepared = 0;
-        while prepared < count {
-            let next = match self.next_turn(mono) {
+        let (mut counted_for, mut wanted, mut record_at) = (None, 0, mono);
+        loop {
+            let (turn, lane) = self.next_to_prepare(mono);
+            if counted_for.replace(lane) != Some(lane) {
+                wanted = self.outbox.wants(lane, mono, &self.claims);
+                // The attempts of all messages share one append, which is due when the first of
+                // them must be recorded.
+                let due = self.outbox.prepares_at(lane, mono, &self.claims);
+                record_at = due.unwrap_or(mono);
+            }
+            let next = match turn {
+                _ if wanted == 0 => None,
                 NextTurn::InOrder => self.window.dequeue(now),
                 NextTurn::Only(id) => self.window.dequeue_found(id, now),
                 NextTurn::NoneUntil(_) => None,
@@ -51,9 +53,9 @@ impl InstanceState {
                         self.part_rates
                             .take(message.ready.queue, &mut self.window, now);
                         let claimed = self.claims.are_taken();
-                        self.outbox.on_recording();
+                        self.outbox.on_recording(&message);
                         self.outcomes.add_attempt(message, now, record_at, claimed);
-                        prepared += 1;
+                        wanted -= 1;
                     }
                 }
             }
@@ -61,6 +63,23 @@ impl InstanceState {
                 break;
             }
         }
+    }
+
+    /// Returns which message may be prepared next, and the highest lane that it can be in.
+    pub(super) fn next_to_prepare(&self, mono: Mono) -> (NextTurn, Lane) {
+        let mut turn = self.next_turn(mono);
+        // While the brake is on, the lower lanes do not get their share of the turns.
+        if matches!(turn, NextTurn::InOrder)
+            && self.outbox.braked_until().is_some()
+            && let Some(urgent) = self.window.ready_of(Queue::High).next()
+        {
+            turn = NextTurn::Only(urgent.id);
+        }
+        let lane = match turn {
+            NextTurn::Only(id) => self.window.get(id).map(|entry| entry.queue.lane()),
+            NextTurn::InOrder | NextTurn::NoneUntil(_) => self.window.highest_ready_lane(),
+        };
+        (turn, lane.unwrap_or(Lane::Bulk))
     }
 
     /// Acts on the verdict on a message whose turn has come. Returns `None` if the message was
@@ -248,13 +267,13 @@ impl InstanceState {
         error: Option<&StoreError>,
         now: Timestamp,
     ) {
-        self.outbox.on_recorded(batch.len());
+        self.outbox.on_recorded(batch);
         match error {
             None => {
                 self.outbox.reserve(batch.len());
                 for prepared in batch.drain(..) {
                     if let Some(prepared) = self.recheck(prepared, now) {
-                        self.outbox.add(prepared);
+                        self.outbox.add(prepared, &self.claims);
                     }
                 }
                 if self.housekeeping.is_draining() {
@@ -359,7 +378,7 @@ impl InstanceState {
             kept.extend(self.recheck(prepared, now));
         }
         for prepared in kept {
-            self.outbox.add(prepared);
+            self.outbox.add(prepared, &self.claims);
         }
     }
 }

@@ -94,7 +94,7 @@ impl InstanceState {
         self.expire(now);
         // Nobody reports the return of the lease or of disk space, so the actor polls for both.
         let node = self.me.node_facts();
-        let is_braked = self.braked_until(mono).is_some();
+        self.outbox.set_brake(self.braked_until(mono));
         if self.outbox.lost_answers_mut().begin_probe(mono) {
             outage::probe(&self.me, &self.session);
         }
@@ -104,17 +104,15 @@ impl InstanceState {
         if number.is_paused {
             self.inbox.on_paused();
         }
-        let has_sent = number.stop().is_none() && !is_braked && self.submit_due(&number);
+        let has_sent = number.stop().is_none() && self.submit_due(&number);
         if has_sent {
             // Answers may have arrived during the submission.
             self.process_events();
         }
         let number = self.number_facts(node);
         if number.stop().is_none() {
-            if !is_braked {
-                self.prepare(&number);
-                self.daily_limit.read_windows(&self.me, &self.session);
-            }
+            self.prepare(&number);
+            self.daily_limit.read_windows(&self.me, &self.session);
         } else if self.claims.are_taken() {
             // Nothing can be sent now, so return the prepared messages to their queues. Otherwise,
             // if the actor crashed, the next one would not know whether they were submitted. The
@@ -137,7 +135,7 @@ impl InstanceState {
         self.ask_for_places(now, mono);
         self.give_places_back(now, mono, can_send);
         self.wake_when_needed(now, mono, node.may_send(), can_send);
-        if can_send && !is_braked && self.outbox.submits_at_next_tick(mono) {
+        if can_send && self.outbox.submits_at_next_tick(mono) {
             self.me.events.suspend_notifications();
         }
         let next_group = self.outbox.next_group_at(mono).filter(|_| can_send);
@@ -145,6 +143,7 @@ impl InstanceState {
         self.me.events.set_paced_until(next_group);
         self.linked.finish(&self.me, &mut self.outcomes);
         self.finish_appends(mono, can_send);
+        let is_braked = self.outbox.braked_until().is_some();
         let is_stuck = !has_sent && !is_braked && number.should_send() && self.has_unsent_due();
         self.me.handle.set_stuck(is_stuck, mono);
         let awaits_delivery = self.review.has_sent_trial() || self.faults.is_failing();

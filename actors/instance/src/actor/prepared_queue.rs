@@ -1,0 +1,106 @@
+//! The prepared messages of an instance, in the order in which they are submitted.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use zajil_model::message::Lane;
+use zajil_model::send_window::KEPT_CAPACITY;
+use zajil_model::time::Timestamp;
+
+use crate::actor::outbox::PreparedMessage;
+
+/// Numbers of messages, in the order of [`Lane::ALL`].
+#[derive(Default)]
+pub(super) struct LaneCounts([usize; 3]);
+
+#[derive(Default)]
+pub(super) struct PreparedQueue {
+    messages: VecDeque<PreparedMessage>,
+    counts: LaneCounts,
+    /// No message expires before this time.
+    expires_at: Option<Timestamp>,
+}
+
+impl LaneCounts {
+    /// Returns the number of messages in a lane and in the higher ones.
+    pub(super) fn down_to(&self, lane: Lane) -> usize {
+        self.0[..=lane as usize].iter().sum()
+    }
+
+    pub(super) const fn add(&mut self, message: &PreparedMessage) {
+        self.0[message.lane() as usize] += 1;
+    }
+
+    pub(super) const fn remove(&mut self, message: &PreparedMessage) {
+        self.0[message.lane() as usize] -= 1;
+    }
+}
+
+impl PreparedQueue {
+    pub(super) const fn counts(&self) -> &LaneCounts {
+        &self.counts
+    }
+
+    /// Returns when to look for expired messages.
+    pub(super) const fn expires_at(&self) -> Option<Timestamp> {
+        self.expires_at
+    }
+
+    /// Adds a message. It passes those of lower lanes that were prepared less than `reach` before
+    /// it.
+    pub(super) fn add(&mut self, message: PreparedMessage, reach: Duration) {
+        let is_passed = |other: &&PreparedMessage| {
+            other.lane() > message.lane() && message.counted_at.since(other.counted_at) < reach
+        };
+        let passed = self.messages.iter().rev().take_while(is_passed).count();
+        self.insert(self.messages.len() - passed, message);
+    }
+
+    pub(super) fn put_first(&mut self, message: PreparedMessage) {
+        self.insert(0, message);
+    }
+
+    /// Removes the first message for which `selects` returns `true`.
+    pub(super) fn remove(
+        &mut self,
+        selects: &dyn Fn(&PreparedMessage) -> bool,
+    ) -> Option<PreparedMessage> {
+        let index = self.messages.iter().position(selects)?;
+        let message = self.messages.remove(index)?;
+        self.counts.remove(&message);
+        if self.messages.is_empty() {
+            self.expires_at = None;
+        }
+        Some(message)
+    }
+
+    pub(super) fn take_expired(&mut self, now: Timestamp) -> Option<PreparedMessage> {
+        if self.expires_at.is_none_or(|at| at > now) {
+            return None;
+        }
+        let expired = self.remove(&|message| message.ready.expires_at <= now);
+        if expired.is_none() {
+            let expiries = self.messages.iter().map(|message| message.ready.expires_at);
+            self.expires_at = expiries.min();
+        }
+        expired
+    }
+
+    pub(super) fn reserve(&mut self, messages: usize) {
+        self.messages.reserve(messages);
+    }
+
+    /// Frees a large buffer that is empty. See [`KEPT_CAPACITY`].
+    pub(super) fn free_unused(&mut self) {
+        if self.messages.is_empty() && self.messages.capacity() > KEPT_CAPACITY {
+            self.messages = VecDeque::new();
+        }
+    }
+
+    fn insert(&mut self, index: usize, message: PreparedMessage) {
+        let expires_at = message.ready.expires_at;
+        self.expires_at = Some(self.expires_at.map_or(expires_at, |at| at.min(expires_at)));
+        self.counts.add(&message);
+        self.messages.insert(index, message);
+    }
+}

@@ -29,7 +29,10 @@ const MAX_ROWS: u64 = 10_000_000;
 /// It shares no factor with [`MAX_ROWS`], so no number repeats.
 const SHUFFLE: u64 = 6_180_339;
 
-/// The cost of one request.
+/// Keeps a request below the limit for its body.
+const ROWS_PER_REQUEST: u32 = 250_000;
+
+/// The cost of one step.
 #[derive(Serialize)]
 struct Cost {
     seconds: f64,
@@ -57,13 +60,16 @@ pub(super) async fn run(run: BenchOptions) -> Result<()> {
         let node = CloudNode::start(folder.path(), &graph, 1, 1).await?;
         let shop = Shop { node, rows };
         let path = format!("{}/recipients", shop.draft(Value::Null).await);
-        shop.measure(&path, list(0..rows), "taken", rows).await?
+        let continued = |first| format!("{path}?from_row={first}");
+        shop.measure(lists(0..rows, &continued), "taken", rows)
+            .await?
     };
     let node = CloudNode::start(folder.path(), &graph, 1, 1).await?;
     let (shop, half) = (Shop { node, rows }, rows / 2);
-    let first = shop.measure(IMPORT, list(0..half), "added", half).await?;
+    let import = |rows| lists(rows, &|_| IMPORT.to_owned());
+    let first = shop.measure(import(0..half), "added", half).await?;
     let second = shop
-        .measure(IMPORT, list(half..rows), "added", rows - half)
+        .measure(import(half..rows), "added", rows - half)
         .await?;
     let only = json!([
         "City=Jeddah",
@@ -74,10 +80,8 @@ pub(super) async fn run(run: BenchOptions) -> Result<()> {
     let chosen = (0..rows).filter(|row| row % 5 < 3 && row % 12 >= 6).count() as u32;
     let path = format!("{}/audience", shop.draft(only).await);
     let group = RequestOptions::json(&json!({ "group_id": 1 }));
-    let audience = shop.measure(&path, group, "taken", chosen).await?;
-    let again = shop
-        .measure(IMPORT, list(0..rows), "existing", rows)
-        .await?;
+    let audience = shop.measure(vec![(path, group)], "taken", chosen).await?;
+    let again = shop.measure(import(0..rows), "existing", rows).await?;
 
     let details = json!({
         "rows": rows, "upload": upload, "import": [first, second], "audience": audience,
@@ -117,24 +121,28 @@ impl Shop {
         format!("/batches/{}", created.expect_status(201).data()["id"])
     }
 
-    /// Fails unless the `field` of the response has the `expected` count.
+    /// Fails unless the `field` of the responses adds up to the `expected` count.
     async fn measure(
         &self,
-        path: &str,
-        body: RequestOptions,
+        requests: Vec<(String, RequestOptions)>,
         field: &str,
         expected: u32,
     ) -> Result<Cost> {
-        let (process, body) = (self.node.process()?, body.timeout(seconds(3_600)));
+        let (process, mut count) = (self.node.process()?, 0);
         await_quiet(process).await?;
         let (began, cpu) = (now(), cpu_of(process)?);
-        let response = self.node.customer.call(Method::POST, path, body).await?;
+        for (path, body) in requests {
+            let body = body.timeout(seconds(3_600));
+            let response = self.node.customer.call(Method::POST, &path, body).await?;
+            ensure!(response.is_success(), "{path}: {}", response.text());
+            // The counts of a batch include its earlier uploads.
+            let earlier = if path == IMPORT { count } else { 0 };
+            count = earlier + response.data()[field].as_u64().unwrap_or_default();
+        }
         let took = now() - began;
-        ensure!(response.is_success(), "{path}: {}", response.text());
-        let result = response.data();
         ensure!(
-            result[field] == expected,
-            "{path}: {field} is not {expected}: {result}"
+            count == u64::from(expected),
+            "{field} is {count}, not {expected}"
         );
         await_quiet(process).await?;
         Ok(Cost {
@@ -143,6 +151,15 @@ impl Shop {
             peak_mib: peak_memory_of(process)? as f64 / f64::from(1 << 20),
         })
     }
+}
+
+/// Returns the requests for some rows. `path` gets the first row of each.
+fn lists(rows: Range<u32>, path: &dyn Fn(u32) -> String) -> Vec<(String, RequestOptions)> {
+    let end = rows.end;
+    let request = |first| (path(first), list(first..end.min(first + ROWS_PER_REQUEST)));
+    rows.step_by(ROWS_PER_REQUEST as usize)
+        .map(request)
+        .collect()
 }
 
 fn list(rows: Range<u32>) -> RequestOptions {

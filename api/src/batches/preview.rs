@@ -145,7 +145,7 @@ fn show_preview(
         answer_columns: consent.answer_columns(&only),
         column_values: Vec::from_iter(consent.survey.counts.columns().into_iter().map(Into::into)),
         uncompared: only.uncompared().map(Into::into).collect(),
-        consent_columns: consent.columns,
+        consent_columns: consent.read_columns(&only),
         counts: PreviewCounts {
             taken: accepted,
             excluded,

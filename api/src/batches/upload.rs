@@ -52,7 +52,7 @@ pub(super) fn show_upload_result(
         refused: progress.refused,
         hidden,
         left_out: reader.consent.left_out + overruled,
-        consent_columns: reader.consent.columns,
+        consent_columns: reader.consent.read_columns(&reader.only),
         empty_values: reader.empty_values,
         first_refusals: first_refusals.into_iter().map(show_refused_row).collect(),
         refusals: show_refusals(refusals),

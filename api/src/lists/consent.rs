@@ -147,6 +147,18 @@ impl ConsentCheck {
         self.not_in_filter += u64::from(self.is_for_batch());
     }
 
+    /// Returns the columns whose meaning the sender has decided, and those that were obeyed.
+    pub(crate) fn read_columns(&self, only: &Filter) -> Vec<String> {
+        let mut names = Vec::new();
+        let decided = only
+            .columns()
+            .filter(|name| only.choices(name).next().is_some());
+        for name in decided.chain(self.columns.iter().map(String::as_str)) {
+            note_name(&mut names, name);
+        }
+        names
+    }
+
     /// Returns the columns about which the sender may want to decide with `only`.
     pub(crate) fn answer_columns(&self, only: &Filter) -> Vec<AnswerColumn> {
         let is_open = |column: &&SurveyedColumn| {

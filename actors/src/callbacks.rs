@@ -217,10 +217,10 @@ impl Callbacks {
         if let Some(plain) = self.read_plain(&app, &post) {
             changes = self.relay_plain(&plain).await?;
             if changes == Changes::Settled {
-                pending = self.add_plain(&plain);
+                pending = self.add_plain(&plain).await;
             }
         }
-        let Some(pending) = pending else {
+        let Some((pending, user_id)) = pending else {
             // Boxed, so that the future of a plain status stays small.
             return Box::pin(self.process_any(app, post, changes)).await;
         };
@@ -228,12 +228,12 @@ impl Callbacks {
         let storing = self.instances.watch_callback(instance);
         let is_stored = self.instances.await_statuses(pending).await;
         storing.end(is_stored);
-        if is_stored {
+        if is_stored && user_id.is_none_or(|new| new.finish(self.instances.recent_links())) {
             Ok(())
-        } else if self.node.ownership.owns(instance.shard()) {
+        } else if !is_stored && self.node.ownership.owns(instance.shard()) {
             Err(problem::events_not_stored())
         } else {
-            // The general path follows the shard to its next owner.
+            // The general path carries a new opt-out, and follows the shard to its next owner.
             Box::pin(self.process_any(app, post, changes)).await
         }
     }

@@ -56,7 +56,7 @@ pub use commands::cancel::CancelError;
 pub use commands::device_call::DeviceCallError;
 pub use commands::pairing::{PairingAction, PairingRefusal, PairingView};
 pub use particulars::Particulars;
-pub use statuses::PendingStatuses;
+pub use statuses::{NewUserId, PendingStatuses};
 pub use views::{DeviceView, InstanceFigures, InstanceView};
 
 /// Interval at which a drain checks whether all instance actors have stopped.

@@ -50,7 +50,7 @@ impl Instances {
         self.drop_costs_during_upgrade(&mut events).await;
         self.await_repeated_response(&events).await;
         let plain = plain_statuses(&events);
-        let is_stored = match plain.and_then(|plain| self.add_statuses(instance.id, &plain)) {
+        let is_stored = match plain.and_then(|plain| self.add_statuses(instance.id, &plain, None)) {
             Some(pending) => {
                 timeout(CONFIRM_TIMEOUT, self.await_statuses(pending)).await == Ok(true)
             }

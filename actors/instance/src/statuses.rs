@@ -26,8 +26,10 @@ use groups::GroupResult;
 
 mod delivery_time;
 mod groups;
+mod user_ids;
 
 pub(super) use groups::StatusGroups;
+pub use user_ids::NewUserId;
 
 /// Statuses that are on their way to the log. A handover of their shard waits for them.
 #[derive(Debug)]
@@ -52,15 +54,17 @@ impl Instances {
         &self,
         instance: InstanceId,
         statuses: &[PlainStatus],
+        user_id: Option<&NewUserId>,
     ) -> Option<PendingStatuses> {
         let (context, shard) = (&self.context, instance.shard());
         let guard = self.registry.running(instance)?.acquire()?;
         let watch = context.faults.get(instance)?;
         let epoch = self.node.clocks.epoch(shard)?;
-        let has_outcomes = statuses
-            .iter()
-            .any(|status| status.kind != StatusKind::Sent);
-        if !self.may_bypass_actor(&guard, &watch, has_outcomes) {
+        let has_news = user_id.is_some()
+            || statuses
+                .iter()
+                .any(|status| status.kind != StatusKind::Sent);
+        if !self.may_bypass_actor(&guard, &watch, has_news) {
             return None;
         }
         // A node of 0.5 cannot read an amount. The general path finds out whether one is left.
@@ -92,7 +96,7 @@ impl Instances {
         for status in statuses {
             note_receipt(&guard, &watch, status, now);
         }
-        let group = has_outcomes.then(|| context.add_to_group(shard, epoch, outcomes));
+        let group = has_news.then(|| context.add_to_group(shard, epoch, outcomes, user_id));
         Some(PendingStatuses {
             guard,
             group,
@@ -115,10 +119,10 @@ impl Instances {
         &self,
         handle: &InstanceHandle,
         watch: &SharedWatch,
-        has_outcomes: bool,
+        has_news: bool,
     ) -> bool {
         // A repetition is not written, so it must not pass for proof that the store works again.
-        let would_hide_fault = !has_outcomes && watch.lock().repeats.is_refusing();
+        let would_hide_fault = !has_news && watch.lock().repeats.is_refusing();
         // After a restore, the actor also keeps each outcome for the carry-over.
         !would_hide_fault
             && !self.node.is_sending_held()

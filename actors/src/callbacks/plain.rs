@@ -10,7 +10,7 @@ use zajil_transport::PlainPost;
 
 use super::dispatch::{InstanceKey, Post, Verified};
 use super::{AppKey, Callbacks, STORE_TIMEOUT, SignedBody};
-use crate::instance::PendingStatuses;
+use crate::instance::{NewUserId, PendingStatuses};
 
 /// A post with one status has less than a kilobyte. A larger one is not verified and parsed twice.
 const MAX_PLAIN_BYTES: usize = 4_096;
@@ -89,19 +89,28 @@ impl Callbacks {
     }
 
     /// Adds a plain status to its group. Returns `None` if it needs the general path.
-    pub(super) fn add_plain(&self, plain: &Plain<'_>) -> Option<PendingStatuses> {
-        let (post, status, (_, instance)) = (&plain.post, plain.parsed.status, plain.instance);
+    pub(super) async fn add_plain(
+        &self,
+        plain: &Plain<'_>,
+    ) -> Option<(PendingStatuses, Option<NewUserId>)> {
+        let (post, status, (account, instance)) =
+            (&plain.post, plain.parsed.status, plain.instance);
         let (factory, _) = self.channel(post.app.kind)?;
-        let links = self.instances.recent_links();
-        let mut addresses = plain.parsed.addresses.iter().flatten();
-        if addresses.any(|address| !links.has(status.wa_id, address)) {
-            return None;
+        let (instances, addresses) = (&self.instances, || plain.parsed.addresses.iter().flatten());
+        let mut user_id = None;
+        if addresses().any(|address| !instances.recent_links().has(status.wa_id, address)) {
+            let addresses = addresses().cloned().collect();
+            user_id = Some(
+                instances
+                    .new_user_id(account, status.wa_id, addresses)
+                    .await?,
+            );
         }
-        let pending = self.instances.add_statuses(instance, &[status])?;
+        let pending = instances.add_statuses(instance, &[status], user_id.as_ref())?;
         self.note_arrival(instance);
         if let Some(prover) = factory.prover() {
             prover.record_callback(post.signature, post.body);
         }
-        Some(pending)
+        Some((pending, user_id))
     }
 }

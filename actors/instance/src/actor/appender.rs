@@ -119,9 +119,9 @@ impl Appender {
         let mut entries = vec![Entry::Outcomes(content.outcomes.clone())];
         let statuses = context
             .take_statuses(shard, epoch)
-            .and_then(|group| group.close());
+            .and_then(|group| group.close(&context.status_groups));
         let (statuses, finish_statuses) = statuses.unzip();
-        entries.extend(statuses);
+        entries.extend(statuses.unwrap_or_default());
         let mut rows = std::mem::take(&mut content.rows);
         rows.extend(content.checkpoint.take());
         if !rows.is_empty() {

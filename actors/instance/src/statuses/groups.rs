@@ -3,12 +3,14 @@
 //!
 //! The same timer wakes the actors for which other events of callbacks wait.
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use tokio::sync::SetOnce;
+use zajil_actors_runtime::rows::{Period, RowGroup};
 use zajil_actors_runtime::timer::Wake;
 use zajil_model::id::{Epoch, Shard};
 use zajil_model::lifecycle::Outcome;
@@ -16,6 +18,7 @@ use zajil_model::pace::align_append;
 use zajil_model::time::Mono;
 use zajil_storage::{Append, Entry};
 
+use super::NewUserId;
 use crate::actor::handle::InstanceHandle;
 use crate::actor::pending_reports::Report;
 use crate::context::InstanceContext;
@@ -29,7 +32,11 @@ pub(super) type GroupResult = SetOnce<bool>;
 
 /// The callbacks in progress limit the size of a group, and the shards limit their number.
 #[derive(Debug, Default)]
-pub(crate) struct StatusGroups(Mutex<FxHashMap<Log, Group>>);
+pub(crate) struct StatusGroups {
+    open: Mutex<FxHashMap<Log, Group>>,
+    /// The periods of the table of links that a group has stored: eight more each year.
+    periods: Arc<Mutex<BTreeSet<Period>>>,
+}
 
 /// The log that a group is for. The shard is `None` if all shards share the log.
 type Log = (Option<Shard>, Epoch);
@@ -40,21 +47,35 @@ pub(crate) struct Group {
     shard: Shard,
     due: Mono,
     outcomes: Vec<Outcome>,
+    links: RowGroup,
     result: Arc<GroupResult>,
     /// Instances whose actors have reports to process.
     reporting: Vec<Arc<InstanceHandle>>,
 }
 
 impl Group {
-    /// Wakes the actors that have reports. Returns the entry for the log, unless the group has no
-    /// statuses, and a function that the caller must call with the success of the append.
-    pub(crate) fn close(self) -> Option<(Entry, impl FnOnce(bool) + Send + use<>)> {
+    /// Wakes the actors that have reports. Returns the entries for the log, unless the group has
+    /// none, and a function that the caller must call with the success of the append.
+    pub(crate) fn close(
+        self,
+        groups: &StatusGroups,
+    ) -> Option<(Vec<Entry>, impl FnOnce(bool) + Send + use<>)> {
         for handle in &self.reporting {
             handle.wake_for_reports();
         }
-        let result = self.result;
-        let finish = move |is_stored| result.set(is_stored).expect("a group is closed only once");
-        (!self.outcomes.is_empty()).then_some((Entry::Outcomes(self.outcomes), finish))
+        let (result, stored_periods) = (self.result, Arc::clone(&groups.periods));
+        let mut periods = stored_periods.lock().clone();
+        let rows = self.links.with_periods(&mut periods);
+        let mut entries = Vec::new();
+        entries.extend((!self.outcomes.is_empty()).then_some(Entry::Outcomes(self.outcomes)));
+        entries.extend((!rows.is_empty()).then_some(Entry::Rows(rows)));
+        let finish = move |is_stored| {
+            if is_stored {
+                stored_periods.lock().append(&mut periods);
+            }
+            result.set(is_stored).expect("a group is closed only once");
+        };
+        (!entries.is_empty()).then_some((entries, finish))
     }
 }
 
@@ -62,7 +83,7 @@ impl InstanceContext {
     /// Removes the open group of a shard that has a log of its own, so that the group can share an
     /// append of an actor. That saves a request to the database.
     pub(crate) fn take_statuses(&self, shard: Shard, epoch: Epoch) -> Option<Group> {
-        self.status_groups.0.lock().remove(&(Some(shard), epoch))
+        self.status_groups.open.lock().remove(&(Some(shard), epoch))
     }
 
     /// Leaves events to the actor of their instance. It takes them in its next turn, and is woken for
@@ -77,7 +98,7 @@ impl InstanceContext {
     }
 
     pub(crate) fn append_all_statuses(&self) {
-        let open = std::mem::take(&mut *self.status_groups.0.lock());
+        let open = std::mem::take(&mut *self.status_groups.open.lock());
         for ((_, epoch), group) in open {
             self.append_group(group, epoch);
         }
@@ -88,9 +109,13 @@ impl InstanceContext {
         shard: Shard,
         epoch: Epoch,
         outcomes: impl Iterator<Item = Outcome>,
+        user_id: Option<&NewUserId>,
     ) -> Arc<GroupResult> {
         self.with_group(shard, epoch, |group| {
             group.outcomes.extend(outcomes);
+            if let Some(user_id) = user_id {
+                user_id.add_links(&mut group.links, self.node.clock.now().day());
+            }
             Arc::clone(&group.result)
         })
     }
@@ -112,17 +137,23 @@ impl InstanceContext {
                 shard,
                 due,
                 outcomes: Vec::new(),
+                links: RowGroup::default(),
                 result: Arc::default(),
                 reporting: Vec::new(),
             }
         };
-        change(self.status_groups.0.lock().entry(log).or_insert_with(open))
+        change(
+            self.status_groups
+                .open
+                .lock()
+                .entry(log)
+                .or_insert_with(open),
+        )
     }
 
     fn append_group(&self, group: Group, epoch: Epoch) {
         let shard = group.shard;
-        if let Some((entry, finish)) = group.close() {
-            let entries = vec![entry];
+        if let Some((entries, finish)) = group.close(&self.status_groups) {
             let done = Box::new(move |result: Result<(), _>| finish(result.is_ok()));
             let append = Append {
                 shard,
@@ -152,7 +183,7 @@ impl Wake for GroupDue {
         let Some(context) = self.context.upgrade() else {
             return;
         };
-        let mut open = context.status_groups.0.lock();
+        let mut open = context.status_groups.open.lock();
         let is_due = open
             .get(&self.log)
             .is_some_and(|group| group.due <= self.due);

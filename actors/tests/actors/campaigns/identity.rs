@@ -226,3 +226,20 @@ async fn erasure_before_the_response_leaves_no_link() {
 
     assert_eq!(world.addresses_of(USER).await, [USER]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn opt_out_keeps_a_user_id_off_the_short_path() {
+    let world = World::new(per_second(RATE)).await;
+    world.write_to_listed().await;
+    let (instances, message) = (world.engine.instances(), world.whatsapp.frames()[0].wa_id);
+    let named =
+        || instances.new_user_id(world.account, message, vec![address(LISTED), address(USER)]);
+    assert!(named().await.is_none(), "no response has named the number");
+    world.status_names(&[LISTED]).await;
+    let on_its_way = named().await.unwrap();
+
+    world.reply_from(USER, "STOP").await;
+
+    assert!(!on_its_way.finish(instances.recent_links()));
+    assert!(named().await.is_none());
+}

@@ -42,6 +42,9 @@ async fn message_and_its_statuses_allocate_little() -> Result<()> {
         scenario.customer.count(Status::Read).await,
         u64::from(2 * ROUND)
     );
+    let path = format!("/people/{}", new_user_id(&sent[0]));
+    let person = scenario.customer.must_get(&path).await;
+    assert_eq!(person["addresses"][1], json!(sent[0].recipient));
     let each =
         |from: [f64; 2], to: [f64; 2]| [0, 1].map(|at| (to[at] - from[at]) / f64::from(ROUND));
     let (sending, statuses) = (each(before, between), each(between, after));
@@ -69,6 +72,11 @@ async fn send(scenario: &CloudScenario, start: &str) -> Vec<LedgerLine> {
     scenario.cloud_api.ledger().split_off(earlier)
 }
 
+/// Returns a user id that the response to the message has not named.
+fn new_user_id(message: &LedgerLine) -> String {
+    message.recipient.replace('+', "SA.9")
+}
+
 async fn post_statuses(scenario: &CloudScenario, http: &Http, sent: &[LedgerLine]) -> Result<()> {
     let node = scenario.node.addresses().api().context("the node runs")?;
     let post_all = async |message: &LedgerLine| {
@@ -76,6 +84,7 @@ async fn post_statuses(scenario: &CloudScenario, http: &Http, sent: &[LedgerLine
             let status = json!({
                 "id": message.wamid, "status": name, "biz_opaque_callback_data": message.id,
                 "recipient_id": message.recipient.trim_start_matches('+'),
+                "recipient_user_id": new_user_id(message),
                 "pricing": { "type": "regular", "category": "utility" },
             });
             let value = json!({

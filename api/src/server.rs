@@ -6,20 +6,21 @@ use std::convert::Infallible;
 use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
-use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use axum::body::Body;
 use axum::response::Response;
+use futures_util::future::BoxFuture;
 use http::Request;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{sleep, timeout};
 use tower::Service;
-use zajil_tasks::Tasks;
+use tower::util::BoxCloneService;
+use zajil_tasks::{Tasks, boxed};
 use zajil_transport::polling::PollingThreads;
 
 use crate::config::ServerLimits;
@@ -75,14 +76,35 @@ pub async fn serve<S>(
     service: S,
     callbacks: Option<CallbackPath>,
     limits: ServerLimits,
-    shutdown: impl Future<Output = ()>,
+    shutdown: impl Future<Output = ()> + Send + 'static,
 ) -> ServerReport
 where
     S: Service<Request<Body>, Response = Response, Error = Infallible> + Clone + Send + 'static,
     S::Future: Send,
 {
+    accept(
+        listener,
+        AnyService::new(service),
+        callbacks,
+        limits,
+        Box::pin(shutdown),
+    )
+    .await
+}
+
+/// The server has no type parameter, so that it is compiled once and in this crate. The crate of its
+/// caller is optimised for size, which would slow down every callback.
+type AnyService = BoxCloneService<Request<Body>, Response, Infallible>;
+
+#[boxed]
+async fn accept(
+    listener: TcpListener,
+    service: AnyService,
+    callbacks: Option<CallbackPath>,
+    limits: ServerLimits,
+    mut shutdown: BoxFuture<'static, ()>,
+) -> ServerReport {
     let mut connections = Connections::new(service, callbacks, limits);
-    let mut shutdown = pin!(shutdown);
     loop {
         let accepted = tokio::select! {
             biased;
@@ -110,8 +132,8 @@ enum ShutdownPhase {
 }
 
 /// Open connections of a server, with the service and settings for new ones.
-struct Connections<S> {
-    service: S,
+struct Connections {
+    service: AnyService,
     callbacks: Option<CallbackPath>,
     limits: ServerLimits,
     /// Number of connections that were served so far. It wraps around.
@@ -124,12 +146,8 @@ struct Connections<S> {
     phase: watch::Sender<ShutdownPhase>,
 }
 
-impl<S> Connections<S>
-where
-    S: Service<Request<Body>, Response = Response, Error = Infallible> + Clone + Send + 'static,
-    S::Future: Send,
-{
-    fn new(service: S, callbacks: Option<CallbackPath>, limits: ServerLimits) -> Self {
+impl Connections {
+    fn new(service: AnyService, callbacks: Option<CallbackPath>, limits: ServerLimits) -> Self {
         let max_connections = limits.max_connections.min(Semaphore::MAX_PERMITS);
         Self {
             service,

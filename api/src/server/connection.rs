@@ -23,7 +23,7 @@ use hyper_util::rt::TokioIo;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::time::timeout;
-use tower::{Service, ServiceExt as _};
+use tower::ServiceExt as _;
 use zajil_actors::callbacks::AppKey;
 use zajil_tasks::{AbortOnDrop, SpawnBoxed as _, Tasks};
 use zajil_transport::polling::ThreadIndex;
@@ -31,7 +31,7 @@ use zajil_transport::polling::ThreadIndex;
 use super::repoll::repoll;
 use super::timeout_stream::{ActiveRequest, ConnectionState, TimeoutStream, TrackedBody};
 use super::unread::{UnreadBody, discard, linger};
-use super::{CallbackPath, ConnectionGuard, ShutdownPhase, reached, until_cut};
+use super::{AnyService, CallbackPath, ConnectionGuard, ShutdownPhase, reached, until_cut};
 use crate::callbacks;
 use crate::error::ApiError;
 use crate::middleware::Middleware;
@@ -58,8 +58,8 @@ const CALLBACKS_BEFORE_MOVING: usize = 3;
 
 type Responded = Result<Response<TrackedBody<Either<Body, Full<Bytes>>>>, Infallible>;
 
-pub(super) struct Connection<S> {
-    pub(super) service: S,
+pub(super) struct Connection {
+    pub(super) service: AnyService,
     pub(super) callbacks: Option<CallbackPath>,
     pub(super) peer: Peer,
     /// Spreads the connections over the polling threads.
@@ -79,11 +79,7 @@ enum Interruption {
     Shutdown,
 }
 
-impl<S> Connection<S>
-where
-    S: Service<Request<Body>, Response = Response, Error = Infallible> + Clone + Send + 'static,
-    S::Future: Send,
-{
+impl Connection {
     /// Serves the connection until it ends or moves. `thread` is `None` on the workers.
     pub(super) async fn run(mut self, stream: TimeoutStream, thread: Option<ThreadIndex>) {
         let (service, state, peer) = (self.service.clone(), self.state.clone(), self.peer);
@@ -223,17 +219,13 @@ async fn receive_callback(
 
 /// Responds to any other request. If it has arrived on a polling thread, its handler runs on the
 /// `workers`, so that it cannot delay callbacks.
-async fn respond<S>(
-    service: S,
+async fn respond(
+    service: AnyService,
     workers: Option<Handle>,
     peer: Peer,
     mut request: Request<Incoming>,
     active: ActiveRequest,
-) -> Responded
-where
-    S: Service<Request<Body>, Response = Response, Error = Infallible> + Send + 'static,
-    S::Future: Send,
-{
+) -> Responded {
     request.extensions_mut().insert(peer);
     let (request, unread) = UnreadBody::watch(request);
     let handling = service.oneshot(request);

@@ -14,7 +14,7 @@ use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::Cursor;
 
 use super::event::{EndpointEvent, EventDetails, EventFormat};
-use super::relay::SENT_PATIENCE;
+use super::sent_patience::SENT_PATIENCE;
 
 /// Time for which a body counts as current. Events wait less for a receiver that keeps up.
 const MAX_AGE: Duration = Duration::from_secs(1);

@@ -68,6 +68,7 @@ mod relay;
 pub mod resend;
 mod resend_job;
 mod saver;
+mod sent_patience;
 mod shards;
 mod test_event;
 #[cfg(test)]

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use tokio::time::{Instant, sleep, sleep_until};
 use zajil_actors_records::feed::{FeedEvent, FeedType};
 use zajil_model::time::Timestamp;
-use zajil_model::webhook::FeedPart;
+use zajil_model::webhook::{EventKind, FeedPart};
 use zajil_storage::{FEED_RETENTION, StoreError};
 
 use super::actor::{EndpointMsg, EndpointState};
@@ -85,6 +85,12 @@ impl EndpointState {
                 let (delivered, mono) = (self.queue.cursor(), context.node.clock.mono());
                 let mut events = Vec::with_capacity(page.events.len());
                 for (queued, known) in page.events {
+                    if let (EventKind::MessageReceived, Some(person)) =
+                        (queued.event.kind, &queued.chat)
+                    {
+                        let (account, at) = (self.work.record.account, queued.event.event.at());
+                        context.relay.replies.add(account, person, at);
+                    }
                     let details = context.fresh_details(
                         self.work.record.format,
                         &queued.event,

@@ -17,6 +17,7 @@ use zajil_tasks::boxed;
 
 use super::context::EndpointContext;
 use super::list::EndpointList;
+use super::sent_patience::LastReplies;
 use super::{EndpointRecord, EventDetails, Webhooks};
 
 /// Enough for 5,000 numbers that each have an account of their own.
@@ -25,10 +26,6 @@ const CACHED_ACCOUNTS: usize = 20_000;
 /// How long a callback waits for a current value before it takes the last known one. A STOP must
 /// hold within a second, also while the database hangs.
 const PATIENCE: Duration = Duration::from_millis(200);
-
-/// How long after Meta has accepted a message the event `sent` waits for Meta's own status. That
-/// usually takes a second or two, and later events of the person wait meanwhile.
-pub(super) const SENT_PATIENCE: Duration = Duration::from_secs(10);
 
 /// Meta's bodies for the statuses on a page of the feed. `None` if the endpoint gets none of them.
 pub(super) struct PageBodies(Option<BTreeMap<ChangeKey, StoredChange>>);
@@ -52,6 +49,7 @@ impl PageBodies {
 
 pub(super) struct RelayCache {
     selections: ReadCache<AccountId, Arc<[Selection]>>,
+    pub(super) replies: LastReplies,
 }
 
 impl RelayCache {
@@ -59,6 +57,7 @@ impl RelayCache {
         let (lifetime, clock, tasks) = (Lifetime::SETTINGS, &node.clock, &node.tasks);
         Self {
             selections: ReadCache::new(CACHED_ACCOUNTS, lifetime, clock, tasks),
+            replies: LastReplies::new(),
         }
     }
 
@@ -99,11 +98,12 @@ impl EndpointContext {
         let (Some(record), Some(instance)) = (&event.message, &event.instance) else {
             return false;
         };
+        let (replies, person) = (&self.relay.replies, &record.message().recipient);
         event.format == WebhookFormat::Meta
             && event.kind == EventKind::MessageSent
             && event.change.is_none()
             && record.state.status == Status::Sent
-            && self.now().since(event.event.at()) < SENT_PATIENCE
+            && self.now() < replies.end_of_wait(instance.account, person, event.event.at())
             && self.channels.route_of(instance).is_some()
     }
 

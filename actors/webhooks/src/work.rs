@@ -24,7 +24,7 @@ use super::post::{PostResult, post};
 use super::post_slots::OwnSlots;
 use super::receiver::Receiver;
 use super::record::EndpointRecord;
-use super::relay::SENT_PATIENCE;
+use super::sent_patience::SENT_PATIENCE;
 
 #[cfg(test)]
 mod tests;
@@ -36,7 +36,7 @@ pub(super) const READ_RETRY_DELAY: Duration = Duration::from_secs(1);
 const REMOTE_BODY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A body that this node stores wakes its post. At this interval, the post notices that the wait is
-/// over for another reason, such as a later status that no webhook wants.
+/// over for another reason, such as a reply, or a later status that no webhook wants.
 const LOCAL_BODY_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(super) struct EndpointWork {

@@ -132,7 +132,7 @@ async fn compare(
 
 pub(super) async fn bulk(run: BenchOptions) -> Result<()> {
     const BENCH: &str = "accept_bulk";
-    let measured = compare(BENCH, &run, BULK, Goal::AtMost(7.0)).await?;
+    let measured = compare(BENCH, &run, BULK, Goal::AtMost(5.9)).await?;
     let folder = run.folder()?;
     let syncs = syncs_per_second(folder.path(), run.seconds(3.0, 1.0).min(3.0))?;
     let limit = syncs * (BLOCK / 250) as f64;
@@ -145,6 +145,6 @@ pub(super) async fn bulk(run: BenchOptions) -> Result<()> {
 }
 
 pub(super) async fn single(run: BenchOptions) -> Result<()> {
-    compare("accept_single", &run, 1, Goal::AtMost(6.0)).await?;
+    compare("accept_single", &run, 1, Goal::AtMost(5.7)).await?;
     Ok(())
 }

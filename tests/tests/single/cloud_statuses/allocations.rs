@@ -19,10 +19,11 @@ const ROUND: u32 = 1_000;
 const CONNECTIONS: usize = 50;
 
 /// The limits for allocations and for their bytes. Sending a message with a user id takes 92
-/// allocations with 25 kB in total. Its three statuses take 35 allocations with 8 kB. The limits
-/// leave room for the timers of the node, whose share grows if a busy machine needs longer.
+/// allocations with 25 kB in total. Its three statuses, which bring a further user id, take 69
+/// allocations with 6 kB. The limits leave room for the timers of the node, whose share grows if a
+/// busy machine needs longer.
 const OF_SENDING: [f64; 2] = [115.0, 34_000.0];
-const OF_STATUSES: [f64; 2] = [50.0, 11_000.0];
+const OF_STATUSES: [f64; 2] = [95.0, 11_000.0];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn message_and_its_statuses_allocate_little() -> Result<()> {

@@ -168,7 +168,7 @@ export interface ImportContactsRequest {
      */
     skip_columns?: Array<string>;
     /**
-     * How `only` reads a date such as 03/04/2027. Required if it meets such a date
+     * How the list writes a date such as 03/04/2027. Contacts then store it with the year first
      */
     date_order?: DateOrder;
     /**
@@ -253,7 +253,7 @@ export interface PreviewContactImportRequest {
      */
     skip_columns?: Array<string>;
     /**
-     * How `only` reads a date such as 03/04/2027. Required if it meets such a date
+     * How the list writes a date such as 03/04/2027. Contacts then store it with the year first
      */
     date_order?: DateOrder;
     /**

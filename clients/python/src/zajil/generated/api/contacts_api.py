@@ -3169,7 +3169,7 @@ class ContactsApi:
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
         import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
         skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
-        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
+        date_order: Annotated[Optional[DateOrder], Field(description="How the list writes a date such as 03/04/2027. Contacts then store it with the year first")] = None,
     ) -> ImportedResponse:
         """Adds all people of a list as contacts, and to a group.
 
@@ -3193,7 +3193,7 @@ class ContactsApi:
         :type import_id: str
         :param skip_columns: A column that is not stored. Can be repeated
         :type skip_columns: List[str]
-        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :param date_order: How the list writes a date such as 03/04/2027. Contacts then store it with the year first
         :type date_order: DateOrder
         :param only: Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
@@ -3287,7 +3287,7 @@ class ContactsApi:
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
         import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
         skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
-        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
+        date_order: Annotated[Optional[DateOrder], Field(description="How the list writes a date such as 03/04/2027. Contacts then store it with the year first")] = None,
     ) -> ApiResponse[ImportedResponse]:
         """Adds all people of a list as contacts, and to a group.
 
@@ -3311,7 +3311,7 @@ class ContactsApi:
         :type import_id: str
         :param skip_columns: A column that is not stored. Can be repeated
         :type skip_columns: List[str]
-        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :param date_order: How the list writes a date such as 03/04/2027. Contacts then store it with the year first
         :type date_order: DateOrder
         :param only: Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
@@ -3405,7 +3405,7 @@ class ContactsApi:
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
         import_id: Annotated[Optional[StrictStr], Field(description="For a list that is sent in several requests: a text that is the same in all of them, and new for each import. A yes does not lift a no with the same text")] = None,
         skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
-        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
+        date_order: Annotated[Optional[DateOrder], Field(description="How the list writes a date such as 03/04/2027. Contacts then store it with the year first")] = None,
     ) -> RESTResponseType:
         """Adds all people of a list as contacts, and to a group.
 
@@ -3429,7 +3429,7 @@ class ContactsApi:
         :type import_id: str
         :param skip_columns: A column that is not stored. Can be repeated
         :type skip_columns: List[str]
-        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :param date_order: How the list writes a date such as 03/04/2027. Contacts then store it with the year first
         :type date_order: DateOrder
         :param only: Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
@@ -4897,7 +4897,7 @@ class ContactsApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
         skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
-        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
+        date_order: Annotated[Optional[DateOrder], Field(description="How the list writes a date such as 03/04/2027. Contacts then store it with the year first")] = None,
     ) -> ImportedResponse:
         """Shows what an import of contacts would do.
 
@@ -4918,7 +4918,7 @@ class ContactsApi:
         :type update_names: bool
         :param skip_columns: A column that is not stored. Can be repeated
         :type skip_columns: List[str]
-        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :param date_order: How the list writes a date such as 03/04/2027. Contacts then store it with the year first
         :type date_order: DateOrder
         :param only: Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
@@ -5010,7 +5010,7 @@ class ContactsApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
         skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
-        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
+        date_order: Annotated[Optional[DateOrder], Field(description="How the list writes a date such as 03/04/2027. Contacts then store it with the year first")] = None,
     ) -> ApiResponse[ImportedResponse]:
         """Shows what an import of contacts would do.
 
@@ -5031,7 +5031,7 @@ class ContactsApi:
         :type update_names: bool
         :param skip_columns: A column that is not stored. Can be repeated
         :type skip_columns: List[str]
-        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :param date_order: How the list writes a date such as 03/04/2027. Contacts then store it with the year first
         :type date_order: DateOrder
         :param only: Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]
@@ -5123,7 +5123,7 @@ class ContactsApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
         skip_columns: Annotated[Optional[List[StrictStr]], Field(description="A column that is not stored. Can be repeated")] = None,
-        date_order: Annotated[Optional[DateOrder], Field(description="How `only` reads a date such as 03/04/2027. Required if it meets such a date")] = None,
+        date_order: Annotated[Optional[DateOrder], Field(description="How the list writes a date such as 03/04/2027. Contacts then store it with the year first")] = None,
     ) -> RESTResponseType:
         """Shows what an import of contacts would do.
 
@@ -5144,7 +5144,7 @@ class ContactsApi:
         :type update_names: bool
         :param skip_columns: A column that is not stored. Can be repeated
         :type skip_columns: List[str]
-        :param date_order: How `only` reads a date such as 03/04/2027. Required if it meets such a date
+        :param date_order: How the list writes a date such as 03/04/2027. Contacts then store it with the year first
         :type date_order: DateOrder
         :param only: Takes only the rows that meet a condition, such as `City=Jeddah`, `City!=Riyadh` or `Last order>=2026-12-01`. Can be repeated. `COLUMN=*` takes every row, whatever the column says
         :type only: List[str]

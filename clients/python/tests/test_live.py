@@ -115,5 +115,5 @@ def test_contacts_are_chosen_by_their_columns() -> None:
     [contact] = client.contacts.iter_contacts(**april)
     deleted = client.contacts.delete_matching_contacts(expected=1, **april).data
 
-    assert (imported.left_out, contact.columns) == (1, {"Day": "03/04/2027"})
+    assert (imported.left_out, contact.columns) == (1, {"Day": "2027-04-03"})
     assert (deleted.changed, deleted.next_cursor) == (1, None)

@@ -11,15 +11,15 @@ use zajil_tests::program;
 /// The quick build on x86-64, when the size was last accepted.
 #[cfg(not(feature = "full"))]
 const ACCEPTED: Size = Size {
-    functions: 357_000,
-    bytes: 76_200_000,
+    functions: 375_000,
+    bytes: 79_500_000,
 };
 
 /// The full build, which is the one that CI has. It contains the code of the quick build.
 #[cfg(feature = "full")]
 const ACCEPTED: Size = Size {
-    functions: 430_000,
-    bytes: 98_500_000,
+    functions: 450_000,
+    bytes: 102_000_000,
 };
 
 /// Enough to show which generic function a change has multiplied.

@@ -46,8 +46,8 @@ impl PreparedQueue {
         self.expires_at
     }
 
-    /// Adds a message. It passes those of lower lanes that were prepared less than `reach` before
-    /// it.
+    /// Adds a message ahead of the messages of lower lanes, except those that have been prepared
+    /// for `reach` or longer.
     pub(super) fn add(&mut self, message: PreparedMessage, reach: Duration) {
         let is_passed = |other: &&PreparedMessage| {
             other.lane() > message.lane() && message.counted_at.since(other.counted_at) < reach

@@ -14,6 +14,18 @@ use crate::view::OrEmpty;
 use crate::view::sentence::{TRANSLATED, Told};
 use crate::visit::Visit;
 
+/// Causes that help a program, but tell a person no more than the heading of the error does.
+const SAID_BY_HEADING: &[&str] = &[
+    code::BODY_TOO_LARGE,
+    code::CHANGE_IN_PROGRESS,
+    code::NODE_NOT_SERVING,
+    code::OVERLOADED,
+    code::OWNER_UNAVAILABLE,
+    code::PERMISSION_NEEDED,
+    code::ROLE_NEEDED,
+    code::STORE_UNAVAILABLE,
+];
+
 pub(crate) type Outcome = Result<Response, Failure>;
 
 /// An error of the API, or one of the console in the same form.
@@ -38,6 +50,7 @@ impl From<Refusal> for Failure {
         }: Refusal,
     ) -> Self {
         let mut causes = failure.causes;
+        causes.retain(|cause| !SAID_BY_HEADING.contains(&cause.code.as_str()));
         for cause in &mut causes {
             // The API names the parts of a list, and a form has controls for its file and its column.
             if cause.code == code::RECIPIENT_COLUMN_NEEDED {

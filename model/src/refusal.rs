@@ -4,6 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::hold::HoldScope;
+use crate::problem::{self, Problem};
 
 /// Reason and error code of a failed attempt or message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -101,44 +102,32 @@ impl Reason {
     }
 
     /// Explanation for people, shown in the API.
-    pub const fn message(self) -> &'static str {
+    pub const fn message(self) -> Problem {
         match self {
-            Self::Throttled => "WhatsApp asked for a slower pace.",
-            Self::Temporary => "WhatsApp had a temporary problem.",
-            Self::NoSuchRecipient => "WhatsApp cannot deliver to this recipient.",
-            Self::InvalidContent => "WhatsApp does not accept this content.",
-            Self::NotAllowed => "This number may not write to the recipient now.",
-            Self::Session => "The session of the instance is not usable.",
-            Self::AttemptsExhausted => "Every attempt was refused.",
-            Self::Poison => "Processing this message crashed the engine twice. It is not retried.",
-            Self::NoOpenWindow => {
-                "The recipient has not written within 24 hours: send a template instead."
-            }
-            Self::TemplateUnavailable => "WhatsApp does not send this template now.",
-            Self::TemplateEdited => {
-                "The template has changed, and the values of the message no longer fit it."
-            }
-            Self::Restricted => "WhatsApp restricts this number or its account.",
-            Self::InvalidToken => "WhatsApp refuses the access token.",
-            Self::MissingPermission => "The access token may not send from this number.",
-            Self::PaymentRequired => "The business account has no valid payment method.",
-            Self::Dropped => "WhatsApp accepted the message, and then dropped it.",
-            Self::MarketingCap => {
-                "Skipped: the person has reached the marketing cap of the account."
-            }
-            Self::AlreadySent => {
-                "Skipped: another attempt of the campaign has sent this row, may have sent it, or is going to."
-            }
-            Self::ContactDeleted => "Skipped: the contact was deleted, or has another number now.",
-            Self::NoConsent => {
-                "Skipped: a row of the list or a contact says that the person wants no messages."
-            }
-            Self::NotInFilter => "Skipped: the contact is no longer in the filter.",
-            Self::LeftGroup => "Skipped: the person has left the group.",
-            Self::Excluded => "Skipped: the person is now among those whom the batch excludes.",
-            Self::OutcomeChanged => {
-                "Skipped: the person no longer has the outcome that the audience asks for."
-            }
+            Self::Throttled => problem::reason_throttled(),
+            Self::Temporary => problem::reason_temporary(),
+            Self::NoSuchRecipient => problem::reason_no_such_recipient(),
+            Self::InvalidContent => problem::reason_invalid_content(),
+            Self::NotAllowed => problem::reason_not_allowed(),
+            Self::Session => problem::reason_session(),
+            Self::AttemptsExhausted => problem::reason_attempts_exhausted(),
+            Self::Poison => problem::reason_poison(),
+            Self::NoOpenWindow => problem::reason_no_open_window(),
+            Self::TemplateUnavailable => problem::reason_template_unavailable(),
+            Self::TemplateEdited => problem::reason_template_edited(),
+            Self::Restricted => problem::reason_restricted(),
+            Self::InvalidToken => problem::reason_invalid_token(),
+            Self::MissingPermission => problem::reason_missing_permission(),
+            Self::PaymentRequired => problem::reason_payment_required(),
+            Self::Dropped => problem::reason_dropped(),
+            Self::MarketingCap => problem::reason_marketing_cap(),
+            Self::AlreadySent => problem::reason_already_sent(),
+            Self::ContactDeleted => problem::reason_contact_deleted(),
+            Self::NoConsent => problem::reason_no_consent(),
+            Self::NotInFilter => problem::reason_not_in_filter(),
+            Self::LeftGroup => problem::reason_left_group(),
+            Self::Excluded => problem::reason_excluded(),
+            Self::OutcomeChanged => problem::reason_outcome_changed(),
         }
     }
 

@@ -48,7 +48,9 @@ pub(crate) fn show_batch_pause(
 /// Describes an automatic pause.
 pub(crate) fn sentence(cause: PauseCause) -> Problem {
     let PauseCause { count, of, .. } = cause;
-    let why = cause.failure.map(|failure| failure.reason.message());
+    let why = cause
+        .failure
+        .map(|failure| failure.reason.message().to_string());
     match (cause.shown_rule(), why) {
         _ if cause.is_price_raised => problem::paused_by_price(),
         (PauseRule::TemplateEdited, _) => problem::paused_by_edit(),
@@ -58,7 +60,7 @@ pub(crate) fn sentence(cause: PauseCause) -> Problem {
             Some(CheckPause::LeftGroups) | None => problem::paused_by_audience(),
         },
         (PauseRule::Restriction, None) => problem::paused_by_quality(),
-        (PauseRule::Restriction, Some(why)) => problem::quoted(why),
+        (PauseRule::Restriction, Some(why)) => problem::paused_by_restriction(why),
         (PauseRule::OptOuts, _) => problem::paused_by_opt_outs(count, of),
         (PauseRule::SameFailure | PauseRule::Failed | PauseRule::Limited, why) => {
             problem::paused_by_failures(count, of, why.unwrap_or_default())
@@ -91,7 +93,7 @@ pub(super) fn show_failed_rows(
         reason: failure.reason.into(),
         channel_code: channel_code(failure),
         count: rows.count,
-        message: failure.reason.message().to_owned(),
+        message: failure.reason.message().to_string(),
         detail: error.map(|error| error.text.clone()),
         trace_id: error.and_then(|error| error.trace_id.clone()),
         remedy: advice.remedy.to_string(),

@@ -58,7 +58,7 @@ pub(super) fn of_content(error: ApiError) -> ApiError {
 
 /// Returns the error with which Meta refuses messages during a hold.
 pub(super) fn of_hold(failure: Failure, remedy: Problem) -> ApiError {
-    let problem = problem::followed_by(problem::quoted(failure.reason.message()), remedy);
+    let problem = problem::followed_by(failure.reason.message(), remedy);
     ApiError::Meta(code_of(failure.reason, failure.code), problem)
 }
 
@@ -98,22 +98,16 @@ pub(crate) async fn reshape(response: Response, request_id: &HeaderValue) -> Res
 }
 
 /// Returns the code and the reason of a message whose status is `failed` in Meta's format.
-pub(super) fn failure_of(status: Status, failure: Option<Failure>) -> Option<(u32, &'static str)> {
+pub(super) fn failure_of(status: Status, failure: Option<Failure>) -> Option<(u32, Problem)> {
     Some(match status {
         Status::Failed => match failure {
             Some(Failure { reason, code }) => (code_of(reason, code), reason.message()),
-            None => (UNKNOWN_ERROR, "The message has failed."),
+            None => (UNKNOWN_ERROR, problem::message_failed()),
         },
-        Status::Suppressed => (OPTED_OUT, "The recipient opted out."),
-        Status::Expired => (
-            UNKNOWN_ERROR,
-            "The message expired before Zajil could send it.",
-        ),
-        Status::Cancelled => (UNKNOWN_ERROR, "The message was cancelled in Zajil."),
-        Status::Unknown => (
-            UNKNOWN_ERROR,
-            "WhatsApp's answer was lost. The message may have arrived.",
-        ),
+        Status::Suppressed => (OPTED_OUT, problem::recipient_suppressed()),
+        Status::Expired => (UNKNOWN_ERROR, problem::message_expired()),
+        Status::Cancelled => (UNKNOWN_ERROR, problem::message_cancelled()),
+        Status::Unknown => (UNKNOWN_ERROR, problem::message_outcome_unknown()),
         Status::Scheduled
         | Status::Pending
         | Status::Processing

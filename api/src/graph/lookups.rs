@@ -115,7 +115,7 @@ fn show_health(api: &ApiState, instance: &Instance, can_send: &str, holds: &[Hol
         let remedy = api.channels().advice(instance.transport, failure).remedy;
         json!({
             "error_code": code_of(failure.reason, failure.code),
-            "error_description": failure.reason.message(),
+            "error_description": failure.reason.message().to_string(),
             "possible_solution": remedy.to_string(),
         })
     };

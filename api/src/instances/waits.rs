@@ -106,7 +106,7 @@ fn sentence(wait: &WaitStatus) -> Problem {
         (Some(WaitDetail::Unanswered), _) => problem::unanswered(),
         (Some(WaitDetail::AnswerLost), _) => problem::answer_lost(),
         (Some(WaitDetail::Hold(hold)), _) if hold.is_own_limit() => problem::daily_limit_reached(),
-        (Some(WaitDetail::Hold(hold)), _) => problem::quoted(hold.failure.reason.message()),
+        (Some(WaitDetail::Hold(hold)), _) => hold.failure.reason.message(),
         (Some(WaitDetail::Stalled), _) => problem::stalled(),
         (Some(WaitDetail::CapUnread), _) => problem::cap_unread(),
         (Some(WaitDetail::DiskFull), _) => problem::waits_for_disk(),

@@ -53,7 +53,7 @@ pub(crate) fn show_message_summary(
 fn message_failure(state: &MessageState) -> Option<MessageFailure> {
     state.failure.map(|failure| MessageFailure {
         code: failure.reason.into(),
-        message: failure.reason.message().to_owned(),
+        message: failure.reason.message().to_string(),
         channel_code: (failure.code != 0).then_some(failure.code),
         detail: None,
         trace_id: None,

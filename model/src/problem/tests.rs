@@ -1,7 +1,10 @@
 //! Tests of the type. None of them depends on how a sentence of the catalogue is worded.
 
+use std::fs;
+
 use super::catalogue::ENTRIES;
 use super::*;
+use crate::refusal::Reason;
 
 #[test]
 fn problem_is_two_words_and_plain_one_is_constant() {
@@ -51,5 +54,31 @@ fn code_of_a_newer_node_arrives_with_its_sentence() {
 fn every_code_of_a_sentence_has_words() {
     for entry in ENTRIES.iter().filter(|entry| !entry.code.is_empty()) {
         assert_eq!(words(entry.code).map(|words| words.code), Some(entry.code));
+    }
+}
+
+#[test]
+fn sentence_without_a_code_says_why() {
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/src/problem/catalogue");
+    let mut explained = 0;
+    for file in fs::read_dir(folder).unwrap() {
+        let text = fs::read_to_string(file.unwrap().path()).unwrap();
+        let rest = text.lines().skip_while(|line| *line != "[other]").skip(1);
+        let table = rest.take_while(|line| !line.starts_with('['));
+        for line in table.filter(|line| line.contains(")\" = ")) {
+            let has_reason = line.contains("\" # No code: ");
+            assert!(has_reason, "needs a code, or `# No code: REASON`: {line}");
+            explained += 1;
+        }
+    }
+
+    let uncoded = ENTRIES.iter().filter(|entry| entry.code == code::OTHER);
+    assert_eq!(uncoded.count(), explained);
+}
+
+#[test]
+fn explanation_of_a_failure_has_its_reason_as_code() {
+    for reason in Reason::ALL {
+        assert_eq!(reason.message().code(), reason.label());
     }
 }

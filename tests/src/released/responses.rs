@@ -45,6 +45,12 @@ pub(super) fn differences(place: &str, released: &Value, today: &Value) -> Vec<S
         {
             Vec::new()
         }
+        // A cause without a code of its own may get one.
+        (Value::String(old), Value::String(_))
+            if old == "other" && place.ends_with("cause/code") =>
+        {
+            Vec::new()
+        }
         _ if released == today || released == VARIES => Vec::new(),
         _ => vec![format!("{place}: {released} → {today}")],
     }

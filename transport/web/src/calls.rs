@@ -4,6 +4,7 @@ use std::error::Error;
 
 use whatsapp_rust::{ChatStateType, ErrorChainExt};
 use zajil_model::address::Address;
+use zajil_model::problem::{self, Problem};
 use zajil_transport::device::{CallError, DeviceAnswer, DeviceCall, Typing};
 
 use crate::connection::Connection;
@@ -46,7 +47,7 @@ async fn ask(connection: &Connection, call: DeviceCall) -> Result<DeviceAnswer, 
 
 async fn mark_read(connection: &Connection, name: &str) -> Result<(), CallError> {
     let name = MessageName::parse(name);
-    let name = name.ok_or_else(|| invalid("the id is not that of a message to a linked phone"))?;
+    let name = name.ok_or_else(|| invalid(&problem::not_a_linked_message_id()))?;
     let (author, ids) = (name.group.as_ref().map(|_| &name.author), [&*name.id]);
     let marked = connection.client.mark_as_read(name.chat(), author, &ids);
     marked.await.map_err(|_| CallError::Offline)
@@ -57,7 +58,7 @@ async fn show_typing(
     to: &Address,
     typing: Typing,
 ) -> Result<(), CallError> {
-    let jid = jid_of(to).ok_or_else(|| invalid("the recipient is a user id of the Cloud API"))?;
+    let jid = jid_of(to).ok_or_else(|| invalid(&problem::recipient_is_cloud_user()))?;
     let jid = connection.store.registered(jid).await.map_err(failed)?;
     let state = match typing {
         Typing::Typing => ChatStateType::Composing,
@@ -73,16 +74,13 @@ fn failed(error: impl Error + 'static) -> CallError {
         .server_rejection()
         .map_or(CallError::Offline, |rejection| CallError::Refused {
             code: rejection.code.into(),
-            message: format!(
-                "WhatsApp refused the request: {} {}",
-                rejection.code, rejection.text
-            ),
+            message: problem::call_refused(rejection.code, rejection.text).to_string(),
         })
 }
 
-fn invalid(message: &str) -> CallError {
+fn invalid(reason: &Problem) -> CallError {
     CallError::Refused {
         code: 0,
-        message: message.to_owned(),
+        message: reason.to_string(),
     }
 }

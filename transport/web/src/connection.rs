@@ -15,6 +15,7 @@ use whatsapp_rust::wacore::iq::keepalive::KeepaliveSpec;
 use whatsapp_rust::wacore::store::traits::Backend;
 use whatsapp_rust::wacore::types::events::Event;
 use whatsapp_rust::{CacheConfig, CacheEntryConfig, Client, ClientBuilder, IqError};
+use zajil_model::problem;
 
 use crate::first_sync;
 use crate::inbound::Inbox;
@@ -101,7 +102,7 @@ impl Connection {
         };
         let (client, sync_tasks) = built.map_err(|error| match store.fault() {
             Some(fault) => Ending::from(fault.clone()),
-            None => Ending::Lost(format!("The client cannot start: {error}.")),
+            None => Ending::Lost(problem::client_cannot_start(error)),
         })?;
         let (unhooked, queue) = mpsc::channel(MAX_UNHOOKED);
         if session.store.device.phone().is_some() {
@@ -207,9 +208,9 @@ async fn run(client: Arc<Client>, scope: Arc<Scope>) {
     let _stanzas = client.acquire_raw_node_forwarding();
     Box::pin(client.run()).await;
     let reason = if scope.has_logged_in() {
-        "The connection to WhatsApp was lost."
+        problem::whatsapp_connection_lost()
     } else {
-        "The handshake with WhatsApp failed: it was cut off, or the server's certificate is wrong."
+        problem::handshake_failed()
     };
-    scope.end(Ending::Lost(reason.to_owned()));
+    scope.end(Ending::Lost(reason));
 }

@@ -8,6 +8,7 @@ use whatsapp_rust::waproto::whatsapp as wa;
 use whatsapp_rust::{ErrorChainExt, Freshness, SendError, SendOptions};
 use zajil_model::address::Address;
 use zajil_model::message::MessageRef;
+use zajil_model::problem;
 use zajil_model::refusal::Reason;
 use zajil_model::wa_id::WaId;
 use zajil_tasks::TaskToken;
@@ -76,7 +77,7 @@ impl Attempt {
         match timeout(ATTEMPT_TIMEOUT, self.send(message)).await {
             Ok(Err(outcome)) if self.outcome != Outcome::Acked => self.outcome = outcome,
             Err(_) if self.outcome == Outcome::NotSent => {
-                self.outcome = Outcome::temporary("The keys or the file were not ready in time.");
+                self.outcome = Outcome::temporary(problem::preparation_too_slow());
             }
             _ => {}
         }
@@ -128,7 +129,7 @@ impl Attempt {
         Box::pin(chat::check_opt_outs(connection, chat, stored.purpose())).await?;
         self.check_hold(&stored.message().recipient).await?;
         if !connection.store.device.has_lease() {
-            return Err(Outcome::temporary("The node has no lease."));
+            return Err(Outcome::temporary(problem::no_lease()));
         }
         chat::check_open(connection)?;
         let ack = connection.listener.expect_ack(self.id);
@@ -169,7 +170,7 @@ impl Attempt {
         if let Err(error) = connection.store.forget_chat(recipient, session.now()).await {
             return error.into();
         }
-        let sentence = "WhatsApp takes this for a new chat, and allows none now.";
+        let sentence = problem::taken_for_new_chat();
         self.held()
             .filter(|_| !recipient.is_group())
             .unwrap_or_else(|| Outcome::permanent(Reason::NotAllowed, code, sentence))

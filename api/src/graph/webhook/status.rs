@@ -25,8 +25,9 @@ pub(super) fn value(event: &EventDetails, change: &StatusChange) -> Value {
     });
     let failure = record.and_then(|record| record.state.failure);
     if let Some((code, reason)) = failure_of(change.status, failure) {
+        let reason = reason.to_string();
         status["status"] = "failed".into();
-        status["errors"] = errors(code, event.error_text.as_deref().unwrap_or(reason));
+        status["errors"] = errors(code, event.error_text.as_deref().unwrap_or(&reason));
     }
     let Some(record) = record else {
         return json!({ "contacts": [{ "wa_id": "" }], "statuses": [status] });

@@ -5,6 +5,7 @@ use std::time::Duration;
 use whatsapp_rust::wacore::xml::DisplayableNodeRef;
 use whatsapp_rust::wacore_binary::NodeRef;
 use zajil_model::instance::Ban;
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_transport::SessionEvent;
 use zajil_transport::device::DeviceError;
@@ -18,8 +19,8 @@ pub(crate) enum Ending {
     Stopped,
     /// The server asks for a new connection.
     Restart,
-    /// A fault that may pass, as a sentence for the operator.
-    Lost(String),
+    /// A fault that may pass.
+    Lost(Problem),
     /// The server limits the rate, states a wait, or refuses what every login needs.
     Refused {
         code: u32,
@@ -34,8 +35,8 @@ pub(crate) enum Ending {
 impl Ending {
     pub(crate) const LOGGED_OUT: Self = Self::Final(SessionEvent::LoggedOut);
 
-    pub(crate) fn without_lease() -> Self {
-        Self::Lost("The node has lost its lease.".to_owned())
+    pub(crate) const fn without_lease() -> Self {
+        Self::Lost(problem::lease_lost())
     }
 
     /// `None` for a notice, after which the stream continues.
@@ -51,9 +52,7 @@ impl Ending {
             (None, Some(503)) => Self::server_fault(503),
             (None, _) => {
                 error.get_optional_child("xml-not-well-formed")?;
-                Self::Lost(
-                    "WhatsApp could not read a request. If this recurs, update Zajil.".into(),
-                )
+                Self::Lost(problem::request_not_understood())
             }
         })
     }
@@ -66,10 +65,9 @@ impl Ending {
             429 => Self::refused(failure, 429),
             code if states_wait(failure) => Self::refused(failure, code),
             code @ (400 | 500 | 503) => Self::server_fault(code),
-            code => Self::Final(SessionEvent::LoginRefused(format!(
-                "WhatsApp refuses the login with code {code}. The keys are kept: connect the \
-                 instance again later. If the refusal stays, update Zajil, or log out and pair again."
-            ))),
+            code => Self::Final(SessionEvent::LoginRefused(
+                problem::login_refused(code).to_string(),
+            )),
         }
     }
 
@@ -98,7 +96,7 @@ impl Ending {
     }
 
     fn server_fault(code: u32) -> Self {
-        Self::Lost(format!("WhatsApp's server has a fault (code {code})."))
+        Self::Lost(problem::server_fault_with_code(code))
     }
 }
 
@@ -106,7 +104,7 @@ impl From<DeviceError> for Ending {
     fn from(error: DeviceError) -> Self {
         match error {
             DeviceError::Closed => Self::Stopped,
-            DeviceError::Store(cause) => Self::Lost(format!("Zajil's store has failed: {cause}.")),
+            DeviceError::Store(cause) => Self::Lost(problem::device_store_failed(cause)),
         }
     }
 }
@@ -132,18 +130,18 @@ fn ban(failure: &NodeRef<'_>, reason: u32, now: Timestamp) -> Box<Ban> {
     let detail = |name| number(failure, name).filter(|value| is_temporary && *value > 0);
     let code = detail("code").unwrap_or(reason);
     let cause = match code {
-        101 => "The number wrote to too many people who do not have it in their contacts.",
-        102 => "Too many people have blocked the number.",
-        103 => "The number created too many groups with people who do not know it.",
-        104 => "The number sent the same message to too many people.",
-        106 => "The number sent too many messages to a broadcast list.",
-        403 => "WhatsApp has locked the account. Open WhatsApp on the phone to ask for a review.",
-        _ => "WhatsApp has banned the number for a while. The phone may show why.",
+        101 => problem::banned_for_strangers(),
+        102 => problem::banned_for_blocks(),
+        103 => problem::banned_for_groups(),
+        104 => problem::banned_for_same_message(),
+        106 => problem::banned_for_broadcasts(),
+        403 => problem::whatsapp_account_locked(),
+        _ => problem::banned_for_a_while(),
     };
     Box::new(Ban {
         is_temporary,
         code,
-        cause: cause.into(),
+        cause: cause.to_string().into(),
         until: detail("expire").map(|seconds| now + Duration::from_secs(seconds.into())),
         url: text(failure, "url"),
         notice: Some(cut(&DisplayableNodeRef(failure).to_string())),

@@ -10,6 +10,7 @@ use whatsapp_rust::wacore::types::events::{
 };
 use whatsapp_rust::wacore::types::presence::ReceiptType;
 use whatsapp_rust::wacore_binary::NodeRef;
+use zajil_model::problem;
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
 use zajil_transport::{SessionEvent, TransportEvent};
@@ -119,8 +120,8 @@ impl Listener {
             .unhooked
             .try_send((unhooked, self.scope.unstored.token()));
         if let Err(mpsc::error::TrySendError::Full(_)) = queued {
-            let reason = "WhatsApp sends unreadable messages faster than Zajil can store them.";
-            self.scope.end(Ending::Lost(reason.to_owned()));
+            let reason = problem::too_many_unreadable_messages();
+            self.scope.end(Ending::Lost(reason));
             self.scope.cut.cancel();
         }
     }
@@ -160,10 +161,9 @@ impl Listener {
 
     fn on_expiration(&self, at: Timestamp) {
         self.judge_version(Verdict::Expiring);
-        self.session.report(SessionEvent::Warning(format!(
-            "WhatsApp accepts this client version only until {at}. Set web.client_version to \
-             `auto` or to a current number, or update Zajil."
-        )));
+        self.session.report(SessionEvent::Warning(
+            problem::client_version_ends(at).to_string(),
+        ));
     }
 
     fn judge_version(&self, verdict: Verdict) {
@@ -184,8 +184,8 @@ impl EventHandler for Listener {
             Event::Messages(_) => {}
             _ => {
                 if let Err(mpsc::error::TrySendError::Full(_)) = self.notices.try_send(event) {
-                    let reason = "WhatsApp sends notices faster than Zajil can store them.";
-                    self.scope.end(Ending::Lost(reason.to_owned()));
+                    let reason = problem::too_many_notices();
+                    self.scope.end(Ending::Lost(reason));
                 }
             }
         }

@@ -14,6 +14,7 @@ use tokio_websockets::Message;
 use whatsapp_rust::anyhow::{Context, Result, bail, ensure};
 use whatsapp_rust::async_channel::{self, Receiver, Sender};
 use whatsapp_rust::wacore::net::{DisconnectReason, Transport, TransportEvent, TransportFactory};
+use zajil_model::problem;
 use zajil_transport::device::Device;
 
 use super::{Ending, Scope};
@@ -56,7 +57,7 @@ impl Dialer {
 impl TransportFactory for Dialer {
     async fn create_transport(&self) -> Result<(Arc<dyn Transport>, Receiver<TransportEvent>)> {
         let stream = self.network.socket().await.inspect_err(|error| {
-            let reason = format!("WhatsApp cannot be reached: {error}.");
+            let reason = problem::whatsapp_unreachable(error);
             self.scope.end(Ending::Lost(reason));
         })?;
         let (writer, reader) = stream.split();

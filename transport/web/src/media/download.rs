@@ -10,6 +10,7 @@ use whatsapp_rust::wacore::download::{DEFAULT_MEDIA_HOSTS, Downloadable};
 use whatsapp_rust::wacore::upload::encrypted_len;
 use zajil_egress::{Download, Limits};
 use zajil_model::message::MediaKind;
+use zajil_model::problem::{self, Problem};
 use zajil_transport::{ManagementError, MediaBytes};
 
 use super::decrypt::Decryptor;
@@ -43,11 +44,11 @@ pub(crate) fn file_id(kind: MediaKind, file: &dyn Downloadable) -> Option<Box<st
 }
 
 pub(crate) async fn download(network: &Network, id: &str) -> Result<MediaBytes, ManagementError> {
-    let invalid = || refused(0, "the id of the file is not one of a linked phone");
+    let invalid = || refused(0, &problem::not_a_linked_file_id());
     let record = BASE64_URL_SAFE_NO_PAD.decode(id).map_err(|_| invalid())?;
     let file: RemoteFile = zajil_msgpack::from_slice(&record).map_err(|_| invalid())?;
     if file.size > MAX_FILE_BYTES {
-        return Err(refused(0, "the file is too large"));
+        return Err(refused(0, &problem::inbound_file_too_large()));
     }
     let decryptor = Decryptor::new(&file.key.0, media_type(file.kind)).ok_or_else(invalid)?;
     let limits = Limits {
@@ -65,7 +66,7 @@ pub(crate) async fn download(network: &Network, id: &str) -> Result<MediaBytes, 
         status @ (408 | 429 | 500..) => {
             Err(ManagementError::Unreachable(format!("status {status}")))
         }
-        status => Err(refused(status.into(), "WhatsApp no longer has the file")),
+        status => Err(refused(status.into(), &problem::inbound_file_gone())),
     }
 }
 
@@ -86,9 +87,9 @@ async fn next_part(transfer: Transfer) -> io::Result<Option<(Bytes, Transfer)>> 
     }))
 }
 
-fn refused(code: u32, message: &str) -> ManagementError {
+fn refused(code: u32, reason: &Problem) -> ManagementError {
     ManagementError::Refused {
         code,
-        message: message.to_owned(),
+        message: reason.to_string(),
     }
 }

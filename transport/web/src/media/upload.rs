@@ -13,6 +13,7 @@ use whatsapp_rust::anyhow::{self, anyhow, ensure};
 use whatsapp_rust::wacore::upload::{EncryptedMediaInfo, MediaEncryptor, encrypted_len};
 use zajil_egress::Limits;
 use zajil_model::message::MediaMessage;
+use zajil_model::problem;
 use zajil_model::refusal::Reason;
 use zajil_model::time::Timestamp;
 use zajil_transport::{MediaBytes, MediaIdError};
@@ -183,7 +184,11 @@ fn encrypted(file: MediaBytes, encryptor: MediaEncryptor) -> BoxStream<'static, 
 
 fn failure(error: &anyhow::Error) -> Outcome {
     if error.downcast_ref() == Some(&MediaIdError::Missing) {
-        return Outcome::permanent(Reason::InvalidContent, 0, "The file was deleted.");
+        return Outcome::permanent(
+            Reason::InvalidContent,
+            0,
+            problem::file_deleted_before_upload(),
+        );
     }
-    Outcome::temporary(format!("The upload of the file has failed: {error}."))
+    Outcome::temporary(problem::file_upload_failed(error))
 }

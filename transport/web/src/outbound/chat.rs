@@ -9,6 +9,7 @@ use whatsapp_rust::wacore::types::message::AddressingMode;
 use whatsapp_rust::{ErrorChainExt, Freshness, Jid, SignalError};
 use zajil_model::address::Address;
 use zajil_model::message::Purpose;
+use zajil_model::problem;
 use zajil_model::refusal::Reason;
 use zajil_transport::TransportEvent;
 
@@ -67,7 +68,7 @@ pub(super) async fn check_opt_outs(
         .store_events(vec![TransportEvent::Linked(person)])
         .await
         .ok();
-    Err(Outcome::temporary("The recipient has opted out meanwhile."))
+    Err(Outcome::temporary(problem::opted_out_meanwhile()))
 }
 
 async fn prepare_group(
@@ -100,9 +101,7 @@ async fn check_number(connection: &Connection, jid: &Jid) -> Result<(), Outcome>
         .first()
         .filter(|answer| answer.contact_error.is_none())
     else {
-        return Err(Outcome::temporary(
-            "WhatsApp did not say whether it knows the number.",
-        ));
+        return Err(Outcome::temporary(problem::lookup_unanswered()));
     };
     if !answer.is_registered {
         return Err(not_on_whatsapp());
@@ -125,9 +124,7 @@ async fn fetch_keys(connection: &Connection, jid: &Jid) -> Result<(), Outcome> {
         if let Some(number) = &person.number {
             Box::pin(check_number(connection, number)).await?;
         }
-        return Err(Outcome::temporary(
-            "WhatsApp did not name the recipient's devices.",
-        ));
+        return Err(Outcome::temporary(problem::recipient_devices_unknown()));
     };
     if signal.validate_session(phone).await.map_err(failed)? {
         return Ok(());
@@ -138,9 +135,7 @@ async fn fetch_keys(connection: &Connection, jid: &Jid) -> Result<(), Outcome> {
     if signal.validate_session(phone).await.map_err(failed)? {
         return Ok(());
     }
-    Err(Outcome::temporary(
-        "WhatsApp has no keys of the recipient's phone.",
-    ))
+    Err(Outcome::temporary(problem::recipient_keys_missing()))
 }
 
 /// An answer that states a wait ends the connection, and says nothing about the message.
@@ -151,10 +146,10 @@ pub(super) fn check_open(connection: &Connection) -> Result<(), Outcome> {
     Ok(())
 }
 
-fn not_on_whatsapp() -> Outcome {
+const fn not_on_whatsapp() -> Outcome {
     Outcome::permanent(
         Reason::NoSuchRecipient,
         NOT_FOUND,
-        "The recipient is not on WhatsApp.",
+        problem::not_on_whatsapp(),
     )
 }

@@ -9,6 +9,7 @@ use whatsapp_rust::waproto::whatsapp::message::{
     ProtocolMessage, ReactionMessage, poll_creation_message,
 };
 use zajil_model::message::{ContactCard, Location, Message, Payload, Poll};
+use zajil_model::problem;
 use zajil_model::refusal::Reason;
 use zajil_model::wa_id::WaId;
 
@@ -60,7 +61,7 @@ pub(super) async fn build(
             content.protocol_message = change(connection, chat, **target, None).await?
         }
         Payload::Template(_) | Payload::Raw(_) => {
-            let sentence = "A linked phone cannot send templates or raw messages.";
+            let sentence = problem::content_needs_cloud_api();
             return Err(Outcome::permanent(Reason::InvalidContent, 0, sentence));
         }
     }

@@ -2,13 +2,13 @@
 //!
 //! The codes 500 and 503 are retried. A code without a rule fails the message as `invalid_content`.
 
-use std::borrow::Cow;
 use std::error::Error;
 use std::time::Duration;
 
 use whatsapp_rust::ErrorChainExt;
 use whatsapp_rust::wacore::store::error::StoreError;
 use zajil_model::hold::HoldScope;
+use zajil_model::problem::{self, Problem};
 use zajil_model::refusal::{ChannelError, Reason, Refusal};
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
@@ -34,16 +34,16 @@ pub(crate) enum Outcome {
     /// The connection has ended before the message was written. The attempt does not count.
     NotSent,
     /// With the server's code or 0, and a sentence for the sender.
-    Refused(Refusal, u32, Cow<'static, str>),
+    Refused(Refusal, u32, Problem),
 }
 
 impl Outcome {
-    pub(crate) fn temporary(sentence: impl Into<Cow<'static, str>>) -> Self {
-        Self::Refused(Refusal::Temporary, 0, sentence.into())
+    pub(crate) const fn temporary(sentence: Problem) -> Self {
+        Self::Refused(Refusal::Temporary, 0, sentence)
     }
 
-    pub(crate) fn permanent(reason: Reason, code: u32, sentence: &'static str) -> Self {
-        Self::Refused(Refusal::Permanent(reason), code, sentence.into())
+    pub(crate) const fn permanent(reason: Reason, code: u32, sentence: Problem) -> Self {
+        Self::Refused(Refusal::Permanent(reason), code, sentence)
     }
 
     /// For a failure before the message was written. The library's texts may name people.
@@ -57,16 +57,16 @@ impl Outcome {
         {
             Some((RATE_LIMIT, wait)) => Self::throttled(wait),
             Some((code, _)) => {
-                let sentence = "WhatsApp refused a query that the message needs.";
-                Self::Refused(Refusal::Temporary, code, sentence.into())
+                let sentence = problem::query_refused();
+                Self::Refused(Refusal::Temporary, code, sentence)
             }
-            None if error.is_timeout() => Self::temporary("WhatsApp did not answer a query."),
+            None if error.is_timeout() => Self::temporary(problem::query_unanswered()),
             None => {
                 let mut causes =
                     Vec::from_iter(ErrorChainExt::sources(error).map(ToString::to_string));
                 causes.dedup_by(|inner, outer| outer.contains(inner.as_str()));
                 let cause = masked(&causes.join(": "));
-                Self::temporary(format!("The message could not be prepared: {cause}."))
+                Self::temporary(problem::preparation_failed(cause))
             }
         }
     }
@@ -76,39 +76,27 @@ impl Outcome {
             QUOTA_USED => return Self::held(code, DEFAULT_HOLD),
             RATE_LIMIT => return Self::throttled(None),
             500 | 503 => {
-                let sentence = "WhatsApp's server has a fault.";
-                return Self::Refused(Refusal::Temporary, code, sentence.into());
+                let sentence = problem::server_fault();
+                return Self::Refused(Refusal::Temporary, code, sentence);
             }
-            LOCKED => (
-                Reason::NotAllowed,
-                "WhatsApp does not let this number start a new chat.",
-            ),
-            401 | 403 if is_group => (
-                Reason::NotAllowed,
-                "The number is not in the group, or only its admins may send.",
-            ),
-            NOT_FOUND => (
-                Reason::NoSuchRecipient,
-                "WhatsApp does not know the recipient.",
-            ),
-            _ => (
-                Reason::InvalidContent,
-                "WhatsApp did not accept the message.",
-            ),
+            LOCKED => (Reason::NotAllowed, problem::new_chat_refused()),
+            401 | 403 if is_group => (Reason::NotAllowed, problem::group_refuses_sender()),
+            NOT_FOUND => (Reason::NoSuchRecipient, problem::recipient_not_known()),
+            _ => (Reason::InvalidContent, problem::message_not_accepted()),
         };
         Self::permanent(reason, code, sentence)
     }
 
     pub(super) fn held(code: u32, wait: Duration) -> Self {
         let sentence = match code {
-            QUOTA_USED => "The number has used up WhatsApp's quota of new chats.",
-            _ => "WhatsApp has locked new chats for this number.",
+            QUOTA_USED => problem::new_chats_used_up(),
+            _ => problem::new_chats_locked(),
         };
         let refusal = Refusal::Hold {
             scope: HoldScope::FirstContacts,
             seconds: wait.as_secs_f64().ceil() as u32,
         };
-        Self::Refused(refusal, code, sentence.into())
+        Self::Refused(refusal, code, sentence)
     }
 
     pub(super) fn events(&self, wa_id: WaId, at: Timestamp) -> Vec<TransportEvent> {
@@ -123,7 +111,7 @@ impl Outcome {
             Self::Ambiguous => vec![TransportEvent::Ambiguous { wa_id, at }],
             Self::NotSent => vec![refused(Refusal::HoldInstance, 0)],
             Self::Refused(refusal, code, sentence) => {
-                let error = Box::new(ChannelError::new(*code, sentence, None));
+                let error = Box::new(ChannelError::new(*code, &sentence.to_string(), None));
                 vec![
                     TransportEvent::Explained { wa_id, error },
                     refused(*refusal, *code),
@@ -134,8 +122,8 @@ impl Outcome {
 
     fn throttled(seconds: Option<u32>) -> Self {
         let wait_ms = seconds.unwrap_or(RATE_WAIT_SECONDS).saturating_mul(1_000);
-        let sentence = "WhatsApp has limited the rate of this number.";
-        Self::Refused(Refusal::Throttled { wait_ms }, RATE_LIMIT, sentence.into())
+        let sentence = problem::number_throttled();
+        Self::Refused(Refusal::Throttled { wait_ms }, RATE_LIMIT, sentence)
     }
 }
 
@@ -156,7 +144,7 @@ mod tests {
     #[test]
     fn failure_names_its_cause_but_no_person() {
         let error = anyhow!("no session with 966551234567@lid").context("cannot encrypt");
-        let sentence = "The message could not be prepared: cannot encrypt: no session with *.";
+        let sentence = problem::preparation_failed("cannot encrypt: no session with *");
         assert_eq!(
             Outcome::of_error(&SendError::Internal(error)),
             Outcome::temporary(sentence)

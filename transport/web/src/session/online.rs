@@ -7,6 +7,7 @@ use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 use whatsapp_rust::ErrorChainExt;
 use whatsapp_rust::wacore::types::events::Event;
+use zajil_model::problem;
 use zajil_transport::SessionEvent;
 
 use crate::connection::{Connection, Ending, Notices, own_addresses};
@@ -103,8 +104,8 @@ async fn go_online(connection: &Arc<Connection>) {
         return connection.scope.end(Ending::Refused { code, backoff });
     }
     if !matches!(answer, Ok(Ok(()))) {
-        let reason = "WhatsApp did not give its settings, without which it would refuse messages.";
-        return connection.scope.end(Ending::Lost(reason.to_owned()));
+        let reason = problem::settings_withheld();
+        return connection.scope.end(Ending::Lost(reason));
     }
     *session.online.lock() = Arc::downgrade(connection);
     let phone = own_addresses(&connection.client).phone();

@@ -140,7 +140,7 @@ async fn show_codes(
             }
             Some(Event::PairError(_)) | None => {
                 if let Some(Ending::Lost(reason)) = connection.scope.ending() {
-                    tracing::warn!(instance = %session.instance, reason, "a pairing has failed");
+                    tracing::warn!(instance = %session.instance, %reason, "a pairing has failed");
                 }
                 return Err(INTERRUPTED);
             }

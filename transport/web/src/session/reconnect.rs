@@ -7,6 +7,7 @@ use rand::TryRngCore;
 use rand::rngs::OsRng;
 use tokio::time::{sleep, timeout};
 use whatsapp_rust::wacore::store::error::StoreError;
+use zajil_model::problem::{self, Problem};
 use zajil_model::time::Timestamp;
 use zajil_transport::SessionEvent;
 use zajil_transport::device::ConnectPermit;
@@ -88,7 +89,7 @@ impl Connects<'_> {
     async fn begin(&mut self) -> Result<Login, Ending> {
         let session = self.session;
         sleep(self.pause).await;
-        let unreadable = |_| Ending::Lost("Zajil's store cannot be read.".to_owned());
+        let unreadable = |_| Ending::Lost(problem::device_store_unreadable());
         let until = self.restore().await.map_err(unreadable)?.until;
         if until > session.now() {
             self.report_rate_wait();
@@ -144,7 +145,7 @@ impl Connects<'_> {
                 if self.failures == 1 {
                     self.pause = Duration::ZERO;
                 }
-                self.report_offline("WhatsApp asked for a new connection.".to_owned());
+                self.report_offline(problem::new_connection_asked());
             }
             Ending::VersionRefused => self.pause = Duration::ZERO,
             Ending::Refused { code, backoff } => {
@@ -162,13 +163,14 @@ impl Connects<'_> {
         true
     }
 
-    fn report_offline(&self, mut reason: String) {
+    fn report_offline(&self, mut reason: Problem) {
         if self.failures == FAILURES_TO_WARN {
-            tracing::warn!(instance = %self.session.instance, reason, "a linked phone cannot connect");
+            tracing::warn!(instance = %self.session.instance, %reason, "a linked phone cannot connect");
         }
         if self.failures >= FAILURES_TO_WARN {
-            reason.push_str(" Several connects in a row have failed. Zajil keeps trying.");
+            reason = problem::followed_by(reason, problem::connects_keep_failing());
         }
+        let reason = reason.to_string();
         self.session.report(SessionEvent::Offline { reason });
     }
 
@@ -176,12 +178,10 @@ impl Connects<'_> {
         let wait = self.rate_wait.unwrap_or_default();
         let until = Timestamp::from_seconds(wait.until.as_seconds());
         let reason = match wait.code.unwrap_or(RATE_LIMIT) {
-            RATE_LIMIT => format!(
-                "WhatsApp has limited the rate of this number (code 429). Zajil connects again at \
-                 {until}. Send fewer messages."
-            ),
-            code => format!("WhatsApp refused a request (code {code}). Zajil waits until {until}."),
+            RATE_LIMIT => problem::connection_throttled(until),
+            code => problem::connection_postponed(code, until),
         };
+        let reason = reason.to_string();
         self.session.report(SessionEvent::Offline { reason });
     }
 }
@@ -191,7 +191,7 @@ impl Login {
         let connection = &self.connection;
         let logged_in = connection.scope.wait_logged_in();
         if timeout(LOGIN_TIMEOUT, logged_in).await.is_err() {
-            return Ending::Lost("WhatsApp does not answer the login.".to_owned());
+            return Ending::Lost(problem::login_unanswered());
         }
         drop(self.permit);
         metrics::connect(true);

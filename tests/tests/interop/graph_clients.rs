@@ -4,6 +4,8 @@
 //! picture, buttons and a product. It reacts to a tap. For a picture, it shows typing and sends the
 //! file back in a quote.
 
+use std::time::Duration;
+
 use anyhow::Result;
 use http::Method;
 use serde_json::{Value, json};
@@ -190,6 +192,8 @@ async fn bot_that_ignores_opt_outs_cannot_break_them() -> Result<()> {
     assert_eq!(codes(&bot.events("status", 4).await), [OPTED_OUT; 4]);
     assert_eq!(meta.request_count(), 0);
 
+    // Meta's times are whole seconds, and of two requests with the same time, STOP counts.
+    tokio::time::sleep(Duration::from_secs(1)).await;
     check(Person::WithNumber, text("START"), &[0; 5]).await;
     bot.events("status", 4 + 5 * 3).await;
     assert_eq!(meta.request_count(), 5);

@@ -13,7 +13,7 @@ use super::campaign::offer;
 use super::{BenchOptions, print_result};
 use crate::cloud_node::CloudNode;
 use crate::graph::Graph;
-use crate::measure::{anonymous_memory_of, cpu_of, each, median, now};
+use crate::measure::{anonymous_memory_of, cpu_of, each, median, now, peak_memory_of};
 use crate::progress::LOAD_MARGIN;
 use crate::receivers::Receivers;
 use crate::result::{BenchResult, Goal};
@@ -49,13 +49,13 @@ pub(super) async fn run(run: BenchOptions) -> Result<()> {
         .expect_status(201);
     node.read_templates().await;
 
-    let (process, began, mut medians) = (node.process()?, now(), Vec::new());
+    let (process, began, mut quarters) = (node.process()?, now(), Vec::new());
     for end in (1..=4).map(|number| number * quarter) {
         let (cpu, mut samples) = (cpu_of(process)?, Vec::new());
         for first in (end - quarter..end).step_by(STEP as usize) {
             send(&node, first..end.min(first + STEP)).await?;
             receiver.await_read(first).await?;
-            let mib = anonymous_memory_of(process)? as f64 / f64::from(1 << 20);
+            let mib = in_mib(anonymous_memory_of(process)?);
             if samples.len().is_multiple_of(STEPS_PER_LINE) {
                 eprintln!(
                     "{first} read after {} s: {mib:.0} MiB",
@@ -64,22 +64,29 @@ pub(super) async fn run(run: BenchOptions) -> Result<()> {
             }
             samples.push(mib);
         }
-        let usual = median(&samples);
+        // The kernel keeps the peak since the start, so none is missed between two samples.
+        let (usual, peak) = (median(&samples), in_mib(peak_memory_of(process)?));
         let details = json!({
             "messages": end, "seconds": (now() - began).as_secs(), "median_mib": usual.round(),
-            "highest_mib": samples.iter().copied().fold(0.0, f64::max).round(),
+            "peak_mib": peak.round(),
         });
         let last = samples[samples.len() - 1];
         let result = BenchResult::new("memory", "anonymous", last, "MiB", details);
         print_result(&result.with_cpu(each(cpu_of(process)? - cpu, quarter.into())));
-        medians.push(usual);
+        quarters.push([usual, peak]);
     }
-    print_result(
-        &BenchResult::new("memory", "plateau", medians[3], "MiB", json!({}))
-            .with_baseline("third quarter", medians[2])
-            .with_goal(Goal::AtMost(1.05)),
-    );
+    for (index, figure) in ["plateau", "peak"].into_iter().enumerate() {
+        print_result(
+            &BenchResult::new("memory", figure, quarters[3][index], "MiB", json!({}))
+                .with_baseline("third quarter", quarters[2][index])
+                .with_goal(Goal::AtMost(1.05)),
+        );
+    }
     receiver.await_read(4 * quarter).await
+}
+
+fn in_mib(bytes: u64) -> f64 {
+    bytes as f64 / f64::from(1 << 20)
 }
 
 /// Sends login codes to some of the people, and a campaign to the others.
